@@ -19,19 +19,22 @@ import {
   startServer,
 } from './support.ts';
 
-/** Two nodes of a cluster, each with a real peer and its own part of this machine's real Docker. */
+/**
+ * A cluster of two nodes. Each has a real peer server and sees its own share of the containers in
+ * this machine's Docker.
+ */
 const NODES = ['node1', 'node2'] as const;
 export type NodeName = (typeof NODES)[number];
 
 let certificates: Awaited<ReturnType<typeof createCertificates>>;
 const tls = new Map<string, TlsMaterial>();
 export const cleanup = createCleanup();
-/** Name of the app; new for each test. */
+/** The app's name, which is different for each test. */
 export let app: string;
 
-/** For a file of tests: Docker and certificates; what a test started ends after it. */
+/** Sets up Docker and certificates for a test file, and cleans up after each test. */
 export function useNodes(): void {
-  // Containers start and stop in seconds on a busy machine of two cores.
+  // Starting and stopping a container takes seconds on a busy two-core machine.
   vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
   beforeAll(async () => {
     await dockerTools();
@@ -51,7 +54,10 @@ export function useNodes(): void {
   });
 }
 
-/** A container of the app on a node, as compose would have made it. Gives its name. */
+/**
+ * Starts a container of the app on a node, with the labels that compose would set. Returns its
+ * name.
+ */
 export async function startContainer(
   node: NodeName,
   service: string,
@@ -67,22 +73,25 @@ export async function startContainer(
   return name;
 }
 
-/** Of this machine's Docker the containers of one node. */
+/** Returns a view of this machine's Docker that lists only the containers of one node. */
 export function engineOf(node: NodeName, engine = makeEngine()): Engine {
-  const its = (all: Container[]) => all.filter(({ name }) => name.includes(`-${node}-`));
+  const ownContainers = (all: Container[]) => all.filter(({ name }) => name.includes(`-${node}-`));
   return {
     ...engine,
-    containers: async (options) => its(await engine.containers(options)),
+    containers: async (options) => ownContainers(await engine.containers(options)),
     watchContainers: async function* (options) {
-      for await (const all of engine.watchContainers(options)) yield its(all);
+      for await (const all of engine.watchContainers(options)) yield ownContainers(all);
     },
   };
 }
 
-/** Consul's store, in memory. */
+/** Returns an in-memory fake of Consul that stores the app's record. */
 export function createRecords(): {
-  /** @param several nodes that run the service "web" */
-  set(master: NodeName | undefined, several?: NodeName[]): void;
+  /**
+   * Writes the record, or deletes it if `master` is undefined.
+   * @param webNodes the nodes that run the service "web"
+   */
+  set(master: NodeName | undefined, webNodes?: NodeName[]): void;
   kv: NodeDeps['kv'] & Deps['kv'];
 } {
   const records = new Map<string, string>();
@@ -91,9 +100,9 @@ export function createRecords(): {
   const entries = () =>
     [...records].map(([key, value]) => ({ key, value, modifyIndex: index, createIndex: 1 }));
   return {
-    set: (master, several) => {
+    set: (master, webNodes) => {
       index++;
-      const balanced = several && { nodes: several, services: ['web'], hosts: [] };
+      const balanced = webNodes && { nodes: webNodes, services: ['web'], hosts: [] };
       const record = { repo_url: 'https://git.example.com/shop', branch: 'master', master, balanced };
       if (master === undefined) records.clear();
       else records.set(`app/${app}`, JSON.stringify(record));
@@ -114,16 +123,17 @@ export function createRecords(): {
   };
 }
 
-type Served = Parameters<typeof handlersWith>[0];
+type PartialHandlers = Parameters<typeof handlersWith>[0];
 
 /**
- * Starts the nodes over TLS, with what each answers, and gives the talk of an operator with each.
- * @param port what leads to a node in place of its own port
+ * Starts both nodes over TLS with the handlers that `createHandlers` returns. Returns an operator's
+ * connection to each node.
+ * @param options.port returns the port through which other nodes reach a node, instead of its own
  */
 export async function startNodes(
-  serve: (node: NodeName, peer: PeerClients) => Served,
+  createHandlers: (node: NodeName, peer: PeerClients) => PartialHandlers,
   options: {
-    port?: (node: NodeName, its: number) => Promise<number>;
+    port?: (node: NodeName, serverPort: number) => Promise<number>;
     times?: Parameters<typeof createChannels>[0]['times'];
   } = {},
 ): Promise<Record<NodeName, Connection>> {
@@ -132,32 +142,32 @@ export async function startNodes(
   for (const name of NODES) {
     const channels = createChannels({ tls: tls.get(name), ...(options.times && { times: options.times }) });
     cleanup.add(() => channels.close());
-    const reached = {
+    const routedChannels = {
       ...channels,
       to: (node: { name: string; address: string }) =>
         channels.to({ ...node, port: ports.get(node.name) ?? 0 }),
     };
-    const peer = createPeerClients({ channels: reached, port: 0, address: async () => '127.0.0.1' });
-    const served = await startServer(tls.get(name), serve(name, peer));
-    cleanup.add(() => served.stop(0));
-    ports.set(name, (await options.port?.(name, served.port)) ?? served.port);
-    connections[name] = connect({ host: '127.0.0.1', port: served.port }, { tls: tls.get('alice') });
+    const peer = createPeerClients({ channels: routedChannels, port: 0, address: async () => '127.0.0.1' });
+    const server = await startServer(tls.get(name), createHandlers(name, peer));
+    cleanup.add(() => server.stop(0));
+    ports.set(name, (await options.port?.(name, server.port)) ?? server.port);
+    connections[name] = connect({ host: '127.0.0.1', port: server.port }, { tls: tls.get('alice') });
     cleanup.add(() => connections[name]?.close());
   }
   return connections as Record<NodeName, Connection>;
 }
 
 /**
- * For `startNodes`: ways to the nodes that fall silent when they are told to, which is noticed
- * within a second.
+ * Returns options for `startNodes` that put a proxy in front of each node, and `stall`, which makes
+ * the proxies drop all traffic. The peers detect that within a second.
  */
 export function silencing() {
   const proxies: Awaited<ReturnType<typeof createStallingProxy>>[] = [];
   return {
     options: {
       times: { connect: 1_000, keepalive: 300, keepaliveTimeout: 300 },
-      port: async (_: NodeName, its: number) => {
-        const proxy = await createStallingProxy(its);
+      port: async (_: NodeName, serverPort: number) => {
+        const proxy = await createStallingProxy(serverPort);
         cleanup.add(() => proxy.close());
         proxies.push(proxy);
         return proxy.port;
@@ -169,13 +179,16 @@ export function silencing() {
   };
 }
 
-/** Members as Consul has them. */
+/**
+ * Returns a function that lists the nodes as Consul members. The nodes in `failed` are reported as
+ * failed.
+ */
 export const members =
-  (away: readonly string[] = []): Deps['members'] =>
+  (failed: readonly string[] = []): Deps['members'] =>
   async () =>
     NODES.map((name) => ({
       name,
       address: '127.0.0.1',
       server: true,
-      state: away.includes(name) ? ('failed' as const) : ('alive' as const),
+      state: failed.includes(name) ? ('failed' as const) : ('alive' as const),
     }));

@@ -12,12 +12,12 @@ import { createCertificates, startServer } from './support.ts';
 const { signal } = new AbortController();
 const record = { repo_url: 'https://h/shop', branch: 'master', master: 'node1', own: 'field' };
 let certificates: Awaited<ReturnType<typeof createCertificates>>;
-let served: Served;
+let server: Served;
 let contents: Contents;
 let peer: PeerClients;
 
-/** A node that has all backups at once, but one. */
-const here = {
+/** A fake node that saves and loads backups immediately. The backup "gone" does not exist. */
+const localContents = {
   save: async ({ app, snapshots, at }, { report }) => {
     report(50, '1 MB read');
     return {
@@ -30,14 +30,14 @@ const here = {
       warnings: ['old ones stay'],
     };
   },
-  load: async ({ id, whole }) => {
+  load: async ({ id, whole: includesRecord }) => {
     if (id === 'gone') throw new CoveyError('not-found', 'it is gone');
-    return { secrets: ['key'], ...(whole && { record }) };
+    return { secrets: ['key'], ...(includesRecord && { record }) };
   },
 } as Contents;
 
-/** One on which each copy answers at once, but of one backup. */
-const prove: TryBackup = async ({ id }, { report }) => {
+/** A fake test restore that succeeds immediately, except for the backup "gone". */
+const testRestore: TryBackup = async ({ id }, { report }) => {
   report('load', '');
   report('ask', 'waiting for web');
   if (id === 'gone') throw new CoveyError('refused', 'there is no room');
@@ -47,46 +47,53 @@ const prove: TryBackup = async ({ id }, { report }) => {
 beforeAll(async () => {
   certificates = await createCertificates();
   const tls = await certificates.of('node1');
-  served = await startServer(tls, {
-    Peer: { SaveBackup: saveBackup(here), LoadBackup: loadBackup(here), TryBackup: tryBackup(prove) },
+  server = await startServer(tls, {
+    Peer: {
+      SaveBackup: saveBackup(localContents),
+      LoadBackup: loadBackup(localContents),
+      TryBackup: tryBackup(testRestore),
+    },
   });
   const channels = createChannels({ tls });
-  peer = createPeerClients({ channels, port: served.port, address: async () => '127.0.0.1' });
+  peer = createPeerClients({ channels, port: server.port, address: async () => '127.0.0.1' });
   contents = remoteBackups(peer('node1'));
 });
 afterAll(async () => {
-  await served.stop(0);
+  await server.stop(0);
   await certificates.remove();
 });
 
-it('another node sends a backup, and tells how far it is', async () => {
-  const said: string[] = [];
-  const report = (percent: number, detail: string) => void said.push(`${percent} ${detail}`);
+it('saves a backup on another node and relays its progress', async () => {
+  const progress: string[] = [];
+  const report = (percent: number, detail: string) => void progress.push(`${percent} ${detail}`);
   const saved = await contents.save(
     { app: 'shop', snapshots: ['db@1'], at: 1_700_000_000_123 },
     { signal, report },
   );
   expect(saved).toMatchObject({ at: 1_700_000_000_123, volumes: ['db@1'], warnings: ['old ones stay'] });
-  expect(said).toEqual(['50 1 MB read']);
+  expect(progress).toEqual(['50 1 MB read']);
 });
 
-it('another node brings one back, with all of the record, or says why not', async () => {
-  const what = { app: 'shop', id: 'a', volumes: [], whole: true };
+it("loads a backup on another node and returns the full record, or that node's error", async () => {
+  const request = { app: 'shop', id: 'a', volumes: [], whole: true };
   const options = { signal, report: () => undefined };
-  const loaded = await contents.load(what, options);
+  const loaded = await contents.load(request, options);
   expect(loaded).toMatchObject({ secrets: ['key'], record });
-  await expect(contents.load({ ...what, id: 'gone' }, options)).rejects.toMatchObject({
+  await expect(contents.load({ ...request, id: 'gone' }, options)).rejects.toMatchObject({
     code: 'not-found',
     message: 'it is gone',
   });
 });
 
-it('another node proves one, and tells what it is at', async () => {
-  const said: string[] = [];
-  const options = { signal, report: (part: string, detail: string) => void said.push(`${part} ${detail}`) };
-  const answered = await remoteTestRestore(peer('node1'))({ app: 'shop', id: 'a' }, options);
-  expect(answered).toMatchObject({ took: 2, found: 'web answers 200', warnings: ['/srv is empty'] });
-  expect(said).toEqual(['load ', 'ask waiting for web']);
+it('verifies a backup on another node and relays its progress, its result or its error', async () => {
+  const progress: string[] = [];
+  const options = {
+    signal,
+    report: (part: string, detail: string) => void progress.push(`${part} ${detail}`),
+  };
+  const result = await remoteTestRestore(peer('node1'))({ app: 'shop', id: 'a' }, options);
+  expect(result).toMatchObject({ took: 2, found: 'web answers 200', warnings: ['/srv is empty'] });
+  expect(progress).toEqual(['load ', 'ask waiting for web']);
   await expect(remoteTestRestore(peer('node1'))({ app: 'shop', id: 'gone' }, options)).rejects.toMatchObject({
     code: 'refused',
     message: 'there is no room',

@@ -47,7 +47,7 @@ import {
 } from './server-clients.ts';
 import { logger } from './support.ts';
 
-// The listeners run in this process, so an exception that would end a peer fails the test run.
+// The listeners run in this process, so an exception that would crash a peer fails the test run.
 useCertificates();
 
 const LOOPBACK = { host: '127.0.0.1', port: 0 };
@@ -60,10 +60,10 @@ async function sendBadInput(dial: Dial, valid: readonly Buffer[], count = 120): 
 }
 
 describe("the peer's port keeps serving after bad input", () => {
-  async function startPeerPort(takesTokens: boolean) {
-    const people = createPeople();
-    const token = takesTokens ? people.tokenFor({ name: 'bob', role: 'viewer' }) : '';
-    const access = { ...people.admission, onRightsChanged: () => undefined };
+  async function startPeerPort(tokensEnabled: boolean) {
+    const users = createPeople();
+    const token = tokensEnabled ? users.tokenFor({ name: 'bob', role: 'viewer' }) : '';
+    const access = { ...users.admission, onRightsChanged: () => undefined };
     const answerHook = createHooks({
       kv: plainKv(),
       vault: { derive: () => Promise.reject(new Error('No app has a webhook.')) },
@@ -88,8 +88,8 @@ describe("the peer's port keeps serving after bad input", () => {
     const protocols = Object.fromEntries(
       [volumeProtocol, imageProtocol, releaseProtocol].map((name) => [name, transfers.protocol]),
     );
-    const served = await start({ Cluster: { Apps: apps } }, { ...access, onBrowser: pages.take, protocols });
-    const port: number = served.port;
+    const server = await start({ Cluster: { Apps: apps } }, { ...access, onBrowser: pages.take, protocols });
+    const port: number = server.port;
     const dialTls =
       (protocol: string, identity: object = {}): Dial =>
       (onReady) =>
@@ -100,15 +100,21 @@ describe("the peer's port keeps serving after bad input", () => {
     const expectStillServing = async () => {
       const reply = await client(port, alice).call(clusterMethods.Apps, {}, { signal });
       expect(reply.apps).toMatchObject([{ name: 'alice' }]);
-      const asked = request({ host: '127.0.0.1', port, path: '/api/Apps', agent: false, ...keys(alice) });
-      const [response] = await once(asked.end(), 'response');
+      const webRequest = request({
+        host: '127.0.0.1',
+        port,
+        path: '/api/Apps',
+        agent: false,
+        ...keys(alice),
+      });
+      const [response] = await once(webRequest.end(), 'response');
       expect(response.resume().statusCode).toBe(405);
     };
     return { port, token, dialTls, expectStillServing };
   }
 
-  it.each([false, true])('before the TLS handshake (tokens enabled: %s)', async (takesTokens) => {
-    const { port, expectStillServing } = await startPeerPort(takesTokens);
+  it.each([false, true])('before the TLS handshake (tokens enabled: %s)', async (tokensEnabled) => {
+    const { port, expectStillServing } = await startPeerPort(tokensEnabled);
     const ticket = Buffer.from(`CONNECT ${'0'.repeat(64)}\n`);
     await sendBadInput(dialLoopback(port), [
       await clientHello('node1'),
@@ -183,9 +189,9 @@ it('the metrics port keeps serving after bad input', async () => {
 it('the port for held requests keeps serving after bad input', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'covey-bad-input-'));
   cleanup.add(() => rm(directory, { recursive: true }));
-  const asides = asidesIn(directory, AT_ONCE);
-  await asides.set([]);
-  const { port, close } = await serveQuestions(asides, LOOPBACK);
+  const diversions = asidesIn(directory, AT_ONCE);
+  await diversions.set([]);
+  const { port, close } = await serveQuestions(diversions, LOOPBACK);
   cleanup.add(close);
   await sendBadInput(dialLoopback(port), [httpRequest('HEAD /ca978112ca1b?x', [HOST])]);
   expect((await fetch(`http://127.0.0.1:${port}/ca978112ca1b`, { method: 'HEAD' })).status).toBe(GOES_ON);
@@ -206,7 +212,7 @@ it('the DNS port keeps serving after bad input', async () => {
   const inputs = badInputs([query('shop-web-1'), query('.'), longest, notUtf8], 600, 30_000);
   for (const [index, input] of inputs.entries()) {
     await send(input, port, '127.0.0.1');
-    // Waiting for an answer also keeps the receive buffer from overflowing.
+    // Waiting for a response also keeps the receive buffer from overflowing.
     if (index % 10 === 0) expect(await resolver.resolve4('shop-web-1')).toEqual(['192.0.2.1']);
   }
   expect(await resolver.resolve4('shop-web-1')).toEqual(['192.0.2.1']);

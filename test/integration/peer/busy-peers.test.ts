@@ -19,16 +19,19 @@ afterEach(() => cleanup.run());
 
 const hello = { Peer: { Hello: async () => ({ name: 'node1' }) } };
 
-/** A peer whose machine takes connections at once, and which looks at each after `delay` ms. */
-async function busy(tls: TlsMaterial | undefined, delay: number): Promise<number> {
-  const served = await startServer(tls, hello);
-  cleanup.add(() => served.stop(0));
+/**
+ * Starts a peer whose kernel accepts connections immediately, but which reads from each only after
+ * `delayMs`. Returns its port.
+ */
+async function startBusyPeer(tls: TlsMaterial | undefined, delayMs: number): Promise<number> {
+  const peer = await startServer(tls, hello);
+  cleanup.add(() => peer.stop(0));
   const server = createServer({ pauseOnConnect: true }, async (socket) => {
     cleanup.add(() => socket.destroy());
-    await pause(delay); // time itself is meant: it has something else to do
-    const inner = connectTcp(served.port, '127.0.0.1');
-    for (const each of [socket, inner]) each.on('error', () => inner.destroy());
-    socket.pipe(inner).pipe(socket);
+    await pause(delayMs); // the delay is intended: it simulates a busy peer
+    const upstream = connectTcp(peer.port, '127.0.0.1');
+    for (const each of [socket, upstream]) each.on('error', () => upstream.destroy());
+    socket.pipe(upstream).pipe(socket);
   });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -49,26 +52,26 @@ function connectionTo(
 describe.each([
   ['TLS', true],
   ['plaintext', false],
-])('over %s', (_, secure) => {
+])('connecting over %s', (_, secure) => {
   const material = () => (secure ? node1 : undefined);
 
-  async function silent(times: { connect: number; greeting: number }) {
-    const served = await startServer(material(), hello);
-    cleanup.add(() => served.stop(0));
-    const proxy = await createStallingProxy(served.port);
+  async function connectToStalledPeer(times: { connect: number; greeting: number }) {
+    const peer = await startServer(material(), hello);
+    cleanup.add(() => peer.stop(0));
+    const proxy = await createStallingProxy(peer.port);
     cleanup.add(proxy.close);
     proxy.stall();
     return { proxy, connection: connectionTo(proxy.port, material(), times) };
   }
 
-  test('a peer that is busy is waited for where its machine has taken the connection', async () => {
-    const port = await busy(material(), 600);
+  test('waits beyond the connect timeout for a busy peer whose machine has accepted the connection', async () => {
+    const port = await startBusyPeer(material(), 600);
     const connection = connectionTo(port, material(), { connect: 150 });
     expect(await connection.call(peerMethods.Hello, {})).toMatchObject({ name: 'node1' });
   });
 
-  test('one that never says anything is given up, and no socket stays', async () => {
-    const { proxy, connection } = await silent({ connect: 100, greeting: 400 });
+  test('fails and closes the socket if the peer never responds', async () => {
+    const { proxy, connection } = await connectToStalledPeer({ connect: 100, greeting: 400 });
     await expect(connection.call(peerMethods.Hello, {})).rejects.toMatchObject({
       code: 'unavailable',
       message: expect.stringContaining('did not respond within 0.4 s.'),
@@ -76,24 +79,24 @@ describe.each([
     await vi.waitFor(() => expect(proxy.open()).toBe(0), { timeout: 2_000 });
   });
 
-  test('who has less time does not wait longer', async () => {
-    const { connection } = await silent({ connect: 100, greeting: 20_000 });
-    const begun = performance.now();
+  test("fails at the caller's deadline or abort if that comes before the handshake timeout", async () => {
+    const { connection } = await connectToStalledPeer({ connect: 100, greeting: 20_000 });
+    const startedAt = performance.now();
     const call = connection.call(peerMethods.Hello, {}, { deadline: 300 });
     await expect(call).rejects.toMatchObject({ code: 'unavailable' });
     const signal = AbortSignal.timeout(300);
     await expect(connection.stream(peerMethods.RunStep, {}, { signal }).next()).rejects.toMatchObject({
       code: 'timeout',
     });
-    expect(performance.now() - begun).toBeLessThan(5_000);
+    expect(performance.now() - startedAt).toBeLessThan(5_000);
   });
 
-  test('who comes later than another one waits as long as he does', async () => {
-    const { proxy, connection } = await silent({ connect: 1_000, greeting: 3_000 });
+  test("gives a call that starts during another call's connection attempt its own full timeout", async () => {
+    const { proxy, connection } = await connectToStalledPeer({ connect: 1_000, greeting: 3_000 });
     const first = connection.call(peerMethods.Hello, {});
-    first.catch(() => undefined); // looked at below
+    first.catch(() => undefined); // asserted below
     await vi.waitFor(() => expect(proxy.open()).toBe(1));
-    await pause(1_500); // time itself is meant: half of what the first one waits
+    await pause(1_500); // the delay is intended: it is half of the first call's timeout
     const second = connection.call(peerMethods.Hello, {});
     proxy.resume();
     await expect(first).rejects.toMatchObject({ code: 'unavailable' });

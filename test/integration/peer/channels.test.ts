@@ -26,49 +26,54 @@ const cleanup = createCleanup();
 afterEach(() => cleanup.run());
 
 async function start(
-  given: Parameters<typeof startServer>[1],
+  handlers: Parameters<typeof startServer>[1],
   tls: TlsMaterial | undefined = node1,
 ): Promise<Served> {
-  const served = await startServer(tls, given);
-  cleanup.add(() => served.stop(0));
-  return served;
+  const server = await startServer(tls, handlers);
+  cleanup.add(() => server.stop(0));
+  return server;
 }
 
-async function proxied(given: Parameters<typeof startServer>[1], tls: TlsMaterial | undefined = node1) {
-  const served = await start(given, tls);
-  const proxy = await createStallingProxy(served.port);
+async function connectThroughProxy(
+  handlers: Parameters<typeof startServer>[1],
+  tls: TlsMaterial | undefined = node1,
+) {
+  const server = await start(handlers, tls);
+  const proxy = await createStallingProxy(server.port);
   cleanup.add(proxy.close);
   const connection = connect({ host: '127.0.0.1', port: proxy.port }, { tls: tls && node2, times });
   cleanup.add(() => connection.close());
   return { proxy, connection };
 }
 
-/** Milliseconds that a call takes to fail, with what it failed. */
-async function failing(call: Promise<unknown>): Promise<{ error: CoveyError; after: number }> {
-  const begun = performance.now();
+/** Waits for a call to fail. Returns its error and the elapsed milliseconds. */
+async function measureFailure(call: Promise<unknown>): Promise<{ error: CoveyError; after: number }> {
+  const startedAt = performance.now();
   const error = await call.then(
     () => new Error('It went well'),
     (thrown: unknown) => thrown,
   );
   if (!(error instanceof CoveyError)) throw error;
-  return { error, after: performance.now() - begun };
+  return { error, after: performance.now() - startedAt };
 }
 
-/** Every way to fail that is quick, and says that the peer can't be reached. */
+/** Asserts that a call fails quickly with `unavailable` or `timeout`. */
 async function expectQuickFailure(connection: Connection): Promise<void> {
-  const { error, after } = await failing(connection.call(peerMethods.Hello, {}, { deadline: 1_000 }));
+  const { error, after: elapsedMs } = await measureFailure(
+    connection.call(peerMethods.Hello, {}, { deadline: 1_000 }),
+  );
   expect(['unavailable', 'timeout']).toContain(error.code);
-  expect(after).toBeLessThan(1_500);
+  expect(elapsedMs).toBeLessThan(1_500);
 }
 
 describe.each([
   ['TLS', true],
   ['plaintext', false],
-])('a half-open path over %s', (_, secure) => {
+])('a half-open connection over %s', (_, secure) => {
   const credentials = () => (secure ? node1 : undefined);
 
-  test('is noticed by pings, and replaced as soon as the path works again', async () => {
-    const { proxy, connection } = await proxied({ Peer: { Hello: hello } }, credentials());
+  test('is detected by pings and replaced as soon as the network works again', async () => {
+    const { proxy, connection } = await connectThroughProxy({ Peer: { Hello: hello } }, credentials());
     expect(await connection.call(peerMethods.Hello, {})).toMatchObject({ name: 'node1' });
     proxy.stall();
     await expectQuickFailure(connection);
@@ -80,16 +85,16 @@ describe.each([
     });
   });
 
-  test('that takes connections and never answers leaves no socket behind', async () => {
-    const { proxy, connection } = await proxied({ Peer: { Hello: hello } }, credentials());
+  test('leaves no socket open if the other side accepts connections and never responds', async () => {
+    const { proxy, connection } = await connectThroughProxy({ Peer: { Hello: hello } }, credentials());
     proxy.stall();
     for (let attempt = 0; attempt < 3; attempt++) await expectQuickFailure(connection);
     connection.close();
     await vi.waitFor(() => expect(proxy.open()).toBe(0), { timeout: 2_000 });
   });
 
-  test('ends a stream that waits for its next message', async () => {
-    const { proxy, connection } = await proxied(
+  test('fails a stream that is waiting for its next message', async () => {
+    const { proxy, connection } = await connectThroughProxy(
       {
         Peer: {
           async *RunStep(_request, { signal }) {
@@ -103,19 +108,19 @@ describe.each([
     const stream = connection.stream(peerMethods.RunStep, {});
     expect((await stream.next()).value).toMatchObject({ detail: 'begun' });
     proxy.stall();
-    const { error, after } = await failing(stream.next());
+    const { error, after } = await measureFailure(stream.next());
     expect(error.code).toBe('unavailable');
     expect(after).toBeLessThan(2_000);
   });
 });
 
 describe('a call', () => {
-  test('to a port where nobody listens fails at once, and says why', async () => {
-    const served = await startServer(node1, {});
-    await served.stop(0);
-    const connection = connect({ host: '127.0.0.1', port: served.port, name: 'node1' }, { tls: node2 });
+  test('fails immediately with ECONNREFUSED if nothing listens on the port', async () => {
+    const server = await startServer(node1, {});
+    await server.stop(0);
+    const connection = connect({ host: '127.0.0.1', port: server.port, name: 'node1' }, { tls: node2 });
     cleanup.add(() => connection.close());
-    const { error, after } = await failing(connection.call(peerMethods.Hello, {}));
+    const { error, after } = await measureFailure(connection.call(peerMethods.Hello, {}));
     expect(error).toMatchObject({
       code: 'unavailable',
       message: expect.stringMatching(/^Cannot connect to node1 \(127.*ECONNREFUSED/),
@@ -123,12 +128,12 @@ describe('a call', () => {
     expect(after).toBeLessThan(1_000);
   });
 
-  test('to a machine that answers no SYN fails within the time for connecting', async () => {
+  test('fails within the connect timeout if the machine does not respond to SYN packets', async () => {
     const port = await silentPort(cleanup);
     const connection = connect({ host: '127.0.0.1', port, name: 'node1' }, { tls: node2, times });
     cleanup.add(() => connection.close());
     for (let attempt = 0; attempt < 2; attempt++) {
-      const { error, after } = await failing(connection.call(peerMethods.Hello, {}));
+      const { error, after } = await measureFailure(connection.call(peerMethods.Hello, {}));
       expect(error).toMatchObject({
         code: 'unavailable',
         message: expect.stringContaining('did not respond within'),
@@ -137,7 +142,7 @@ describe('a call', () => {
     }
   });
 
-  test('works at once when the peer is back, without waiting for a back-off', async () => {
+  test('succeeds as soon as the peer is back, without a backoff delay', async () => {
     const first = await startServer(node1, { Peer: { Hello: hello } });
     const { port } = first;
     const connection = connect({ host: '127.0.0.1', port }, { tls: node2 });
@@ -156,9 +161,9 @@ describe('a call', () => {
     expect(await connection.call(peerMethods.Hello, {})).toMatchObject({ name: 'node1' });
   });
 
-  test('has a deadline, after which the running calls of others go on', async () => {
+  test('times out at its deadline without affecting other calls on the connection', async () => {
     const gate = Promise.withResolvers<void>();
-    const served = await start({
+    const server = await start({
       Peer: {
         Hello: () => new Promise(() => undefined),
         async *RunStep() {
@@ -168,12 +173,13 @@ describe('a call', () => {
         },
       },
     });
-    // Not with `times`: a machine that is busy for a moment is no dead peer here.
-    const connection = connect({ host: '127.0.0.1', port: served.port }, { tls: node2 });
+    // This connection does not use `times`, so that a briefly busy machine is not mistaken for a
+    // dead peer.
+    const connection = connect({ host: '127.0.0.1', port: server.port }, { tls: node2 });
     cleanup.add(() => connection.close());
     const stream = connection.stream(peerMethods.RunStep, {});
     await stream.next();
-    const { error, after } = await failing(connection.call(peerMethods.Hello, {}, { deadline: 200 }));
+    const { error, after } = await measureFailure(connection.call(peerMethods.Hello, {}, { deadline: 200 }));
     expect(error.code).toBe('timeout');
     expect(after).toBeLessThan(1_000);
     gate.resolve();
@@ -181,9 +187,9 @@ describe('a call', () => {
     expect(await stream.next()).toMatchObject({ done: true });
   });
 
-  test('with an aborted signal is not made; one that waits for a connection stops waiting', async () => {
+  test('is not sent if its signal is aborted, and stops waiting for a connection on abort', async () => {
     let calls = 0;
-    const { proxy, connection } = await proxied({
+    const { proxy, connection } = await connectThroughProxy({
       Peer: {
         Hello: async () => {
           calls++;
@@ -195,7 +201,7 @@ describe('a call', () => {
     await expect(connection.call(peerMethods.Hello, {}, { signal })).rejects.toThrow('enough');
     await expect(connection.stream(peerMethods.RunStep, {}, { signal }).next()).rejects.toThrow('enough');
     proxy.stall();
-    const { error, after } = await failing(
+    const { error, after } = await measureFailure(
       connection.call(peerMethods.Hello, {}, { signal: AbortSignal.timeout(50) }),
     );
     expect(error.code).toBe('timeout');
@@ -204,8 +210,8 @@ describe('a call', () => {
   });
 });
 
-test('a stream that says nothing for too long ends with a timeout; a slow reader does not count', async () => {
-  const served = await start({
+test('a stream times out if the server sends nothing for too long, but not because the reader is slow', async () => {
+  const server = await start({
     Peer: {
       async *RunStep(_request, { signal }) {
         yield { detail: 'one' };
@@ -214,21 +220,22 @@ test('a stream that says nothing for too long ends with a timeout; a slow reader
       },
     },
   });
-  const connection = connect({ host: '127.0.0.1', port: served.port }, { tls: node2 });
+  const connection = connect({ host: '127.0.0.1', port: server.port }, { tls: node2 });
   cleanup.add(() => connection.close());
   const stream = connection.stream(peerMethods.RunStep, {}, { idle: 150 });
   await stream.next();
-  await new Promise((resolve) => setTimeout(resolve, 400)); // the reader is slow: longer than `idle`, and that is the test
+  // The delay is intended: the reader is slower than the `idle` timeout.
+  await new Promise((resolve) => setTimeout(resolve, 400));
   expect((await stream.next()).value).toMatchObject({ detail: 'two' });
-  const { error } = await failing(stream.next());
+  const { error } = await measureFailure(stream.next());
   expect(error).toMatchObject({
     code: 'timeout',
     message: expect.stringContaining('sent no data for 0.15 s'),
   });
 });
 
-describe('the pool', () => {
-  test('keeps one connection a node, follows its address, and forgets who left', async () => {
+describe('the connection pool', () => {
+  test('keeps one connection per node, replaces it if the address changes, and closes it if the node leaves', async () => {
     const { port } = await start({ Peer: { Hello: hello } });
     const other = await start({ Peer: { Hello: async () => ({ name: 'moved' }) } });
     const channels = createChannels({ tls: node2, times });
@@ -246,7 +253,7 @@ describe('the pool', () => {
     await expect(after.call(peerMethods.Hello, {})).rejects.toThrow(/^The connection to \S+ .*is closed\.$/);
   });
 
-  test("refuses a node that another node's certificate stands for", async () => {
+  test("rejects a node that presents another node's certificate", async () => {
     const { port } = await start({ Peer: { Hello: hello } });
     const channels = createChannels({ tls: node2, times });
     cleanup.add(() => channels.close());

@@ -21,7 +21,7 @@ async function check(files: Record<string, string>, options: { as?: 'tenant'; co
   );
 }
 
-it('reads the project without the files that git ignores, and names them and what is unset', async () => {
+it('reads the project without git-ignored files, and warns about them and about unset variables', async () => {
   const { problems, warnings, release } = await check({
     '.gitignore': '.env\ncompose.override.yaml\n',
     '.env': 'DB_PASSWORD=made-up\n',
@@ -37,13 +37,13 @@ it('reads the project without the files that git ignores, and names them and wha
   expect(warnings.join()).toContain('can write to ./data of the repository');
 });
 
-it('a required env_file that git ignores is a problem, as on a node', async () => {
+it('reports a problem for a required env_file that git ignores, as a node would', async () => {
   const files = { '.gitignore': 'config\n', 'config/a.env': 'A=1\n' };
   const { problems } = await check({ ...files, 'compose.yaml': service('    env_file: config/a.env\n') });
   expect(problems).toEqual([expect.stringContaining(`env file ${dir}/config/a.env not found`)]);
 });
 
-it('a missing .env is only a warning, as on a node, and the expected secrets are listed', async () => {
+it('only warns about a missing .env, as a node would, and lists the expected secrets', async () => {
   const keys =
     '    env_file: .env\n    environment: [TOKEN]\n    secrets: [key]\nsecrets: {key: {external: true}}';
   const checked = await check({ 'compose.yaml': service(keys) });
@@ -59,12 +59,12 @@ it.each([
   ['`models`', '    models: [m]\nmodels: {m: {model: ai/x}}\n'],
   ['`provider`', '  db: {provider: {type: x}}\n'],
   ['a mount of type image', '    volumes: [{type: image, source: x, target: /x}]\n'],
-])('%s is refused in the model that compose prints', async (key, text) => {
+])('rejects %s in the model that compose prints', async (key, text) => {
   const { problems } = await check({ 'compose.yaml': service(text) });
   expect(problems).toEqual([expect.stringContaining(`${key} is not supported`)]);
 });
 
-it('all other keys that compose prints are accepted', async () => {
+it('accepts all other keys that compose prints', async () => {
   for (const [name, text] of Object.entries(FILES)) await write(name, text);
   const services = Object.entries(SERVICES).map(([name, keys]) => `  ${name}: {image: a, ${keys}}`);
   await write('compose.yaml', `services:\n${services.join('\n')}${TOP_LEVEL}`);
@@ -85,7 +85,7 @@ exec ${dockerConfig}/cli-plugins/docker-compose "$@"\n`;
   return config;
 }
 
-it('an older local compose gives no verdict on a key that the nodes accept', async () => {
+it('fails as unavailable if an older local compose rejects a key that the nodes accept', async () => {
   const files = { 'compose.yaml': service() };
   const rejecting = (key: string) => oldCompose(`services.web Additional property ${key} is not allowed`);
   await expect(check(files, { config: await rejecting('interface_name') })).rejects.toMatchObject({
@@ -96,7 +96,7 @@ it('an older local compose gives no verdict on a key that the nodes accept', asy
     expect((await check(files, { config: await rejecting(key) })).problems).toHaveLength(1);
 });
 
-it("an older local compose gives no verdict on a tenant's key that it would drop", async () => {
+it('fails if an older local compose might drop a key that is forbidden for tenants', async () => {
   const files = { 'compose.yaml': 'services: {web: {image: "shop:1", gpus: all}}' };
   await expect(check(files, { as: 'tenant', config: await oldCompose() })).rejects.toThrow(
     /may ignore `gpus`/,

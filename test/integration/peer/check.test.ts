@@ -6,10 +6,10 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { dockerTools } from '../../support/docker-tools.ts';
 
-// Every test starts processes, which takes a while on a busy machine.
+// Every test starts processes, which is slow on a busy machine.
 vi.setConfig({ testTimeout: 60_000 });
 
-const main = fileURLToPath(new URL('../../../bin/covey', import.meta.url));
+const cliPath = fileURLToPath(new URL('../../../bin/covey', import.meta.url));
 let dockerConfig: string;
 let root: string;
 beforeAll(async () => {
@@ -18,16 +18,16 @@ beforeAll(async () => {
 });
 afterAll(() => rm(root, { recursive: true }));
 
-async function folder(name: string, files: Record<string, string>): Promise<string> {
+async function createApp(name: string, files: Record<string, string>): Promise<string> {
   const dir = join(root, name);
   await mkdir(dir);
   for (const [file, text] of Object.entries(files)) await writeFile(join(dir, file), text);
   return dir;
 }
 
-/** Runs it where neither a peer nor a Docker Engine can be reached. */
+/** Runs `covey check` with neither a peer nor a Docker Engine reachable. */
 function check(args: string[], env: Record<string, string> = {}) {
-  return execa(process.execPath, [main, 'check', ...args], {
+  return execa(process.execPath, [cliPath, 'check', ...args], {
     env: {
       PATH: process.env.PATH ?? '',
       DOCKER_CONFIG: dockerConfig,
@@ -41,7 +41,7 @@ function check(args: string[], env: Record<string, string> = {}) {
   });
 }
 
-const good = {
+const validApp = {
   'common.yaml': `services:
   base:
     image: \${IMAGE:-shop}:1
@@ -72,19 +72,19 @@ networks:
 `,
 };
 
-test('the runner of GitLab is fine, though no tenant may have it', async () => {
+test('accepts the GitLab runner example, but rejects it for a tenant', async () => {
   const runner = fileURLToPath(new URL('../../../examples/gitlab/runner', import.meta.url));
   const { stdout, stderr, exitCode } = await check([runner]);
   expect({ stderr, exitCode }).toEqual({ stderr: '', exitCode: 0 });
   expect(stdout).toContain('runner: no problems found');
-  const tenants = await check([runner, '--as', 'tenant']);
-  expect([tenants.exitCode, tenants.stdout]).toEqual([1, expect.stringContaining('privileged')]);
+  const asTenant = await check([runner, '--as', 'tenant']);
+  expect([asTenant.exitCode, asTenant.stdout]).toEqual([1, expect.stringContaining('privileged')]);
 });
 
-test('a good folder: what a deploy would make of it', async () => {
-  const dir = await folder('good', good);
-  const named = ['--repo', 'ssh://git@git.example.com/hosting/shop.git', '--branch', 'master'];
-  const { stdout, stderr, exitCode } = await check([dir, ...named, '--show-caddyfile']);
+test('prints the containers, sites, ports, volumes and checks of a valid app', async () => {
+  const dir = await createApp('good', validApp);
+  const repoArgs = ['--repo', 'ssh://git@git.example.com/hosting/shop.git', '--branch', 'master'];
+  const { stdout, stderr, exitCode } = await check([dir, ...repoArgs, '--show-caddyfile']);
   expect({ stderr, exitCode }).toEqual({ stderr: '', exitCode: 0 });
   expect(
     stdout.replaceAll(/\.[0-9a-f]{5}/g, '.#').replaceAll(/shopmaster[0-9a-f]+/g, 'PROJECT'),
@@ -115,17 +115,17 @@ http://shop.example.com {
   expect(json).toMatchObject({ problems: [], project: 'good', release: { domains: ['shop.example.com'] } });
 });
 
-test('services that ask for several nodes, and what keeps them from it', async () => {
-  const asking = (nodes: string, volumes: string) =>
-    good['compose.yaml'].replace(
+test('lists services that run on several nodes, and rejects one that uses a replicated volume', async () => {
+  const withNodesLabel = (nodes: string, volumes: string) =>
+    validApp['compose.yaml'].replace(
       '    volumes: [data:/data,',
       `    labels: ["covey.nodes=${nodes}"]\n    volumes: [${volumes}`,
     );
-  const dir = await folder('several', { ...good, 'compose.yaml': asking('all', '') });
+  const dir = await createApp('several', { ...validApp, 'compose.yaml': withNodesLabel('all', '') });
   expect((await check([dir])).stdout).toContain('on several nodes:\n  web  all nodes\n');
-  await writeFile(join(dir, 'compose.yaml'), asking('node1, node3', ''));
+  await writeFile(join(dir, 'compose.yaml'), withNodesLabel('node1, node3', ''));
   expect((await check([dir])).stdout).toContain('on several nodes:\n  web  node1, node3, and the master\n');
-  await writeFile(join(dir, 'compose.yaml'), asking('all', 'data:/data,'));
+  await writeFile(join(dir, 'compose.yaml'), withNodesLabel('all', 'data:/data,'));
   const { stdout, exitCode } = await check([dir]);
   expect(exitCode).toBe(1);
   expect(stdout).toContain(
@@ -133,10 +133,10 @@ test('services that ask for several nodes, and what keeps them from it', async (
   );
 });
 
-test('what Consul will check: URLs that are named, or what service.json says instead', async () => {
+test('lists the Consul checks from CONSUL_CHECK_URLS, or from service.json if it exists', async () => {
   const urls = 'CONSUL_CHECK_URLS: \'["http://shop.example.com/ping"]\'\n      CADDYFILE: *proxy';
-  const files = { ...good, 'compose.yaml': good['compose.yaml'].replace('CADDYFILE: *proxy', urls) };
-  const dir = await folder('checks', files);
+  const files = { ...validApp, 'compose.yaml': validApp['compose.yaml'].replace('CADDYFILE: *proxy', urls) };
+  const dir = await createApp('checks', files);
   expect((await check([dir])).stdout).toContain(
     'checks:\n  GET http://shop.example.com\n  GET http://shop.example.com/ping',
   );
@@ -149,10 +149,10 @@ test('what Consul will check: URLs that are named, or what service.json says ins
   });
 });
 
-test('problems of CONSUL_CHECK_URLS and of service.json', async () => {
+test('reports problems in CONSUL_CHECK_URLS and service.json', async () => {
   const urls = 'CONSUL_CHECK_URLS: http://$$CONTAINER/\n      CADDYFILE: *proxy';
-  const files = { ...good, 'compose.yaml': good['compose.yaml'].replace('CADDYFILE: *proxy', urls) };
-  const dir = await folder('bad-checks', {
+  const files = { ...validApp, 'compose.yaml': validApp['compose.yaml'].replace('CADDYFILE: *proxy', urls) };
+  const dir = await createApp('bad-checks', {
     ...files,
     'service.json': '{"name": "shop", "check": {"http": "http://a", "interval": "soon"}}',
   });
@@ -165,10 +165,10 @@ test('problems of CONSUL_CHECK_URLS and of service.json', async () => {
     ),
     expect.stringContaining('service web: CONSUL_CHECK_URLS "http://$CONTAINER/": '),
   ]);
-  await writeFile(join(dir, 'compose.yaml'), good['compose.yaml']);
-  const one = await check([dir]);
-  expect(one.exitCode).toBe(1);
-  expect(one.stdout.split('\n')).toEqual([
+  await writeFile(join(dir, 'compose.yaml'), validApp['compose.yaml']);
+  const singleProblem = await check([dir]);
+  expect(singleProblem.exitCode).toBe(1);
+  expect(singleProblem.stdout.split('\n')).toEqual([
     expect.stringMatching(/^1 problem in /),
     expect.stringContaining('check.interval: must be a duration'),
     expect.stringMatching(/^ *warning: .*_cache is not replicated/),
@@ -176,12 +176,12 @@ test('problems of CONSUL_CHECK_URLS and of service.json', async () => {
   ]);
 });
 
-test('what no app may say beside others', async () => {
-  const open = good['compose.yaml'].replace(
+test('rejects Caddyfile directives that could expose other apps', async () => {
+  const unsafe = validApp['compose.yaml'].replace(
     'proxy / http://$CONTAINER:8000',
     'root * {query.dir}\n      acme_server',
   );
-  const dir = await folder('open', { ...good, 'compose.yaml': open });
+  const dir = await createApp('open', { ...validApp, 'compose.yaml': unsafe });
   const { stdout, exitCode } = await check([dir]);
   expect(exitCode).toBe(1);
   expect(stdout.split('\n').slice(0, 3)).toEqual([
@@ -195,12 +195,12 @@ test('what no app may say beside others', async () => {
   ]);
 });
 
-test('all problems at once, with 1', async () => {
-  const bad = good['compose.yaml']
+test('reports all problems at once and exits with 1', async () => {
+  const bad = validApp['compose.yaml']
     .replace('proxy / http', 'cgi / http')
     .replace('peer_port: 2222', 'peer_port: 0')
     .replace('5m', 'often');
-  const dir = await folder('bad', { ...good, 'compose.yaml': bad });
+  const dir = await createApp('bad', { ...validApp, 'compose.yaml': bad });
   const { stdout, exitCode } = await check([dir, '--repo', 'https://git.example.com', '--branch', 'x']);
   expect(exitCode).toBe(1);
   expect(stdout.split('\n')).toEqual([
@@ -213,29 +213,29 @@ test('all problems at once, with 1', async () => {
 });
 
 test.each<[string, Record<string, string>, RegExp]>([
-  ['no compose file', {}, /There is no compose file in .*compose\.yaml/],
+  ['a missing compose file', {}, /There is no compose file in .*compose\.yaml/],
   [
-    'one that is no YAML',
+    'a compose file that is not YAML',
     { 'compose.yaml': 'services: [' },
     /compose\.yaml is not a valid compose file: .*\n {6}.*line 1/,
   ],
   [
-    'one with a missing variable',
+    'a compose file with an unset required variable',
     { 'compose.yaml': `services: { a: { image: "\${NOT_THERE:?is needed}" } }` },
     /NOT_THERE is missing a value: is needed/,
   ],
-])('%s is a problem', async (name, files, message) => {
-  const dir = await folder(name.replaceAll(' ', '-'), files);
+])('reports %s as a problem', async (name, files, message) => {
+  const dir = await createApp(name.replaceAll(' ', '-'), files);
   const { stdout, exitCode } = await check([dir], { NOT_THERE: "the caller's" });
   expect({ stdout, exitCode }).toEqual({ stdout: expect.stringMatching(message), exitCode: 1 });
 });
 
-test('what cannot be checked ends with 2', async () => {
+test('exits with 2 if the directory or compose is missing, and with 64 for --repo without --branch', async () => {
   expect(await check([join(root, 'nowhere')])).toMatchObject({
     exitCode: 2,
     stderr: expect.stringContaining(`The directory ${join(root, 'nowhere')} does not exist.`),
   });
-  const dir = await folder('fine', good);
+  const dir = await createApp('fine', validApp);
   expect(await check([dir], { PATH: root })).toMatchObject({
     exitCode: 2,
     stderr: expect.stringMatching(/`docker compose` is not available\.\n.*Docker Engine is not required/),
@@ -246,10 +246,13 @@ test('what cannot be checked ends with 2', async () => {
   });
 });
 
-test("what a tenant may not have, by limits of the command's own", async () => {
-  const dir = await folder('tenant', {
-    ...good,
-    'compose.yaml': good['compose.yaml'].replace('    volumes: [', '    privileged: true\n    volumes: ['),
+test('checks an app against the tenant rules and the limits given as flags', async () => {
+  const dir = await createApp('tenant', {
+    ...validApp,
+    'compose.yaml': validApp['compose.yaml'].replace(
+      '    volumes: [',
+      '    privileged: true\n    volumes: [',
+    ),
   });
   const limits = ['--domain', '*.example.com', '--ports', '2222', '--memory', '256M'];
   const { stdout, exitCode } = await check([dir, '--as', 'tenant', ...limits]);
@@ -263,8 +266,8 @@ test("what a tenant may not have, by limits of the command's own", async () => {
       /^ {2}With this release, your apps would exceed your limits: they could use 512 MiB of memory \(limit: 256 MiB\)/,
     ),
   ]);
-  const alone = await check([dir, '--ports', '2222']);
-  expect(alone).toMatchObject({
+  const withoutTenant = await check([dir, '--ports', '2222']);
+  expect(withoutTenant).toMatchObject({
     exitCode: 64,
     stderr: expect.stringContaining('`--ports` requires `--as tenant`'),
   });

@@ -9,24 +9,24 @@ import { at, certificates, covey, messages, plan, shop, start, useCertificates }
 
 useCertificates();
 
-const timeless = (stdout: string) => stdout.replace(/\[ *[\d.]+s\]/g, '[time]');
+const withoutTimes = (stdout: string) => stdout.replace(/\[ *[\d.]+s\]/g, '[time]');
 
 describe('deploy', () => {
-  async function deploying() {
+  async function startDeployPeer() {
     const requests: DeployRequest[] = [];
-    const served = await start({
+    const peer = await start({
       async *Deploy(request) {
         requests.push(request);
         yield* request.planOnly ? messages.slice(0, 1) : messages;
       },
     });
-    return { served, requests };
+    return { served: peer, requests };
   }
 
   test('sends all options and prints the plan, the steps and the outcome', async () => {
-    const { served, requests } = await deploying();
+    const { served: peer, requests } = await startDeployPeer();
     const options = ['--master', 'node1', '--slave', 'node2', '--update', '--wait', '--request-id', 'id-1'];
-    const { stdout, stderr, exitCode } = await covey(['deploy', ...shop, ...options, ...at(served)]);
+    const { stdout, stderr, exitCode } = await covey(['deploy', ...shop, ...options, ...at(peer)]);
     expect({ stderr, exitCode }).toEqual({ stderr: '', exitCode: 0 });
     expect(requests).toEqual([
       {
@@ -44,7 +44,7 @@ describe('deploy', () => {
         trial: null,
       },
     ]);
-    expect(timeless(stdout).split('\n')).toEqual([
+    expect(withoutTimes(stdout).split('\n')).toEqual([
       'Plan: deploy shop_master.ddb14',
       '   1  node1  build',
       '      -- from here on, a failure no longer undoes the operation --',
@@ -56,66 +56,66 @@ describe('deploy', () => {
     ]);
   });
 
-  test('ends with the addresses of the site', async () => {
+  test("prints the app's URLs last, except with --plan", async () => {
     const app = { name: plan.app, urls: ['https://shop.example.com', 'http://shop.example.com'] };
-    const served = await start({
+    const peer = await start({
       Apps: async () => ({ apps: [{ name: 'blog', urls: ['https://blog'] }, app] }),
       async *Deploy({ planOnly }) {
         yield* planOnly ? messages.slice(0, 1) : messages;
       },
     });
-    const { stdout } = await covey(['deploy', ...shop, ...at(served)]);
+    const { stdout } = await covey(['deploy', ...shop, ...at(peer)]);
     expect(stdout.split('\n').slice(-2)).toEqual(app.urls);
-    const planned = await covey(['deploy', ...shop, '--plan', ...at(served)]);
+    const planned = await covey(['deploy', ...shop, '--plan', ...at(peer)]);
     expect(planned.stdout).not.toContain('https://');
   });
 
-  test('has what a build writes only where it fails, or with --verbose', async () => {
+  test('prints build output only on failure or with --verbose', async () => {
     const step = { id: 'build@node1', node: 'node1', title: 'build', percent: -1 };
-    const said = ['Step 1', 'Step 2', 'no such package'];
-    const served = await start({
+    const buildOutput = ['Step 1', 'Step 2', 'no such package'];
+    const peer = await start({
       async *Deploy() {
-        for (const detail of said) yield { step: { ...step, state: 'RUNNING', detail } };
-        const message = `docker compose build failed (exit code 1):\n${said.join('\n')}`;
+        for (const detail of buildOutput) yield { step: { ...step, state: 'RUNNING', detail } };
+        const message = `docker compose build failed (exit code 1):\n${buildOutput.join('\n')}`;
         yield { step: { ...step, state: 'FAILED', detail: message } };
         throw new CoveyError('failed', `build on node1: ${message}`);
       },
     });
     const failed = '[time] node1  build  failed: docker compose build failed (exit code 1):';
-    const { stdout, stderr } = await covey(['deploy', ...shop, ...at(served)]);
-    expect(timeless(stdout)).toBe(failed);
-    expect(stderr.split('\n').slice(1)).toEqual(said);
-    const all = await covey(['deploy', ...shop, '--verbose', ...at(served)]);
-    const running = said.map((detail) => `[time] node1  build  running: ${detail}`);
-    expect(timeless(all.stdout).split('\n')).toEqual([...running, failed]);
+    const { stdout, stderr } = await covey(['deploy', ...shop, ...at(peer)]);
+    expect(withoutTimes(stdout)).toBe(failed);
+    expect(stderr.split('\n').slice(1)).toEqual(buildOutput);
+    const verbose = await covey(['deploy', ...shop, '--verbose', ...at(peer)]);
+    const running = buildOutput.map((detail) => `[time] node1  build  running: ${detail}`);
+    expect(withoutTimes(verbose.stdout).split('\n')).toEqual([...running, failed]);
   });
 
-  test('names no node where none is given: the app stays where it is', async () => {
-    const { served, requests } = await deploying();
-    expect((await covey(['deploy', ...shop, ...at(served)])).exitCode).toBe(0);
+  test('sends no master or slave if none is given, so that the app stays on its nodes', async () => {
+    const { served: peer, requests } = await startDeployPeer();
+    expect((await covey(['deploy', ...shop, ...at(peer)])).exitCode).toBe(0);
     expect(requests).toMatchObject([{ master: '', slave: '' }]);
   });
 
-  test('says at the end that the slave has gone', async () => {
-    const served = await start({
+  test('warns at the end if the app no longer has a slave', async () => {
+    const peer = await start({
       async *Deploy() {
         yield { outcome: { app: 'shop', generation: 7, formerSlave: 'node2' } };
       },
     });
-    const { stdout } = await covey(['deploy', ...shop, '--master', 'node1', ...at(served)]);
+    const { stdout } = await covey(['deploy', ...shop, '--master', 'node1', ...at(peer)]);
     expect(stdout).toMatch(/warning: node2 is no longer the slave\. The app has no slave/);
   });
 
-  test('--plan asks for the plan only', async () => {
-    const { served, requests } = await deploying();
-    const { stdout } = await covey(['deploy', ...shop, '--master', 'node1', '--plan', ...at(served)]);
+  test('requests only the plan with --plan', async () => {
+    const { served: peer, requests } = await startDeployPeer();
+    const { stdout } = await covey(['deploy', ...shop, '--master', 'node1', '--plan', ...at(peer)]);
     expect(requests).toMatchObject([{ planOnly: true, slave: '', update: false }]);
     expect(stdout.split('\n')).toHaveLength(4);
   });
 
-  test('--json writes one object a line', async () => {
-    const { served } = await deploying();
-    const { stdout } = await covey(['deploy', ...shop, '--master', 'node1', '--json', ...at(served)]);
+  test('prints one JSON object per line with --json', async () => {
+    const { served: peer } = await startDeployPeer();
+    const { stdout } = await covey(['deploy', ...shop, '--master', 'node1', '--json', ...at(peer)]);
     const lines = stdout.split('\n').map((line) => JSON.parse(line));
     expect(lines.map((line) => Object.keys(line))).toEqual([
       ['plan'],
@@ -127,16 +127,16 @@ describe('deploy', () => {
     expect(lines[1]).toMatchObject({ step: { state: 'RUNNING', percent: 40 } });
   });
 
-  test('Ctrl-C cancels it on the peer, and says so', async () => {
-    const ended = Promise.withResolvers<CoveyError>();
-    const served = await start({
+  test('cancels the operation on the peer and exits with 130 on Ctrl-C', async () => {
+    const abortReason = Promise.withResolvers<CoveyError>();
+    const peer = await start({
       async *Deploy(_, { signal }) {
         yield { plan };
         await new Promise((resolve) => signal.addEventListener('abort', resolve));
-        ended.resolve(signal.reason);
+        abortReason.resolve(signal.reason);
       },
     });
-    const running = covey(['deploy', ...shop, '--master', 'node1', ...at(served)]);
+    const running = covey(['deploy', ...shop, '--master', 'node1', ...at(peer)]);
     const [line] = await running
       .iterable()
       [Symbol.asyncIterator]()
@@ -144,7 +144,7 @@ describe('deploy', () => {
       .then(({ value }) => [value]);
     expect(line).toBe('Plan: deploy shop_master.ddb14');
     running.kill('SIGINT');
-    expect(await ended.promise).toMatchObject({ code: 'cancelled' });
+    expect(await abortReason.promise).toMatchObject({ code: 'cancelled' });
     expect(await running).toMatchObject({ exitCode: 130, stderr: 'covey: Interrupted.' });
   });
 });
@@ -153,28 +153,31 @@ describe('errors', () => {
   test.each([
     ['locked', 75],
     ['failed', 2],
-  ] as const)('%s exits with %i, message and hint on standard error', async (code, exitCode) => {
-    const served = await start({
-      Apps: () => Promise.reject(new CoveyError(code, 'it is so — here', { hint: 'do that' })),
-    });
-    expect(await covey(['apps', ...at(served)])).toMatchObject({
-      exitCode,
-      stdout: '',
-      stderr: 'covey: it is so — here\ndo that',
-    });
-  });
+  ] as const)(
+    'the error code %s exits with %i and prints the message and the hint to stderr',
+    async (code, exitCode) => {
+      const peer = await start({
+        Apps: () => Promise.reject(new CoveyError(code, 'it is so — here', { hint: 'do that' })),
+      });
+      expect(await covey(['apps', ...at(peer)])).toMatchObject({
+        exitCode,
+        stdout: '',
+        stderr: 'covey: it is so — here\ndo that',
+      });
+    },
+  );
 
-  test('a failure midway keeps what was printed, and is not tried elsewhere', async () => {
+  test('a failure during an operation keeps the printed output and is not retried on another peer', async () => {
     let calls = 0;
-    const served = await start({
+    const peer = await start({
       async *Deploy() {
         calls++;
         yield { plan };
         throw new CoveyError('unavailable', 'git does not answer');
       },
     });
-    const twice = [...at(served), ...at(served)];
-    const result = await covey(['deploy', ...shop, '--master', 'node1', ...twice]);
+    const samePeerTwice = [...at(peer), ...at(peer)];
+    const result = await covey(['deploy', ...shop, '--master', 'node1', ...samePeerTwice]);
     expect(result).toMatchObject({ exitCode: 69, stderr: 'covey: git does not answer' });
     expect(result.stdout).toContain('Plan: deploy');
     expect(calls).toBe(1);
@@ -185,7 +188,7 @@ describe('errors', () => {
     [['deploy', 'repo', '--master', 'x'], /missing required argument 'branch'/],
     [['move', 'shop'], /required option '--to/],
     [['maintenance', 'maybe', 'x'], /Allowed choices are on, off/],
-  ])('%j is a wrong command line', async (args, message) => {
+  ])('the arguments %j exit with 64 and a usage error', async (args, message) => {
     const { exitCode, stderr } = await covey(args);
     expect(exitCode).toBe(64);
     expect(stderr).toMatch(message);
@@ -200,19 +203,19 @@ describe('errors', () => {
       69,
       /ECONNREFUSED.*\nCheck that the peer is running, or select another one/,
     ],
-  ])('%j', async (args, code, message) => {
+  ])('the arguments %j fail with the expected exit status and message', async (args, code, message) => {
     const { exitCode, stderr } = await covey(args);
     expect({ exitCode, stderr }).toEqual({ exitCode: code, stderr: expect.stringMatching(message) });
   });
 });
 
-test('peers are tried in order until one is serving', async () => {
-  const away = await start({});
-  await away.stop(0);
+test('tries the peers in order until one is serving', async () => {
+  const stopped = await start({});
+  await stopped.stop(0);
   const starting = await start({});
   starting.setServing(false);
-  const served = await start({ Apps: async () => ({}) });
-  const peers = [away, starting, served].map(({ port }) => `127.0.0.1:${port}`);
+  const peer = await start({ Apps: async () => ({}) });
+  const peers = [stopped, starting, peer].map(({ port }) => `127.0.0.1:${port}`);
   expect(await covey(['apps'], { COVEY_PEERS: peers.join(',') })).toMatchObject({
     exitCode: 0,
     stdout: 'No apps.',
@@ -224,39 +227,39 @@ test('peers are tried in order until one is serving', async () => {
   );
 });
 
-test('destroy --yes runs at once', async () => {
+test('destroy --yes runs without asking for confirmation', async () => {
   const requests: unknown[] = [];
-  const served = await start({
+  const peer = await start({
     async *Destroy(request) {
       requests.push(request);
       yield { outcome: { app: 'shop', generation: 7 } };
     },
   });
-  const { stdout, exitCode } = await covey(['destroy', ...shop, '--yes', ...at(served)]);
+  const { stdout, exitCode } = await covey(['destroy', ...shop, '--yes', ...at(peer)]);
   expect(exitCode).toBe(0);
   expect(stdout).toContain('shop: done');
   expect(requests).toMatchObject([{ repo: shop[0], branch: 'master', planOnly: false }]);
 });
 
-test('maintenance tells the peer', async () => {
+test('maintenance on and off send the request to the peer', async () => {
   const requests: unknown[] = [];
-  const served = await start({
+  const peer = await start({
     Maintenance: async (request) => {
       requests.push(request);
       return {};
     },
   });
-  expect(await covey(['maintenance', 'on', 'shop', ...at(served)])).toMatchObject({
+  expect(await covey(['maintenance', 'on', 'shop', ...at(peer)])).toMatchObject({
     stdout: 'shop: maintenance on',
   });
-  await covey(['maintenance', 'off', 'shop', ...at(served)]);
+  await covey(['maintenance', 'off', 'shop', ...at(peer)]);
   expect(requests).toEqual([
     { app: 'shop', on: true },
     { app: 'shop', on: false },
   ]);
 });
 
-test('ca init and issue make what the others use', async () => {
+test('ca init and ca issue create certificates, and ca issue overwrites them only with --force', async () => {
   const dir = certificates.dir('fresh');
   expect(await covey(['ca', 'init', '--dir', dir])).toMatchObject({ exitCode: 0 });
   const issue = [
@@ -282,19 +285,19 @@ test('ca init and issue make what the others use', async () => {
   await expect(initCa({ dir })).rejects.toMatchObject({ code: 'conflict' });
 });
 
-test('help has every verb, and the exit codes', async () => {
+test('--help lists every command and the exit statuses, and --version prints the version', async () => {
   const help = await covey(['--help']);
   expect(help).toMatchObject({ exitCode: 0 });
   expect(help.stdout).toContain('Exit status:');
   for (const name of commandNames) expect(help.stdout).toMatch(new RegExp(`^ {2}${name} `, 'm'));
-  for (const verb of ['deploy', 'ca issue']) {
-    const { stdout } = await covey([...verb.split(' '), '--help']);
+  for (const command of ['deploy', 'ca issue']) {
+    const { stdout } = await covey([...command.split(' '), '--help']);
     expect(stdout).toMatch(/Examples?:\n {2}covey /);
   }
   expect((await covey(['--version'])).stdout).toBe(version);
 });
 
-test('a folder of certificates that is none is named', async () => {
+test('names the file in the error if the TLS directory is not a directory', async () => {
   const failed = await covey(['apps'], { COVEY_TLS_DIR: '/dev/null/tls' });
   expect(failed).toMatchObject({
     exitCode: 2,

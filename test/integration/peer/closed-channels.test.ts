@@ -6,48 +6,55 @@ import { peerMethods } from '../../../src/rpc/proto.ts';
 import { createCleanup, createStallingProxy, startServer } from './support.ts';
 
 const times = { connect: 300, greeting: 300, keepalive: 100, keepaliveTimeout: 200 };
-/** What runs takes some pings longer than the connection is kept. */
-const SOME_PINGS = 6 * times.keepalive;
+/**
+ * The duration of a slow handler, which spans several keepalive pings after the connection is
+ * closed.
+ */
+const SEVERAL_PINGS_MS = 6 * times.keepalive;
 
 const cleanup = createCleanup();
 afterEach(() => cleanup.run());
 
-/** The pool of a node, and how it reaches node1 through a proxy. */
-async function pool(given: Partial<Handlers['Peer']>) {
-  const served = await startServer(undefined, { Peer: given });
-  cleanup.add(() => served.stop(0));
-  const proxy = await createStallingProxy(served.port);
+/** Returns a node's connection pool and its connection to node1, which goes through a proxy. */
+async function createPool(handlers: Partial<Handlers['Peer']>) {
+  const server = await startServer(undefined, { Peer: handlers });
+  cleanup.add(() => server.stop(0));
+  const proxy = await createStallingProxy(server.port);
   cleanup.add(proxy.close);
   const channels = createChannels({ tls: undefined, times });
   cleanup.add(() => channels.close());
   const connection = channels.to({ name: 'node1', address: '127.0.0.1', port: proxy.port });
-  const isClosed = () => vi.waitFor(() => expect(proxy.open()).toBe(0), { timeout: 2_000 });
-  return { channels, connection, proxy, isClosed };
+  const waitUntilClosed = () => vi.waitFor(() => expect(proxy.open()).toBe(0), { timeout: 2_000 });
+  return { channels, connection, proxy, isClosed: waitUntilClosed };
 }
 
-describe('what runs on a connection that is closed', () => {
-  test('is a call: it gets its answer, and then the connection goes', async () => {
-    const begun = Promise.withResolvers<void>();
-    const { channels, connection, isClosed } = await pool({
+describe('closing a connection that is in use', () => {
+  test('lets a running call finish and then closes the socket', async () => {
+    const started = Promise.withResolvers<void>();
+    const {
+      channels,
+      connection,
+      isClosed: waitUntilClosed,
+    } = await createPool({
       Leave: async () => {
-        begun.resolve();
-        await pause(SOME_PINGS);
+        started.resolve();
+        await pause(SEVERAL_PINGS_MS);
         return { node: 'node1' };
       },
     });
-    const answer = connection.call(peerMethods.Leave, {});
-    await begun.promise;
+    const response = connection.call(peerMethods.Leave, {});
+    await started.promise;
     channels.keep([]);
-    expect(await answer).toEqual({ node: 'node1' });
-    await isClosed();
+    expect(await response).toEqual({ node: 'node1' });
+    await waitUntilClosed();
   });
 
-  test('is a stream, whose channel was given up since another call got no answer: it goes on to its end', async () => {
-    const { connection, channels, proxy } = await pool({
+  test('lets a stream finish if its channel was discarded because another call timed out', async () => {
+    const { connection, channels, proxy } = await createPool({
       Hello: (_request, { signal }) => pause(60_000, {}, { signal }),
       async *RunStep() {
         yield { detail: 'begun' };
-        await pause(SOME_PINGS);
+        await pause(SEVERAL_PINGS_MS);
         yield { detail: 'done' };
       },
     });
@@ -61,19 +68,24 @@ describe('what runs on a connection that is closed', () => {
     await vi.waitFor(() => expect(proxy.open()).toBe(0), { timeout: 2_000 });
   });
 
-  test('ends soon where nobody answers any more', async () => {
-    const begun = Promise.withResolvers<void>();
-    const { channels, connection, proxy, isClosed } = await pool({
+  test('fails a running call quickly if the peer stops responding', async () => {
+    const started = Promise.withResolvers<void>();
+    const {
+      channels,
+      connection,
+      proxy,
+      isClosed: waitUntilClosed,
+    } = await createPool({
       Leave: async (_request, { signal }) => {
-        begun.resolve();
+        started.resolve();
         return await pause(60_000, {}, { signal });
       },
     });
-    const answer = connection.call(peerMethods.Leave, {});
-    await begun.promise;
+    const response = connection.call(peerMethods.Leave, {});
+    await started.promise;
     channels.keep([]);
     proxy.stall();
-    await expect(answer).rejects.toMatchObject({ code: 'unavailable' });
-    await isClosed();
+    await expect(response).rejects.toMatchObject({ code: 'unavailable' });
+    await waitUntilClosed();
   });
 });

@@ -17,38 +17,38 @@ const nodes = [
   { name: 'node1', state: 'alive' },
   { name: 'node2', state: 'failed' },
 ];
-const answering = () => start({ Apps: async () => ({ apps }), Nodes: async () => ({ nodes }) });
+const startPeerWithApps = () => start({ Apps: async () => ({ apps }), Nodes: async () => ({ nodes }) });
 
 describe('covey complete', () => {
-  test('asks the peer that the line names', async () => {
-    const served = await answering();
-    const { stdout } = await covey(['complete', '--', ...at(served), 'volumes', 'shop']);
+  test('completes app and node names from the peer given on the command line', async () => {
+    const fakePeer = await startPeerWithApps();
+    const { stdout } = await covey(['complete', '--', ...at(fakePeer), 'volumes', 'shop']);
     expect(stdout).toBe('shop_master.ddb14\ton node1\nshop_qualif.4f94d\ton node2');
-    const equals = await covey(['complete', '--', 'deploy', ...at(served), '--master=no']);
+    const equals = await covey(['complete', '--', 'deploy', ...at(fakePeer), '--master=no']);
     expect(equals.stdout).toBe('--master=node1\talive\n--master=node2\tfailed');
-    for (const verb of ['logs', 'exec']) {
-      const named = await covey(['complete', '--', verb, ...at(served), '--node', 'node2']);
+    for (const command of ['logs', 'exec']) {
+      const named = await covey(['complete', '--', command, ...at(fakePeer), '--node', 'node2']);
       expect(named.stdout).toBe('node2\tfailed');
     }
   });
 
   test.each([
-    ['nobody answers', ['--peer', '127.0.0.1:1']],
-    ['certificates are not there', ['--tls-dir', '/nowhere']],
-    ['the line is wrong before', ['--peer', 'a:b']],
-  ])('says nothing where %s', async (_, options) => {
+    ['the peer is unreachable', ['--peer', '127.0.0.1:1']],
+    ['the certificates are missing', ['--tls-dir', '/nowhere']],
+    ['an earlier argument is invalid', ['--peer', 'a:b']],
+  ])('prints nothing if %s', async (_, options) => {
     const silent = { exitCode: 0, stdout: '', stderr: '' };
     expect(await covey(['complete', '--', ...options, 'volumes', ''])).toMatchObject(silent);
   });
 
-  test('says nothing where the peer refuses', async () => {
-    const served = await start({});
-    const result = await covey(['complete', '--', ...at(served), 'volumes', '']);
+  test('prints nothing if the peer returns an error', async () => {
+    const fakePeer = await start({});
+    const result = await covey(['complete', '--', ...at(fakePeer), 'volumes', '']);
     expect(result).toMatchObject({ exitCode: 0, stdout: '', stderr: '' });
   });
 });
 
-describe('bash', () => {
+describe('bash completion', () => {
   let bin: string;
   beforeAll(async () => {
     bin = certificates.dir('bin');
@@ -57,9 +57,9 @@ describe('bash', () => {
     await chmod(`${bin}/covey`, 0o755);
   });
 
-  /** What the tab key gives at the end of a line. */
+  /** Returns the completions that the Tab key offers at the end of `line`. */
   async function tab(line: string): Promise<string[]> {
-    // As bash calls it, words cut as bash cuts them.
+    // Calls the completion function as bash does, with the line split into words by bash.
     const script = `eval "$(covey completion bash)"
 COMP_LINE=$1 COMP_POINT=\${#1} COMP_WORDS=($1) COMP_CWORD=\${#COMP_WORDS[@]}
 $(complete -p covey | sed -E 's/.*-F ([^ ]+) .*/\\1/') covey '' ''
@@ -75,7 +75,7 @@ printf '%s\\n' "\${COMPREPLY[@]}"`;
     return stdout.split('\n');
   }
 
-  test('completes verbs, options, choices and folders', async () => {
+  test('completes commands, options, choices and paths', async () => {
     expect(await tab('covey s')).toEqual(['status', 'secret', 'snapshot', 'snapshots']);
     expect(await tab('covey deploy --m')).toEqual(['--master']);
     expect(await tab('covey maintenance ')).toEqual(['on', 'off']);
@@ -85,9 +85,9 @@ printf '%s\\n' "\${COMPREPLY[@]}"`;
     );
   });
 
-  test('completes names, and what stands behind ":" and "=", where bash cuts words', async () => {
-    const served = await answering();
-    const [option, peer] = at(served);
+  test('completes names on lines that contain ":" and "=", where bash splits words', async () => {
+    const fakePeer = await startPeerWithApps();
+    const [option, peer] = at(fakePeer);
     expect(await tab(`covey ${option} ${peer} volumes blog`)).toEqual(['blog_master.c83c5']);
     expect(await tab(`covey ${option} ${peer} deploy repo main --master=`)).toEqual(['node1', 'node2']);
   });
@@ -96,14 +96,15 @@ printf '%s\\n' "\${COMPREPLY[@]}"`;
 describe.each([
   ['zsh', '-n'],
   ['fish', '--no-execute'],
-])('%s', (shell, onlyParse) => {
+])('%s completion', (shell, parseOnlyFlag) => {
   beforeAll(() => aptInstall([shell]), 300_000);
 
-  test('its script can be read', async () => {
+  test('prints a script that the shell can parse', async () => {
     const { stdout } = await covey(['completion', shell]);
     const file = certificates.dir(`covey.${shell}`);
-    // As a file: fish reads nothing from the kind of pipe that Node makes.
+    // The script is passed as a file, because fish cannot read from the kind of pipe that Node.js
+    // creates.
     await writeFile(file, stdout);
-    await execa(shell, [onlyParse, file]);
+    await execa(shell, [parseOnlyFlag, file]);
   });
 });

@@ -33,7 +33,7 @@ const members: Member[] = Object.entries(NODES).map(([name, address]) => ({
   server: true,
 }));
 
-let folder: string;
+let directory: string;
 let disk: BtrfsMount;
 let consul: TestConsul;
 let proxies: Node;
@@ -43,7 +43,7 @@ let alice: TlsMaterial;
 const cleanup = createCleanup();
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'covey-doctor-'));
+  directory = await mkdtemp(join(tmpdir(), 'covey-doctor-'));
   disk = await makeBtrfs('20G');
   consul = await startConsul();
   proxies = await startNode();
@@ -57,13 +57,16 @@ afterAll(async () => {
   await proxies?.dispose();
   await consul?.stop();
   await disk?.dispose();
-  await rm(folder, { recursive: true, force: true });
+  await rm(directory, { recursive: true, force: true });
 });
 
-/** The settings of a node whose parts are those of this test, or, with `broken`, are not there. */
+/**
+ * Returns the settings of a node that uses this test's services. With `broken`, they point to
+ * services that do not exist.
+ */
 function settingsOf(name: 'node1' | 'node2', broken: boolean) {
   const dir = certificates.dir(name);
-  const nowhere = join(folder, 'nowhere');
+  const nowhere = join(directory, 'nowhere');
   const settings = broken
     ? { state: nowhere, run: nowhere, docker: { socket: `${nowhere}/docker.sock` }, consul: { port: 1 } }
     : { ...proxies.settings, consul: { port: consul.port } };
@@ -74,14 +77,14 @@ function settingsOf(name: 'node1' | 'node2', broken: boolean) {
         node: name,
         tls: { ca: join(dir, 'ca.pem'), cert: join(dir, 'node.pem'), key: join(dir, 'node.key') },
         store: disk.path,
-        driver: { pluginDir: folder },
-        git: { ssh: join(folder, 'ssh') },
+        driver: { pluginDir: directory },
+        git: { ssh: join(directory, 'ssh') },
         ...settings,
       }),
   });
 }
 
-/** A peer that examines itself by its real doctor; gives its port. */
+/** Starts a peer that runs the real doctor checks. Returns its port. */
 async function startPeer(name: 'node1' | 'node2', port: number, broken = false): Promise<number> {
   const channels = createChannels({ tls: tls[name] });
   cleanup.add(() => channels.close());
@@ -89,29 +92,30 @@ async function startPeer(name: 'node1' | 'node2', port: number, broken = false):
   const client = createConsulClient(config.consul);
   cleanup.add(() => client.close());
   const real = createMembers(client);
-  // The other nodes are on this machine; what Consul itself says is asked of the real one.
-  const others = broken ? real : { ...real, list: async () => members };
-  const given = {
+  // The member list is faked, because the other nodes run on this machine. All other queries go to
+  // the real Consul.
+  const memberSource = broken ? real : { ...real, list: async () => members };
+  const checkDeps = {
     config,
     tls: tls[name],
     engine: makeEngine({ socket: config.docker.socket }),
     compose: makeCompose({ socket: config.docker.socket }),
     store: await openStore(disk.path),
     consul: client,
-    members: others,
+    members: memberSource,
     certificates: { roots: async () => ({ isSeen: !broken, own: 'AB:CD', agreed: 'AB:CD' }) },
   };
-  let listening = port;
+  let peerPort = port;
   const peers = () =>
     createPeerClients({
       channels,
-      port: listening,
+      port: peerPort,
       address: async (node) => NODES[node as keyof typeof NODES],
     });
   const examine = (signal: AbortSignal) =>
     examiner({
-      ...given,
-      config: { ...config, listen: { port: listening } },
+      ...checkDeps,
+      config: { ...config, listen: { port: peerPort } },
       peer: peers(),
     })(signal);
   const deps = {
@@ -120,7 +124,7 @@ async function startPeer(name: 'node1' | 'node2', port: number, broken = false):
     bounds: { acknowledge: 1, hold: 1, observe: 1, examine: 8_000, undo: 1 },
     examine,
   };
-  const served = await startServer(
+  const server = await startServer(
     tls[name],
     {
       Cluster: { Doctor: (request, call) => doctor({ ...deps, peer: peers() })(request, call) },
@@ -131,12 +135,12 @@ async function startPeer(name: 'node1' | 'node2', port: number, broken = false):
     },
     { config: { listen: { host: NODES[name], port }, insecure: false } },
   );
-  cleanup.add(() => served.stop(0));
-  listening = served.port;
-  return listening;
+  cleanup.add(() => server.stop(0));
+  peerPort = server.port;
+  return peerPort;
 }
 
-async function ask(port: number, request: { node?: string; all?: boolean }): Promise<Finding[]> {
+async function runDoctor(port: number, request: { node?: string; all?: boolean }): Promise<Finding[]> {
   const connection = connect({ host: '127.0.0.1', port }, { tls: alice });
   cleanup.add(() => connection.close());
   return (await connection.call(clusterMethods.Doctor, request, { deadline: 20_000 })).findings;
@@ -144,25 +148,26 @@ async function ask(port: number, request: { node?: string; all?: boolean }): Pro
 
 const states = (findings: Finding[]) =>
   Object.fromEntries(findings.map(({ check, state }) => [check, state]));
-const of = (findings: Finding[], check: string) => findings.find((finding) => finding.check === check);
+const findingFor = (findings: Finding[], check: string) =>
+  findings.find((finding) => finding.check === check);
 
-describe('a node', () => {
-  it('is examined with what is really there', async () => {
+describe('the doctor on one node', () => {
+  it('reports the state of the real store, Docker, Consul, proxies and other peers', async () => {
     const config = renderHaproxy({ node: 'node1', members, apps: [] });
     await proxies.haproxy.apply({ config, map: new Map() }, AbortSignal.timeout(20_000));
     const store = await openStore(disk.path);
     const driver = await serveDriver(
       'anybox/buttervolume:latest',
       volumeDriver({ store, log: logger, mayMount: async () => undefined, mayCreate: async () => undefined }),
-      { folder },
+      { folder: directory },
     );
     cleanup.add(() => driver.close());
     const port = await startPeer('node1', 0);
     await startPeer('node2', port);
 
-    const found = await ask(port, {});
-    expect(found.every(({ node }) => node === 'node1')).toBe(true);
-    expect(states(found)).toMatchObject({
+    const results = await runDoctor(port, {});
+    expect(results.every(({ node }) => node === 'node1')).toBe(true);
+    expect(states(results)).toMatchObject({
       store: 'ok',
       'store space': 'ok',
       'store subvolume': 'ok',
@@ -182,90 +187,97 @@ describe('a node', () => {
       'caddy version': 'ok',
       git: 'ok',
     });
-    // node3 is a member that nobody has started, and the clock of node2 is ahead.
-    expect(of(found, 'peers')).toMatchObject({
+    // node3 is a member that was never started, and node2's clock is ahead.
+    expect(findingFor(results, 'peers')).toMatchObject({
       state: 'error',
       found: expect.stringMatching(/^node3 is unreachable on port \d+: .*ECONNREFUSED/),
     });
-    expect(of(found, 'clock')).toMatchObject({
+    expect(findingFor(results, 'clock')).toMatchObject({
       state: 'warning',
       found: expect.stringMatching(/^node2 is [45]\.\d{3} s ahead/),
     });
-    // This test has not the ports of a node: nobody, or another program, has them. Its own it has.
-    expect(of(found, 'haproxy network')).toMatchObject({ state: 'error' });
-    expect(of(found, 'ports')).toMatchObject({
+    // The standard ports of a node are unused here or belong to other programs. Only the peer's own
+    // port passes the check.
+    expect(findingFor(results, 'haproxy network')).toMatchObject({ state: 'error' });
+    expect(findingFor(results, 'ports')).toMatchObject({
       state: 'error',
       found: expect.not.stringContaining(String(port)),
     });
   });
 
-  it('says what is wrong, and how to mend it', async () => {
+  it('reports each fault with a hint on how to fix it', async () => {
     const key = join(certificates.dir('node1'), 'node.key');
     await chmod(key, 0o644);
     cleanup.add(() => chmod(key, 0o600));
     await proxies.kill('caddy');
     cleanup.add(() => proxies.start('caddy'));
-    const written = await readFile(proxies.haproxyConfig, 'utf8');
-    await writeFile(proxies.haproxyConfig, `${written}# by hand\n`);
-    cleanup.add(() => writeFile(proxies.haproxyConfig, written));
-    const cut = join(disk.path, 'snapshots/.incoming-cut');
-    for (const transfer of [cut, join(disk.path, 'snapshots/.incoming-running')]) {
+    const originalConfig = await readFile(proxies.haproxyConfig, 'utf8');
+    await writeFile(proxies.haproxyConfig, `${originalConfig}# by hand\n`);
+    cleanup.add(() => writeFile(proxies.haproxyConfig, originalConfig));
+    const interrupted = join(disk.path, 'snapshots/.incoming-cut');
+    for (const transfer of [interrupted, join(disk.path, 'snapshots/.incoming-running')]) {
       await mkdir(transfer);
       cleanup.add(() => rmdir(transfer));
     }
     const dayBefore = new Date(Date.now() - 25 * 60 * 60_000);
-    await utimes(cut, dayBefore, dayBefore);
+    await utimes(interrupted, dayBefore, dayBefore);
     const port = await startPeer('node1', 0);
-    const found = await ask(port, {});
-    expect(of(found, 'haproxy configuration')).toMatchObject({
+    const results = await runDoctor(port, {});
+    expect(findingFor(results, 'haproxy configuration')).toMatchObject({
       state: 'error',
       found: 'haproxy.cfg on disk was edited manually',
     });
-    expect(of(found, 'store leftovers')).toMatchObject({
+    expect(findingFor(results, 'store leftovers')).toMatchObject({
       state: 'warning',
       found: 'leftovers from interrupted transfers: .incoming-cut',
     });
-    expect(of(found, 'certificate key')).toMatchObject({ state: 'error', hint: `Run \`chmod 600 ${key}\`.` });
-    expect(of(found, 'accounts')).toMatchObject({
+    expect(findingFor(results, 'certificate key')).toMatchObject({
+      state: 'error',
+      hint: `Run \`chmod 600 ${key}\`.`,
+    });
+    expect(findingFor(results, 'accounts')).toMatchObject({
       state: 'warning',
       found: expect.stringContaining(`${disk.path} is mounted without nosuid,nodev`),
       hint: expect.stringMatching(/^Run `chmod o= .*\. Run `chmod 600 \S+; mount -o remount,nosuid,nodev /),
     });
-    expect(of(found, 'caddy')).toMatchObject({
+    expect(findingFor(results, 'caddy')).toMatchObject({
       state: 'error',
       found: `${proxies.settings.caddyContainer} is exited`,
       hint: expect.stringContaining(`docker start ${proxies.settings.caddyContainer}`),
     });
-    expect(of(found, 'caddy version')).toMatchObject({ state: 'error' });
-    // the driver is not served in this test
-    expect(of(found, 'volume driver')).toMatchObject({
+    expect(findingFor(results, 'caddy version')).toMatchObject({ state: 'error' });
+    // The volume driver is not running in this test.
+    expect(findingFor(results, 'volume driver')).toMatchObject({
       state: 'error',
       hint: expect.stringMatching(/^Run `docker restart covey-peer`/),
     });
   });
 
-  it('that has nothing answers all the same, with an error for each', async () => {
+  it('still responds if all services are missing, with an error for each', async () => {
     const port = await startPeer('node1', 0, true);
-    const found = await ask(port, {});
-    expect(found.length).toBeGreaterThan(20);
+    const results = await runDoctor(port, {});
+    expect(results.length).toBeGreaterThan(20);
     for (const check of ['docker', 'consul', 'peers', 'clock', 'haproxy', 'caddy', 'ports', 'volume driver'])
-      expect(of(found, check), check).toMatchObject({ state: 'error', hint: expect.stringMatching(/\w/) });
-    expect(states(found)).toMatchObject({ store: 'ok', certificates: 'ok' });
+      expect(findingFor(results, check), check).toMatchObject({
+        state: 'error',
+        hint: expect.stringMatching(/\w/),
+      });
+    expect(states(results)).toMatchObject({ store: 'ok', certificates: 'ok' });
   });
 });
 
-it('another node, or all, are examined by their own peers; a silent one is a finding', async () => {
+it('each requested node is checked by its own peer, and an unreachable peer is reported as an error', async () => {
   const port = await startPeer('node1', 0);
   await startPeer('node2', port);
-  const one = await ask(port, { node: 'node2' });
-  expect(one.length).toBeGreaterThan(20);
-  expect(one.every(({ node }) => node === 'node2')).toBe(true);
-  const all = await ask(port, { all: true });
+  const ofNode2 = await runDoctor(port, { node: 'node2' });
+  expect(ofNode2.length).toBeGreaterThan(20);
+  expect(ofNode2.every(({ node }) => node === 'node2')).toBe(true);
+  const all = await runDoctor(port, { all: true });
   expect([...new Set(all.map(({ node }) => node))]).toEqual(['node1', 'node2', 'node3']);
   expect(all.filter(({ node }) => node === 'node3')).toMatchObject([
     { check: 'peer', state: 'error', found: expect.stringContaining('ECONNREFUSED') },
   ]);
-  await expect(ask(port, { node: 'node9' })).rejects.toMatchObject({
+  await expect(runDoctor(port, { node: 'node9' })).rejects.toMatchObject({
     code: 'not-found',
     hint: 'Run `covey nodes` to list the nodes.',
   });

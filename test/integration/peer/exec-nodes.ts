@@ -12,35 +12,35 @@ interface Options extends NonNullable<Parameters<typeof startNodes>[1]> {
   away?: string[];
 }
 
-/** The cluster, its app on node2, and an operator who asks node1. */
-export async function cluster({ away, ...options }: Options = {}) {
+/** Starts a cluster with the app on node2. The returned functions call node1 as an operator. */
+export async function cluster({ away: failedNodes, ...options }: Options = {}) {
   const { set, kv } = createRecords();
   set('node2');
   const logged: string[] = [];
   const { node1 } = await startNodes((node, peer) => {
     const logger = createLogger({ level: 'info', name: node }, { write: (line) => logged.push(line) });
     return {
-      Cluster: { Exec: exec({ kv, peer, members: members(away), logger }) },
+      Cluster: { Exec: exec({ kv, peer, members: members(failedNodes), logger }) },
       Peer: { ContainerExec: containerExec({ node, engine: engineOf(node), logger }) },
     };
   }, options);
   const open = (
     start: ExecStart,
-    inputs: (ended: AbortSignal) => AsyncIterable<ExecInput> = of(),
+    inputs: (finished: AbortSignal) => AsyncIterable<ExecInput> = of(),
     signal = new AbortController().signal,
   ) => {
-    const all = async function* (ended: AbortSignal) {
+    const requests = async function* (finished: AbortSignal) {
       yield { start: { app, ...start } };
-      yield* inputs(ended);
+      yield* inputs(finished);
     };
-    return node1.exchange(clusterMethods.Exec, all, { signal });
+    return node1.exchange(clusterMethods.Exec, requests, { signal });
   };
   return {
     set,
     open,
     node1,
     logged,
-    run: async (...given: Parameters<typeof open>) => result(open(...given)),
+    run: async (...args: Parameters<typeof open>) => result(open(...args)),
   };
 }
 
@@ -49,29 +49,29 @@ export const of = (...inputs: ExecInput[]) =>
     yield* inputs;
   };
 
-/** Input that does not end by itself. */
+/** Returns an input stream that sends `inputs` and then stays open until the call finishes. */
 export const held = (...inputs: ExecInput[]) =>
-  async function* (ended: AbortSignal): AsyncGenerator<ExecInput, void> {
+  async function* (finished: AbortSignal): AsyncGenerator<ExecInput, void> {
     yield* inputs;
-    await new Promise((resolve) => ended.addEventListener('abort', resolve));
+    await new Promise((resolve) => finished.addEventListener('abort', resolve));
   };
 
 export const sh = (script: string, ...args: string[]) => ['/bin/sh', '-c', script, 'sh', ...args];
 export const stdin = (text: string) => ({ stdin: Buffer.from(text) });
 
 export async function result(outputs: AsyncIterable<ExecOutput>) {
-  const all = { stdout: '', stderr: '', exitCode: -1 };
+  const collected = { stdout: '', stderr: '', exitCode: -1 };
   for await (const { output, stdout, stderr, exitCode } of outputs) {
-    if (output === 'stdout') all.stdout += stdout;
-    if (output === 'stderr') all.stderr += stderr;
-    if (output === 'exitCode') all.exitCode = exitCode ?? -1;
+    if (output === 'stdout') collected.stdout += stdout;
+    if (output === 'stderr') collected.stderr += stderr;
+    if (output === 'exitCode') collected.exitCode = exitCode ?? -1;
   }
-  return all;
+  return collected;
 }
 
-/** Reads on until it has been written. */
-export async function until(outputs: AsyncGenerator<ExecOutput>, wanted: string): Promise<void> {
-  for (let seen = ''; !seen.includes(wanted); ) {
+/** Reads the output until stdout contains `expected`. */
+export async function until(outputs: AsyncGenerator<ExecOutput>, expected: string): Promise<void> {
+  for (let seen = ''; !seen.includes(expected); ) {
     const { value, done } = await outputs.next();
     if (done) throw new Error(`it ended after ${seen}`);
     seen += value.stdout ?? '';

@@ -9,11 +9,11 @@ import { cluster, held, of, result, SLEEPER, sh, stdin, until } from './exec-nod
 
 useNodes();
 
-test('no operator may go past the node that he asks, and what he sends is not lost in its error', async () => {
+test('denies an operator direct access to Peer.ContainerExec, and passes on an error from the input stream', async () => {
   const { open, node1 } = await cluster();
   const start = { start: { app, argv: ['sh'] } };
-  const past = node1.exchange(peerMethods.ContainerExec, of(start), {});
-  await expect(past.next()).rejects.toMatchObject({
+  const direct = node1.exchange(peerMethods.ContainerExec, of(start), {});
+  await expect(direct.next()).rejects.toMatchObject({
     code: 'denied',
     message: 'alice (operator) may not call /covey.v1.Peer/ContainerExec.',
   });
@@ -25,8 +25,8 @@ test('no operator may go past the node that he asks, and what he sends is not lo
   await expect(result(broken)).rejects.toMatchObject({ code: 'failed', message: 'the disk is gone' });
 });
 
-describe('refused is', () => {
-  test('what leaves open which container', async () => {
+describe('exec fails', () => {
+  test('if the container is ambiguous, or the service or app does not exist', async () => {
     await startContainer('node2', 'web', SLEEPER);
     const db = await startContainer('node2', 'db', SLEEPER);
     const { run } = await cluster();
@@ -45,11 +45,11 @@ describe('refused is', () => {
     await expect(run({ argv, app: 'nope' })).rejects.toMatchObject({ message: 'There is no app nope.' });
   });
 
-  test('a container that does not run', async () => {
+  test('if the container is not running', async () => {
     const name = await startContainer('node2', 'web', 'exit 0');
     await run('docker', ['wait', name]);
-    const { run: ask } = await cluster();
-    await expect(ask({ argv: ['/bin/sh'] })).rejects.toMatchObject({
+    const { run: runExec } = await cluster();
+    await expect(runExec({ argv: ['/bin/sh'] })).rejects.toMatchObject({
       code: 'refused',
       message: `Cannot run the command, because no matching container is running on node2: ${name} is exited.`,
     });
@@ -57,12 +57,16 @@ describe('refused is', () => {
 
   test.each<[string, ExecStart, string]>([
     ['no program', { argv: [] }, 'Invalid exec request: argv'],
-    ['an empty program', { argv: [''] }, 'argv.0: must not be empty'],
-    ['a NUL', { argv: ['sh', 'a\0b'] }, 'argv.1: must not contain a NUL character'],
-    ['no variable', { argv: ['sh'], environment: ['A'] }, 'environment.0: must have the form NAME=value'],
-    ['no user', { argv: ['sh'], user: 'a b' }, 'user: must be a valid user name or ID'],
-    ['no size', { argv: ['sh'], size: { rows: 0, columns: 9 } }, 'size.rows: '],
-  ])('%s', async (_, start, message) => {
+    ['an empty program name', { argv: [''] }, 'argv.0: must not be empty'],
+    ['a NUL character in an argument', { argv: ['sh', 'a\0b'] }, 'argv.1: must not contain a NUL character'],
+    [
+      'a variable without a value',
+      { argv: ['sh'], environment: ['A'] },
+      'environment.0: must have the form NAME=value',
+    ],
+    ['an invalid user', { argv: ['sh'], user: 'a b' }, 'user: must be a valid user name or ID'],
+    ['an invalid terminal size', { argv: ['sh'], size: { rows: 0, columns: 9 } }, 'size.rows: '],
+  ])('if the request has %s', async (_, start, message) => {
     const { run } = await cluster();
     await expect(run(start)).rejects.toMatchObject({
       code: 'invalid',
@@ -72,16 +76,16 @@ describe('refused is', () => {
 
   test.each<[string, ExecInput, string]>([
     [
-      'a second start',
+      'a second start message',
       { start: {} },
       'Only the first message of an exec request may contain the `start` field.',
     ],
     [
-      'a size that is none',
+      'a resize to an invalid size',
       { resize: { rows: -1 } },
       'Invalid terminal size: rows and columns must be between 1 and 10000.',
     ],
-  ])('%s', async (_, input, message) => {
+  ])('if the input contains %s', async (_, input, message) => {
     await startContainer('node2', 'web', SLEEPER);
     const { run } = await cluster();
     await expect(run({ argv: ['/bin/cat'] }, held(input))).rejects.toMatchObject({
@@ -90,15 +94,15 @@ describe('refused is', () => {
     });
   });
 
-  test('an app whose master is away, and one that is lost meanwhile is noticed', async () => {
-    const away = await cluster({ away: ['node2'] });
-    await expect(away.run({ argv: ['sh'] })).rejects.toMatchObject({ code: 'refused' });
+  test('if the master is down, or becomes unreachable while the command runs', async () => {
+    const withFailedMaster = await cluster({ away: ['node2'] });
+    await expect(withFailedMaster.run({ argv: ['sh'] })).rejects.toMatchObject({ code: 'refused' });
     await startContainer('node2', 'web', SLEEPER);
-    const silenced = silencing();
-    const { open } = await cluster(silenced.options);
+    const network = silencing();
+    const { open } = await cluster(network.options);
     const outputs = open({ argv: sh('echo begun; cat') }, held());
     await until(outputs, 'begun');
-    silenced.stall();
+    network.stall();
     await expect(outputs.next()).rejects.toMatchObject({
       code: 'unavailable',
       message: expect.stringContaining('node2'),

@@ -7,7 +7,7 @@ import { cluster, held, of, result, SLEEPER, sh, stdin, until } from './exec-nod
 
 useNodes();
 
-test('a command runs on the master, whichever node is asked, and ends with its own exit code', async () => {
+test('runs a command on the master through another node, returns its exit code, and logs no input or variables', async () => {
   await startContainer('node2', 'web', SLEEPER);
   const { run, logged } = await cluster();
   expect(await run({ argv: sh('echo out; echo "$1" >&2; exit 3', 'a  b; $HOME') })).toEqual({
@@ -22,10 +22,10 @@ test('a command runs on the master, whichever node is asked, and ends with its o
   });
   const environment = ['A=b c', 'EMPTY='];
   expect((await run({ argv: sh('echo "$A-$EMPTY"'), environment, user: '7:8' })).stdout).toBe('b c-\n');
-  const { exitCode, ...said } = await run({ argv: ['nope'] });
-  // Which one depends on Docker's version.
+  const { exitCode, ...missingProgram } = await run({ argv: ['nope'] });
+  // The exit code depends on the Docker version.
   expect([126, 127]).toContain(exitCode);
-  expect(said.stdout).toContain('executable file not found');
+  expect(missingProgram.stdout).toContain('executable file not found');
   const [first, second] = logged.map((line) => JSON.parse(line));
   expect(first).toMatchObject({
     node: 'node1',
@@ -43,8 +43,8 @@ test('a command runs on the master, whichever node is asked, and ends with its o
   expect(logged.join()).not.toMatch(/secret|b c/);
 });
 
-test('a command runs on the node that is named, where that runs services of the app', async () => {
-  const [there] = [
+test('runs a command on the requested node only if that node runs services of the app', async () => {
+  const [onNode1] = [
     await startContainer('node1', 'web', SLEEPER),
     await startContainer('node2', 'web', SLEEPER),
   ];
@@ -59,22 +59,22 @@ test('a command runs on the node that is named, where that runs services of the 
   expect(await run(start)).toMatchObject({ exitCode: 0 });
   expect(logged.map((line) => JSON.parse(line))).toMatchObject([
     { node: 'node1', on: 'node1' },
-    { node: 'node1', container: there },
+    { node: 'node1', container: onNode1 },
   ]);
 });
 
-test('a command that reads no input ends all the same', async () => {
+test('returns the exit code of a command that does not read its input', async () => {
   await startContainer('node2', 'web', SLEEPER);
   const { run } = await cluster();
-  const flood = async function* (ended: AbortSignal) {
-    while (!ended.aborted) yield { stdin: Buffer.alloc(64 * 1024) };
+  const endlessInput = async function* (finished: AbortSignal) {
+    while (!finished.aborted) yield { stdin: Buffer.alloc(64 * 1024) };
   };
-  expect(await run({ argv: sh('exit 5') }, flood)).toMatchObject({ exitCode: 5 });
-  // Its output ends before it does.
+  expect(await run({ argv: sh('exit 5') }, endlessInput)).toMatchObject({ exitCode: 5 });
+  // This command closes its output before it exits.
   expect(await run({ argv: sh('exec >&- 2>&-; sleep 0.5; exit 6') }, held())).toMatchObject({ exitCode: 6 });
 });
 
-test('megabytes of any bytes go there and back, no faster than they are read', async () => {
+test('streams megabytes of binary data in both directions with backpressure', async () => {
   await startContainer('node2', 'web', SLEEPER);
   const { open } = await cluster();
   const CHUNKS = 512;
@@ -90,7 +90,9 @@ test('megabytes of any bytes go there and back, no faster than they are read', a
   const hash = createHash('sha256');
   const first = await outputs.next();
   if (first.value?.stdout) hash.update(first.value.stdout);
-  await pause(1_500); // time enough for all of it, were it not held: nobody reads, and that is the test
+  // The delay is intended: nothing is read, and without backpressure all input would be sent by
+  // now.
+  await pause(1_500);
   expect(sent).toBeLessThan(CHUNKS * 0.75);
   let exitCode: number | undefined;
   for await (const output of outputs) {
@@ -101,7 +103,7 @@ test('megabytes of any bytes go there and back, no faster than they are read', a
   expect(hash.digest('hex')).toBe(sentHash.digest('hex'));
 });
 
-test('a terminal has a size, and keys are typed on it', async () => {
+test('passes the terminal size, resizes and keystrokes to a command with a TTY', async () => {
   await startContainer('node2', 'web', SLEEPER, ['--volume', '/bin/stty:/bin/stty:ro']);
   const { open } = await cluster();
   const typed = Promise.withResolvers<void>();
@@ -124,11 +126,11 @@ test('a terminal has a size, and keys are typed on it', async () => {
 
 const processes = async (name: string) => (await run('docker', ['top', name, '-o', 'pid,args'])).stdout;
 
-describe('a caller who cancels', () => {
+describe('cancelling the call', () => {
   test.each([
-    ['ends what reads its input', { argv: ['/bin/cat'] }, '/bin/cat'],
-    ['hangs up a terminal', { argv: ['/bin/sh', '-i'], tty: true }, '/bin/sh -i'],
-    ['interrupts what runs on a terminal', { argv: ['/bin/sleep', '555'], tty: true }, 'sleep 555'],
+    ['stops a command that reads stdin', { argv: ['/bin/cat'] }, '/bin/cat'],
+    ['hangs up an interactive shell', { argv: ['/bin/sh', '-i'], tty: true }, '/bin/sh -i'],
+    ['interrupts a command that runs on a terminal', { argv: ['/bin/sleep', '555'], tty: true }, 'sleep 555'],
   ])('%s', async (_, start, process) => {
     const name = await startContainer('node2', 'web', SLEEPER);
     const { open } = await cluster();

@@ -15,16 +15,19 @@ const { signal } = new AbortController();
 const app = 'shop_main.11111';
 const commit = 'd75f3884f7aa0f1e2d3c4b5a69788796a5b4c3d2';
 
-/** A git server with an API at that path, which answers with that status. */
-async function gitServer(
+/**
+ * Starts a fake git server with its API at `path`. It responds with the statuses in `first`, and
+ * then always with `status`.
+ */
+async function startGitServer(
   path: string,
   status = 201,
   { first = [] as number[], reply = '{}', repo = '' } = {},
 ) {
-  const asked: object[] = [];
+  const received: object[] = [];
   const server = createServer(async (request, response) => {
-    const { authorization, 'private-token': token } = request.headers;
-    asked.push({ url: request.url, by: authorization ?? token, body: await json(request) });
+    const { authorization, 'private-token': storeToken } = request.headers;
+    received.push({ url: request.url, by: authorization ?? storeToken, body: await json(request) });
     response.writeHead(first.shift() ?? status, status === 302 ? { location: '/elsewhere' } : {}).end(reply);
   });
   server.listen(0, '127.0.0.1');
@@ -37,9 +40,9 @@ async function gitServer(
   const key = newKey();
   const keys = { of: async () => key, make: async () => key, spread: async () => [] };
   const vault = createVault({ node: 'n1', kv: plainKv(), keys });
-  const said: string[] = [];
-  const logger = createLogger({ level: 'warn' }, { write: (line: string) => void said.push(line) });
-  const tellServer = createReports({ vault, logger, retryDelaysMs: [1, 1] });
+  const logLines: string[] = [];
+  const logger = createLogger({ level: 'warn' }, { write: (line: string) => void logLines.push(line) });
+  const sendStatus = createReports({ vault, logger, retryDelaysMs: [1, 1] });
   const follow = parseFollow(
     app,
     JSON.stringify({ by: 'alice', role: 'admin', report: `http://127.0.0.1:${port}${path}` }),
@@ -50,11 +53,11 @@ async function gitServer(
     master: 'n1',
   });
   return {
-    asked,
-    said,
+    asked: received,
+    said: logLines,
     token: () => vault.set({ app, name: 'git-server-token' }, Buffer.from('secret\n'), 'alice', signal),
     tell: (state: Report['state'], text: string, url?: string, ref?: string) =>
-      tellServer({ app, tokenOf: app, follow, record }, { commit, state, text, url, ref }, signal),
+      sendStatus({ app, tokenOf: app, follow, record }, { commit, state, text, url, ref }, signal),
   };
 }
 
@@ -62,34 +65,51 @@ it.each([
   ['GitHub', '', `/repos/house/shop/statuses/${commit}`, 'token secret', 'context', 'failure'],
   ['Gitea', '/api/v1', `/api/v1/repos/house/shop/statuses/${commit}`, 'token secret', 'context', 'failure'],
   ['GitLab', '/api/v4', `/api/v4/projects/house%2Fshop/statuses/${commit}`, 'secret', 'name', 'failed'],
-])('%s is told how the deploy of a commit goes, each state once', async (_, path, url, by, name, failed) => {
-  const { asked, said, token, tell } = await gitServer(path);
-  await token();
-  for (let at = 0; at < 2; at++) await tell('pending', 'Deploying.');
-  await tell('failure', `web exited with 3${'.'.repeat(200)}`, 'https://shop.example.com');
-  const about = { [name]: `covey/${app}` };
-  const long = `web exited with 3${'.'.repeat(122)}…`;
-  expect(asked).toEqual([
-    { url, by, body: { ...about, state: 'pending', description: 'Deploying.' } },
-    { url, by, body: { ...about, state: failed, description: long, target_url: 'https://shop.example.com' } },
-  ]);
-  expect(said).toEqual([]);
-});
+])(
+  'sends each commit status to %s once and truncates a long description',
+  async (_, path, url, credentials, name, failed) => {
+    const { asked: received, said: logLines, token: storeToken, tell: report } = await startGitServer(path);
+    await storeToken();
+    for (let attempt = 0; attempt < 2; attempt++) await report('pending', 'Deploying.');
+    await report('failure', `web exited with 3${'.'.repeat(200)}`, 'https://shop.example.com');
+    const contextField = { [name]: `covey/${app}` };
+    const truncated = `web exited with 3${'.'.repeat(122)}…`;
+    expect(received).toEqual([
+      { url, by: credentials, body: { ...contextField, state: 'pending', description: 'Deploying.' } },
+      {
+        url,
+        by: credentials,
+        body: {
+          ...contextField,
+          state: failed,
+          description: truncated,
+          target_url: 'https://shop.example.com',
+        },
+      },
+    ]);
+    expect(logLines).toEqual([]);
+  },
+);
 
-it('what the server refuses, or where it leads, is told by the log, without the token', async () => {
-  for (const [status, why] of [
+it('logs a missing token, a rejection and a redirect without revealing the token', async () => {
+  for (const [status, reason] of [
     [403, 'HTTP 403'],
     [302, 'fetch failed'],
   ] as const) {
-    const { asked, said, token, tell } = await gitServer('/api/v1', status);
-    await tell('pending', 'Deploying.');
-    expect(said.join()).toContain(`${app} has no secret git-server-token.`);
-    await token();
-    await tell('pending', 'Deploying.');
-    expect(asked).toHaveLength(1);
-    expect(said).toHaveLength(2);
-    expect(said[1]).toContain(`The git server did not accept a commit status: ${why}`);
-    expect(said[1]).not.toContain('secret');
+    const {
+      asked: received,
+      said: logLines,
+      token: storeToken,
+      tell: report,
+    } = await startGitServer('/api/v1', status);
+    await report('pending', 'Deploying.');
+    expect(logLines.join()).toContain(`${app} has no secret git-server-token.`);
+    await storeToken();
+    await report('pending', 'Deploying.');
+    expect(received).toHaveLength(1);
+    expect(logLines).toHaveLength(2);
+    expect(logLines[1]).toContain(`The git server did not accept a commit status: ${reason}`);
+    expect(logLines[1]).not.toContain('secret');
   }
 });
 
@@ -98,18 +118,23 @@ it.each([
   ['/a/gitlab/api/v4', 'http://127.0.0.1/a/gitlab/team/shop', '/a/gitlab/api/v4/projects/team%2Fshop'],
   ['/git/api/v1', 'git@127.0.0.1:git/shop.git', '/git/api/v1/repos/git/shop'],
   ['/git/api/v1', 'http://127.0.0.1/github/shop.git', '/git/api/v1/repos/github/shop'],
-])('an API at %s gets the repository %s without its path prefix', async (path, repo, url) => {
-  const { asked, token, tell } = await gitServer(path, 201, { repo });
-  await token();
-  await tell('success', 'Deployed.');
-  expect(asked).toMatchObject([{ url: `${url}/statuses/${commit}` }]);
+])("for an API at %s, removes the server's path prefix from the repository %s", async (path, repo, url) => {
+  const { asked: received, token: storeToken, tell: report } = await startGitServer(path, 201, { repo });
+  await storeToken();
+  await report('success', 'Deployed.');
+  expect(received).toMatchObject([{ url: `${url}/statuses/${commit}` }]);
 });
 
 it.each([409, 429, 503])('retries a final status after the response %d', async (status) => {
-  const { asked, said, token, tell } = await gitServer('/api/v4', 201, { first: [status, status] });
-  await token();
-  expect(await tell('success', 'Deployed.')).toBeUndefined();
-  expect([asked.length, said]).toEqual([3, []]);
+  const {
+    asked: received,
+    said: logLines,
+    token: storeToken,
+    tell: report,
+  } = await startGitServer('/api/v4', 201, { first: [status, status] });
+  await storeToken();
+  expect(await report('success', 'Deployed.')).toBeUndefined();
+  expect([received.length, logLines]).toEqual([3, []]);
 });
 
 it.each([
@@ -117,27 +142,31 @@ it.each([
   [502, true, 3],
 ])('returns the message of a response %d, without the token', async (status, isTransient, requests) => {
   const reply = '{"message": "No access for secret"}';
-  const { asked, token, tell } = await gitServer('/api/v4', status, { reply });
-  await token();
+  const {
+    asked: received,
+    token: storeToken,
+    tell: report,
+  } = await startGitServer('/api/v4', status, { reply });
+  await storeToken();
   const message = `HTTP ${status}: No access for [token]`;
-  expect(await tell('success', 'Deployed.')).toEqual({ message, isTransient });
-  expect(asked).toHaveLength(requests);
+  expect(await report('success', 'Deployed.')).toEqual({ message, isTransient });
+  expect(received).toHaveLength(requests);
 });
 
 it('treats the response of GitLab to a repeated pending status as success', async () => {
   const reply = '{"message": "Cannot transition status via :enqueue from :pending"}';
-  const { said, token, tell } = await gitServer('/api/v4', 400, { reply });
-  await token();
-  await tell('pending', 'Deploying.');
-  expect(said).toEqual([]);
+  const { said: logLines, token: storeToken, tell: report } = await startGitServer('/api/v4', 400, { reply });
+  await storeToken();
+  await report('pending', 'Deploying.');
+  expect(logLines).toEqual([]);
 });
 
 it.each([
   ['/api/v4', { state: 'canceled', ref: 'cart' }],
   ['/api/v1', { state: 'error' }],
 ])('sends a canceled status to %s as %j', async (path, body) => {
-  const { asked, token, tell } = await gitServer(path);
-  await token();
-  await tell('canceled', 'Superseded.', undefined, 'cart');
-  expect(asked).toMatchObject([{ body }]);
+  const { asked: received, token: storeToken, tell: report } = await startGitServer(path);
+  await storeToken();
+  await report('canceled', 'Superseded.', undefined, 'cart');
+  expect(received).toMatchObject([{ body }]);
 });

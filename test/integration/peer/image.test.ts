@@ -7,20 +7,20 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from '../../../lab/run.ts';
 import { root } from '../../../lab/settings.ts';
 
-let folder: string;
+let directory: string;
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'covey-image-'));
+  directory = await mkdtemp(join(tmpdir(), 'covey-image-'));
 });
-afterAll(() => rm(folder, { recursive: true }));
+afterAll(() => rm(directory, { recursive: true }));
 
-/** What .dockerignore lets through. */
-async function kept(): Promise<string[]> {
+/** Returns the paths that .dockerignore includes in the build context. */
+async function includedPaths(): Promise<string[]> {
   const [first, ...others] = (await readFile(join(root, '.dockerignore'), 'utf8')).trim().split('\n');
   expect([first, ...others.filter((line) => !line.startsWith('!'))]).toEqual(['*']);
   return others.map((line) => line.slice(1));
 }
 
-/** Copies of this checkout what git has, or would have. */
+/** Copies the files under `paths` that git tracks or does not ignore into `context`. */
 async function copyTo(context: string, paths: readonly string[]): Promise<void> {
   const listed = await run(['git', 'ls-files', '-co', '--exclude-standard', '--', ...paths], { cwd: root });
   const files = listed.split('\n').filter((file) => existsSync(join(root, file)));
@@ -28,20 +28,20 @@ async function copyTo(context: string, paths: readonly string[]): Promise<void> 
 }
 
 test.each([
-  ['a clone, as .dockerignore leaves it', kept],
-  // BuildKit takes the whole tree then, whatever .dockerignore says.
-  ['the URL of a repository', async () => ['.']],
-])("the Dockerfile makes the peer's package of %s", async (_, paths) => {
-  const work = await mkdtemp(join(folder, 'build-'));
+  ['a clone filtered by .dockerignore', includedPaths],
+  // For a git URL, BuildKit uses the entire tree and ignores .dockerignore.
+  ['a repository URL', async () => ['.']],
+])("the Dockerfile builds the peer's package from %s", async (_, paths) => {
+  const work = await mkdtemp(join(directory, 'build-'));
   const sources = join(work, 'sources');
   await copyTo(sources, await paths());
   const dockerfile = await readFile(join(root, 'Dockerfile'), 'utf8');
-  const [, making = ''] = /^COPY \. \.\nRUN (.*)$/m.exec(dockerfile) ?? [];
-  // What `npm ci` has brought by then is in this checkout too.
+  const [, buildCommand = ''] = /^COPY \. \.\nRUN (.*)$/m.exec(dockerfile) ?? [];
+  // This checkout's node_modules replaces the one that `npm ci` installs earlier in the Dockerfile.
   const script = 'mkdir node_modules; mount --bind "$0" node_modules; eval "$1"';
-  const apart = ['unshare', '--mount', '--propagation', 'private', 'sh', '-euc', script];
-  await run([...apart, join(root, 'node_modules'), making], { cwd: sources });
-  const env = { COVEY_CONFIG: join(folder, 'nowhere') };
+  const inMountNamespace = ['unshare', '--mount', '--propagation', 'private', 'sh', '-euc', script];
+  await run([...inMountNamespace, join(root, 'node_modules'), buildCommand], { cwd: sources });
+  const env = { COVEY_CONFIG: join(directory, 'nowhere') };
   const peer = await execa(process.execPath, [join(work, 'package/dist/peer.js')], { env, reject: false });
   expect(peer).toMatchObject({ exitCode: 78, stderr: expect.stringContaining('does not exist') });
 });

@@ -9,11 +9,11 @@ import { version } from '../../../src/lib/version.ts';
 import { dockerTools } from '../../support/docker-tools.ts';
 import { at, certificates, start } from '../cli/runs.ts';
 
-/** A folder outside of the checkout: there npm knows nothing of it. */
+/** A directory outside the checkout, so that npm does not find the project's package.json. */
 export let folder: string;
 let dockerConfig: string;
 
-/** For a file of tests: a folder to install into. */
+/** Creates the installation directory for a test file. */
 export function useFolder(): void {
   beforeAll(async () => {
     ({ dockerConfig } = await dockerTools());
@@ -22,24 +22,24 @@ export function useFolder(): void {
   afterAll(() => rm(folder, { recursive: true }));
 }
 
-/** Makes the package of this checkout; returns its file. */
+/** Packs this checkout with npm and returns the path of the tarball. */
 export async function pack(): Promise<string> {
   await run(['npm', 'pack', '--pack-destination', folder], { cwd: root });
   return join(folder, `covey-${version}.tgz`);
 }
 
 /**
- * Installs covey as a user does, but below `folder`. `source`: a package's file or a URL. Returns
- * the folder that npm calls its prefix.
+ * Installs covey as a user would, but into the test's directory. `source` is a tarball or a URL.
+ * Returns the npm prefix.
  */
 export async function install(source: string, name: string): Promise<string> {
   const prefix = join(folder, name);
-  // Since version 12 npm takes nothing from git unless it is told to.
+  // Since version 12, npm installs from git only if that is explicitly allowed.
   await run(['npm', 'install', '--global', '--allow-git=root', '--prefix', prefix, source], { cwd: folder });
   return prefix;
 }
 
-/** A Node of that major version, as npm has it; returns its program. */
+/** Installs that major version of Node.js from npm and returns the path of its binary. */
 export async function nodeOf(major: number): Promise<string> {
   const name = `node-linux-${process.arch}`;
   const prefix = join(folder, `node-${major}`);
@@ -48,7 +48,9 @@ export async function nodeOf(major: number): Promise<string> {
   return join(prefix, 'node_modules', name, 'bin/node');
 }
 
-/** Runs an installed covey by a Node, with nothing of our own environment that it would look at. */
+/**
+ * Runs an installed covey with the given Node.js binary, without inheriting the test's environment.
+ */
 export const runInstalled = (prefix: string, node: string, args: string[]) =>
   execa(node, [join(prefix, 'bin/covey'), ...args], {
     env: {
@@ -64,29 +66,29 @@ export const runInstalled = (prefix: string, node: string, args: string[]) =>
   });
 
 /**
- * What somebody with a laptop does first: looks at the command, checks a folder, makes
- * certificates, asks a peer.
+ * Runs the first commands that a new user would: show the help, check an app, create a CA and query
+ * a peer.
  */
 export async function expectWorks(prefix: string, node: string): Promise<void> {
   const app = await mkdtemp(join(folder, 'app-'));
   await writeFile(join(app, 'compose.yaml'), 'services: { web: { image: "nginx:1" } }\n');
   const apps = [{ name: 'shop_master.ddb14', repo: 'r', branch: 'b', master: 'node1' }];
-  const served = await start({ Apps: async () => ({ apps }) });
+  const peer = await start({ Apps: async () => ({ apps }) });
   const runs: [string[], string][] = [
     [['--version'], version],
     [['--help'], 'Usage: covey'],
     [['completion', 'bash'], 'complete'],
     [['check', app], 'containers:\n  web'],
     [['ca', 'init', '--dir', join(app, 'ca')], join(app, 'ca')],
-    [['apps', ...at(served)], 'shop_master.ddb14'],
+    [['apps', ...at(peer)], 'shop_master.ddb14'],
   ];
-  for (const [args, said] of runs) {
+  for (const [args, expected] of runs) {
     const { exitCode, stdout, stderr } = await runInstalled(prefix, node, args);
     expect({ args, exitCode, stderr, stdout }).toEqual({
       args,
       exitCode: 0,
       stderr: '',
-      stdout: expect.stringContaining(said),
+      stdout: expect.stringContaining(expected),
     });
   }
 }

@@ -19,14 +19,14 @@ import { type Company, startCompany } from './login-provider.ts';
 import { cleanup, node1, start, useCertificates } from './server-clients.ts';
 import { logger } from './support.ts';
 
-/** Where people open the pages. */
+/** The URL at which users open the web UI. */
 export const SITE = 'https://covey.example.com';
 const groups = { zoe: ['devs', 'admins'], ben: ['interns'], anna: ['devs'] };
 
 export let company: Company;
 export let folder: string;
 
-/** For a file of tests: a company's provider of logins, and a Consul. */
+/** Starts an identity provider and Consul for a test file. */
 export function useCompany(): void {
   useCertificates();
   useConsul();
@@ -45,7 +45,7 @@ export function useCompany(): void {
   });
 }
 
-/** A node with these settings, by the one Consul. */
+/** Starts a node with these login settings. All nodes of a test file share one Consul. */
 export async function startNode(
   login: Record<string, string> = {},
   Cluster: Partial<Handlers['Cluster']> = {},
@@ -82,35 +82,35 @@ export async function startNode(
     signOut: sessions.end,
     guests: createLogin({ settings, access, sessions, logger }),
     answerHook: (_, response) => response.writeHead(404).end(),
-    listens: () => ({ host: '127.0.0.1', port: served.port }),
+    listens: () => ({ host: '127.0.0.1', port: server.port }),
   });
   cleanup.add(() => pages.close());
   const WhoAmI = whoAmI({ memory: memoryOf({}) });
-  const served = await start(
+  const server = await start(
     { Cluster: { WhoAmI, ...Cluster } },
     { ...access, takesTokens: () => true, onBrowser: pages.take },
   );
-  const ask = async (path: string, body: object = {}, key?: string) => {
-    const said = JSON.stringify(body);
-    const headers = { 'content-length': Buffer.byteLength(said), ...(key && { 'x-covey-key': key }) };
-    const asking = request({
-      port: served.port,
+  const callApi = async (path: string, body: object = {}, key?: string) => {
+    const payload = JSON.stringify(body);
+    const headers = { 'content-length': Buffer.byteLength(payload), ...(key && { 'x-covey-key': key }) };
+    const outgoing = request({
+      port: server.port,
       path: `/api/${path}`,
       method: 'POST',
       headers,
       ca: node1.ca,
     });
-    asking.end(said);
-    const [response] = (await once(asking, 'response')) as [IncomingMessage];
+    outgoing.end(payload);
+    const [response] = (await once(outgoing, 'response')) as [IncomingMessage];
     return JSON.parse((await text(response)).trim());
   };
-  const begin = async () => (await ask('sign-in/begin', { site: SITE })).reply;
-  const finish = (answer: URL, kept: object) =>
-    ask('sign-in/finish', { site: SITE, query: answer.search.slice(1), kept });
-  /** The whole way of somebody in. */
+  const begin = async () => (await callApi('sign-in/begin', { site: SITE })).reply;
+  const finish = (callbackUrl: URL, attempt: object) =>
+    callApi('sign-in/finish', { site: SITE, query: callbackUrl.search.slice(1), kept: attempt });
+  /** Performs the complete sign-in flow for a user. */
   const signIn = async (name: string) => {
-    const { url, kept } = await begin();
-    return await finish(await company.signIn(url, name), kept);
+    const { url, kept: attempt } = await begin();
+    return await finish(await company.signIn(url, name), attempt);
   };
-  return { port: served.port, ask, begin, finish, signIn };
+  return { port: server.port, ask: callApi, begin, finish, signIn };
 }

@@ -8,17 +8,23 @@ import type { TlsMaterial } from '../../../src/rpc/tls.ts';
 
 const SCOPES = 'openid profile email groups';
 
-/** Where a company's people sign in: a real provider, whose own form takes any password. */
+/** A real OpenID Connect provider whose login form accepts any password. */
 export interface Company {
   issuer: string;
   /** Claims by `sub` that replace an account's defaults. */
   claims: Map<string, object>;
-  /** What the form is filled in with; gives where the browser is led to behind it. */
+  /**
+   * Submits the login form as `name` and returns the URL to which the provider redirects the
+   * browser.
+   */
   signIn(url: string, name: string): Promise<URL>;
   close(): void;
 }
 
-/** @param groups of each person, by his name */
+/**
+ * Starts the provider on a free port.
+ * @param options.groups the groups of each user, by name
+ */
 export async function startCompany(
   tls: TlsMaterial,
   options: {
@@ -44,7 +50,7 @@ export async function startCompany(
       accountId: sub,
       claims: () => ({ sub, preferred_username: sub, groups: groups[sub] ?? [], ...claims.get(sub) }),
     }),
-    // Nobody is asked whether covey may know him: it is the company's own.
+    // Grants all scopes without a consent screen, as for a company's own application.
     loadExistingGrant: async ({ oidc }) => {
       const grant = new oidc.provider.Grant({
         clientId: String(oidc.client?.clientId),
@@ -57,34 +63,34 @@ export async function startCompany(
   });
   server.on('request', provider.callback());
 
-  /** A browser with an empty cookie jar. */
+  /** Follows the redirects like a browser that starts without cookies. */
   async function signIn(url: string, name: string): Promise<URL> {
     const cookies = new Map<string, string>();
-    const go = async (to: URL, form?: string): Promise<URL> => {
+    const navigate = async (to: URL, form?: string): Promise<URL> => {
       const cookie = [...cookies].map((each) => each.join('=')).join('; ');
       const type = form === undefined ? {} : { 'content-type': 'application/x-www-form-urlencoded' };
-      const asking = request(to, {
+      const outgoing = request(to, {
         method: form === undefined ? 'GET' : 'POST',
         ca: tls.ca,
         headers: { cookie, ...type },
       });
-      asking.end(form);
-      const [answer] = (await once(asking, 'response')) as [IncomingMessage];
-      for (const set of answer.headers['set-cookie'] ?? []) {
-        const [, key = '', value = ''] = /^([^=]+)=([^;]*)/.exec(set) ?? [];
+      outgoing.end(form);
+      const [response] = (await once(outgoing, 'response')) as [IncomingMessage];
+      for (const header of response.headers['set-cookie'] ?? []) {
+        const [, key = '', value = ''] = /^([^=]+)=([^;]*)/.exec(header) ?? [];
         cookies.set(key, value);
       }
-      const said = await text(answer);
-      if (answer.headers.location === undefined) throw new Error(`${answer.statusCode} ${said}`);
-      const next = new URL(answer.headers.location, issuer);
+      const body = await text(response);
+      if (response.headers.location === undefined) throw new Error(`${response.statusCode} ${body}`);
+      const next = new URL(response.headers.location, issuer);
       if (next.origin !== issuer) return next;
       const isForm = next.pathname.startsWith('/interaction/');
-      return await go(
+      return await navigate(
         next,
         isForm ? String(new URLSearchParams({ prompt: 'login', login: name, password: 'x' })) : undefined,
       );
     };
-    return await go(new URL(url));
+    return await navigate(new URL(url));
   }
 
   return {

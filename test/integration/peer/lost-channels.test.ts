@@ -19,7 +19,7 @@ function connectTo(port: number): Connection {
   return connection;
 }
 
-/** Each kind of call, to its first answer. */
+/** Starts each kind of call and waits for its first response. */
 const kinds: [string, (connection: Connection) => Promise<unknown>][] = [
   ['a call', (connection) => connection.call(peerMethods.Hello, {})],
   ['a stream', (connection) => connection.stream(peerMethods.RunStep, {}).next()],
@@ -34,9 +34,12 @@ const kinds: [string, (connection: Connection) => Promise<unknown>][] = [
   ],
 ];
 
-/** It fails as where nobody answers, and long before the kernel gives up its SYNs. */
-async function expectNoAnswer(running: Promise<unknown>): Promise<void> {
-  const begun = performance.now();
+/**
+ * Asserts that the call fails with a connect timeout, long before the kernel stops retrying its SYN
+ * packets.
+ */
+async function expectConnectTimeout(running: Promise<unknown>): Promise<void> {
+  const startedAt = performance.now();
   const error = await running.then(
     () => new Error('It went well'),
     (thrown: unknown) => thrown,
@@ -47,14 +50,14 @@ async function expectNoAnswer(running: Promise<unknown>): Promise<void> {
     message: expect.stringMatching(/^node1 \(127\S+\) did not respond within 0\.3 s\.$/),
     hint: expect.stringContaining('the node and its peer are running'),
   });
-  expect(performance.now() - begun).toBeLessThan(1_500);
+  expect(performance.now() - startedAt).toBeLessThan(1_500);
 }
 
 /**
- * A server of HTTP/2 for one connection, whose machine answers no further SYN once the connection's
- * first call is there.
+ * Starts an HTTP/2 server that serves one connection. After the first call arrives, the port drops
+ * all further SYN packets.
  */
-async function lastConnection(): Promise<{ port: number; first: Promise<ServerHttp2Stream> }> {
+async function startSingleConnectionServer(): Promise<{ port: number; first: Promise<ServerHttp2Stream> }> {
   const http2 = createHttp2Server();
   const listener = createServer((socket) => {
     cleanup.add(() => socket.destroy());
@@ -71,40 +74,40 @@ async function lastConnection(): Promise<{ port: number; first: Promise<ServerHt
   return { port, first };
 }
 
-describe.each(kinds)('%s', (_, begin) => {
-  test('that waits for a connection beside another one does not wait for the kernel when that one gives up', async () => {
+describe.each(kinds)('%s', (_, startCall) => {
+  test('fails within the connect timeout if it shares a connection attempt with another call that times out', async () => {
     const connection = connectTo(await silentPort(cleanup));
     const other = connection.call(peerMethods.Hello, {});
-    const running = begin(connection);
-    await Promise.all([expectNoAnswer(other), expectNoAnswer(running)]);
-    await expectNoAnswer(begin(connection));
+    const running = startCall(connection);
+    await Promise.all([expectConnectTimeout(other), expectConnectTimeout(running)]);
+    await expectConnectTimeout(startCall(connection));
   });
 
-  // grpc-js sends it once more then, on a new connection.
-  test('that a node has refused before it was lost ends where no further connection stands', async () => {
-    const { port, first } = await lastConnection();
+  // grpc-js retries a refused stream once, on a new connection.
+  test('fails within the connect timeout if the node refuses the stream and then becomes unreachable', async () => {
+    const { port, first } = await startSingleConnectionServer();
     const connection = connectTo(port);
-    const running = begin(connection);
+    const running = startCall(connection);
     const stream = await Promise.race([first, running.then(() => first)]);
-    stream.on('error', () => undefined); // that it is refused
+    stream.on('error', () => undefined); // the stream is refused on purpose below
     stream.session?.goaway();
     stream.close(constants.NGHTTP2_REFUSED_STREAM);
-    await expectNoAnswer(running);
-    await expectNoAnswer(begin(connection));
+    await expectConnectTimeout(running);
+    await expectConnectTimeout(startCall(connection));
   });
 });
 
-test('what a node that takes no more connections still answers gets its answer', async () => {
-  const { port, first } = await lastConnection();
+test('a running call still gets its response after the node stops accepting connections', async () => {
+  const { port, first } = await startSingleConnectionServer();
   const connection = connectTo(port);
-  const answer = connection.call(peerMethods.Hello, {});
+  const response = connection.call(peerMethods.Hello, {});
   const stream = await first;
   stream.session?.goaway();
-  await expectNoAnswer(connection.call(peerMethods.Hello, {}));
-  await expectNoAnswer(connection.stream(peerMethods.RunStep, {}).next());
+  await expectConnectTimeout(connection.call(peerMethods.Hello, {}));
+  await expectConnectTimeout(connection.stream(peerMethods.RunStep, {}).next());
   stream.respond({ ':status': 200, 'content-type': 'application/grpc' }, { waitForTrailers: true });
   stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }));
-  // An empty message: not compressed, of no bytes.
+  // An empty gRPC message: uncompressed, with length 0.
   stream.end(Buffer.alloc(5));
-  expect(await answer).toMatchObject({ name: '' });
+  expect(await response).toMatchObject({ name: '' });
 });

@@ -7,7 +7,7 @@ import { expectWorks, folder, install, nodeOf, pack, useFolder } from './install
 
 useCertificates();
 useFolder();
-// npm unpacks a whole Node, on a busy machine.
+// npm unpacks a complete Node.js, which is slow on a busy machine.
 vi.setConfig({ testTimeout: 180_000 });
 
 let prefix: string;
@@ -15,7 +15,7 @@ beforeAll(async () => {
   prefix = await install(await pack(), 'prefix');
 });
 
-test('the package is all that is installed, and holds no sources', async () => {
+test('the package installs no dependencies and contains no TypeScript sources', async () => {
   const modules = join(prefix, 'lib/node_modules');
   expect(await readdir(modules)).toEqual(['covey']);
   const files = await readdir(join(modules, 'covey'), { recursive: true });
@@ -23,11 +23,11 @@ test('the package is all that is installed, and holds no sources', async () => {
   expect(files).toContain('dist/licences.txt');
 });
 
-test('it works with the oldest Node that it is for', async () => {
+test('the installed CLI works with the oldest supported Node.js', async () => {
   await expectWorks(prefix, await nodeOf(20));
 });
 
-test('it has the peer, whole: what that lacks are its settings', async () => {
+test('the package contains a peer that loads and fails only because its settings are missing', async () => {
   const peer = join(prefix, 'lib/node_modules/covey/dist/peer.js');
   const env = { COVEY_CONFIG: join(folder, 'nowhere') };
   const { exitCode, stderr } = await execa(process.execPath, [peer], { env, reject: false });

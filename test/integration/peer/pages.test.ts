@@ -12,130 +12,130 @@ import { apps, cleanup, node1, start, useCertificates } from './server-clients.t
 
 useCertificates();
 
-/** A peer with users, and a browser that trusts it. */
-async function opened(Cluster: Partial<Handlers['Cluster']>, patience = strangersPatience) {
-  const people = createPeople();
-  const token = people.tokenFor({ name: 'bob', role: 'viewer' });
-  const again: (() => void)[] = [];
-  people.admission.onRightsChanged(() => {
-    for (const each of again) each();
+/** Starts a peer with one user. `ask` sends a request as a browser that trusts the peer's CA. */
+async function startPeer(Cluster: Partial<Handlers['Cluster']>, limits = strangersPatience) {
+  const users = createPeople();
+  const token = users.tokenFor({ name: 'bob', role: 'viewer' });
+  const listeners: (() => void)[] = [];
+  users.admission.onRightsChanged(() => {
+    for (const each of listeners) each();
   });
   const access = {
-    ...people.admission,
-    onRightsChanged: (each: () => void) => void again.push(each),
+    ...users.admission,
+    onRightsChanged: (each: () => void) => void listeners.push(each),
   };
   const pages = createNodePages({
     node: 'node1',
     ca: () => node1.ca,
     access,
-    patience,
+    patience: limits,
     logger: pino({ level: 'silent' }),
     answerHook: (_, response) => response.writeHead(404).end(),
-    listens: () => ({ host: '127.0.0.1', port: served.port }),
+    listens: () => ({ host: '127.0.0.1', port: server.port }),
   });
   cleanup.add(() => pages.close());
-  const served = await start({ Cluster }, { ...access, onBrowser: pages.take });
+  const server = await start({ Cluster }, { ...access, onBrowser: pages.take });
   const agent = new Agent({ ca: node1.ca, keepAlive: true });
   cleanup.add(() => agent.destroy());
-  const ask = async (path: string, key?: string, method = 'POST') => {
+  const send = async (path: string, key?: string, method = 'POST') => {
     const headers = { 'content-length': 2, ...(key !== undefined && { 'x-covey-key': key }) };
-    const asking = request({ port: served.port, path, method, headers, agent });
-    asking.end('{}');
-    const [response] = await once(asking, 'response');
+    const outgoing = request({ port: server.port, path, method, headers, agent });
+    outgoing.end('{}');
+    const [response] = await once(outgoing, 'response');
     return response;
   };
-  return { ...served, people, token, ask };
+  return { ...server, people: users, token, ask: send };
 }
 
-let peer: Awaited<ReturnType<typeof opened>>;
+let peer: Awaited<ReturnType<typeof startPeer>>;
 beforeEach(async () => {
-  peer = await opened({ Apps: apps });
+  peer = await startPeer({ Apps: apps });
 });
 
-test('a browser gets the pages where gRPC is, and asks as whose token it shows', async () => {
-  const { ask, token } = peer;
-  expect(await text(await ask('/', undefined, 'GET'))).toContain('<title>covey</title>');
-  expect(await json(await ask('/api/Apps', token))).toMatchObject({ reply: { apps: [{ name: 'bob' }] } });
+test("serves the web UI on the gRPC port and runs its API calls as the token's user", async () => {
+  const { ask: send, token } = peer;
+  expect(await text(await send('/', undefined, 'GET'))).toContain('<title>covey</title>');
+  expect(await json(await send('/api/Apps', token))).toMatchObject({ reply: { apps: [{ name: 'bob' }] } });
   for (const wrong of [undefined, '', 'x', `${token}0`]) {
-    const refused = await ask('/api/Apps', wrong);
-    expect(refused.statusCode).toBe(401);
-    expect(await json(refused)).toMatchObject({
+    const rejected = await send('/api/Apps', wrong);
+    expect(rejected.statusCode).toBe(401);
+    expect(await json(rejected)).toMatchObject({
       error: { message: expect.stringContaining('is not a covey token') },
     });
   }
 });
 
-test('who tries many tokens has to wait, and whoever is in does not', async () => {
-  const { ask, token } = peer;
-  expect((await ask('/api/Apps', token)).statusCode).toBe(200);
-  // An open page whose token has ended shows it with each request.
-  for (let time = 0; time < 20; time += 1) expect((await ask('/api/Apps', 'same')).statusCode).toBe(401);
-  for (let tried = 1; tried < 10; tried += 1)
-    expect((await ask('/api/Apps', `wrong${tried}`)).statusCode).toBe(401);
-  const refused = await ask('/api/Apps', 'wrong10');
-  expect(refused.statusCode).toBe(429);
-  expect(await json(refused)).toMatchObject({
+test('rate-limits a client that tries many invalid tokens, but still accepts a valid one', async () => {
+  const { ask: send, token } = peer;
+  expect((await send('/api/Apps', token)).statusCode).toBe(200);
+  // An open page sends its expired token with every request, so a repeated token is counted once.
+  for (let time = 0; time < 20; time += 1) expect((await send('/api/Apps', 'same')).statusCode).toBe(401);
+  for (let attempt = 1; attempt < 10; attempt += 1)
+    expect((await send('/api/Apps', `wrong${attempt}`)).statusCode).toBe(401);
+  const rejected = await send('/api/Apps', 'wrong10');
+  expect(rejected.statusCode).toBe(429);
+  expect(await json(rejected)).toMatchObject({
     error: { message: 'Too many invalid tokens from 127.0.0.1.', hint: 'Try again in a minute.' },
   });
-  expect((await ask('/api/Apps', token)).statusCode).toBe(200);
+  expect((await send('/api/Apps', token)).statusCode).toBe(200);
 });
 
-test('a page hears of the node while it waits for an answer', async () => {
-  const goOn = Promise.withResolvers<void>();
-  const { ask, token } = await opened({
+test('sends keepalive newlines while a call is pending', async () => {
+  const release = Promise.withResolvers<void>();
+  const { ask: send, token } = await startPeer({
     Apps: async () => {
-      await goOn.promise;
+      await release.promise;
       return { apps: [] };
     },
   });
-  const answer = await ask('/api/Apps', token);
-  const [first] = await once(answer, 'data');
+  const pendingResponse = await send('/api/Apps', token);
+  const [first] = await once(pendingResponse, 'data');
   expect(String(first)).toBe('\n');
-  goOn.resolve();
-  expect(await json(answer)).toMatchObject({ reply: { apps: [] } });
+  release.resolve();
+  expect(await json(pendingResponse)).toMatchObject({ reply: { apps: [] } });
 }, 30_000);
 
-test('files come as they are, whatever is in them', async () => {
+test('returns binary file contents unchanged, as base64', async () => {
   const data = Buffer.from([0, 27, 91, 255]);
-  const { ask, token } = await opened({
+  const { ask: send, token } = await startPeer({
     async *Files() {
       yield { entry: { name: 'uploads', kind: 'FOLDER' } };
       yield { data };
     },
   });
-  const lines = (await text(await ask('/api/Files', token))).trim().split('\n');
+  const lines = (await text(await send('/api/Files', token))).trim().split('\n');
   expect(lines.map((line) => JSON.parse(line).reply)).toMatchObject([
     { entry: { name: 'uploads', kind: 'FOLDER' } },
     { data: data.toString('base64') },
   ]);
 });
 
-test('who offers both ways of HTTP gets the pages, and who offers that of gRPC alone gets gRPC', async () => {
-  const spoken = async (ALPNProtocols: string[]) => {
+test('negotiates HTTP/1.1 for the web UI if the client offers it, and HTTP/2 for gRPC otherwise', async () => {
+  const negotiate = async (ALPNProtocols: string[]) => {
     const socket = connectTls({ port: peer.port, ca: node1.ca, ALPNProtocols });
     await once(socket, 'secureConnect');
     socket.destroy();
     return socket.alpnProtocol;
   };
-  expect(await spoken(['h2', 'http/1.1'])).toBe('http/1.1');
-  expect(await spoken(['h2'])).toBe('h2');
+  expect(await negotiate(['h2', 'http/1.1'])).toBe('http/1.1');
+  expect(await negotiate(['h2'])).toBe('h2');
 });
 
-test('what a page follows ends with the token', async () => {
-  const { ask, token, people } = peer;
-  const live = await ask('/api/live', token);
+test('closes a live stream when its token is revoked', async () => {
+  const { ask: send, token, people: users } = peer;
+  const live = await send('/api/live', token);
   await once(live, 'data');
-  people.forget('bob');
+  users.forget('bob');
   await text(live);
-  expect((await ask('/api/live', token)).statusCode).toBe(401);
+  expect((await send('/api/live', token)).statusCode).toBe(401);
 });
 
-test('who signs in within no time is cut off, and who has signed in is not', async () => {
-  const { ask, token, port } = await opened({ Apps: apps }, { silence: 500, strangers: 100 });
-  const live = await ask('/api/live', token);
-  const stranger = connectTls({ port, ca: node1.ca, ALPNProtocols: ['http/1.1'] });
-  await once(stranger, 'secureConnect');
-  await once(stranger.resume(), 'close');
+test('closes an unauthenticated connection after the timeout, but not an authenticated one', async () => {
+  const { ask: send, token, port } = await startPeer({ Apps: apps }, { silence: 500, strangers: 100 });
+  const live = await send('/api/live', token);
+  const unauthenticated = connectTls({ port, ca: node1.ca, ALPNProtocols: ['http/1.1'] });
+  await once(unauthenticated, 'secureConnect');
+  await once(unauthenticated.resume(), 'close');
   expect(live.socket.destroyed).toBe(false);
   live.destroy();
 });

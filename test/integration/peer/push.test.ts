@@ -6,11 +6,11 @@ import { cluster, commit, folder, git, usePushing } from './pushing.ts';
 
 usePushing();
 
-const eventually = (holds: () => Promise<void>) => vi.waitFor(holds, { timeout: 60_000, interval: 100 });
+const eventually = (check: () => Promise<void>) => vi.waitFor(check, { timeout: 60_000, interval: 100 });
 
 describe('covey push', () => {
-  it('brings the commits to master and slave, and deploys them; the next time it has all from before', async () => {
-    const { push, on, record, kept, deployed, app } = await cluster();
+  it('copies the commits to the master and the slave and deploys them, and a second push needs no options', async () => {
+    const { push, on, record, kept: readPushed, deployed, app } = await cluster();
     const first = await commit('services: {}\n', 'docker-compose.yml');
     await writeFile(join(folder, 'shop', 'notes'), 'mine');
     const { stdout, stderr, exitCode } = await push('n3', '--master', 'n1', '--slave', 'n2');
@@ -22,8 +22,8 @@ describe('covey push', () => {
     await record('n1', 'n2');
 
     await on('n3').stop();
-    const { commit: got, dir } = await on('n1').checkout();
-    expect(got).toBe(first);
+    const { commit: checkedOut, dir } = await on('n1').checkout();
+    expect(checkedOut).toBe(first);
     expect((await readdir(dir)).toSorted()).toEqual(['.git', 'docker-compose.yml']);
     expect(await readFile(join(dir, '.git', 'config'), 'utf8')).not.toContain('url');
 
@@ -31,53 +31,53 @@ describe('covey push', () => {
     const again = await push('n2');
     expect([again.exitCode, again.stderr]).toEqual([0, '']);
     expect(deployed.at(-1)).toMatchObject({ repo: 'covey:shop', branch: 'master', master: '', slave: '' });
-    expect(await kept()).toMatchObject({ commit: second, by: 'alice', wanted: ['n1', 'n2'] });
-    expect((await kept())?.nodes.toSorted()).toEqual(['n1', 'n2']);
+    expect(await readPushed()).toMatchObject({ commit: second, by: 'alice', wanted: ['n1', 'n2'] });
+    expect((await readPushed())?.nodes.toSorted()).toEqual(['n1', 'n2']);
     expect((await on('n1').checkout()).commit).toBe(second);
     expect(app).toMatch(/^shop_master\.[0-9a-f]{5}$/);
   });
 
-  it('does not lose what somebody else has pushed, unless it is told to', async () => {
-    const { push, kept } = await cluster();
+  it('does not overwrite commits that are missing from the local branch without --force', async () => {
+    const { push, kept: readPushed } = await cluster();
     const first = await commit('one');
     expect((await push('n1', '--master', 'n1', '--name', 'shop')).exitCode).toBe(0);
     await git('checkout', '--quiet', '--orphan', 'other');
     const other = await commit('other');
     await git('branch', '--force', 'master', other);
     await git('checkout', '--quiet', 'master');
-    const refused = await push('n2', '--master', 'n1');
-    expect([refused.exitCode, refused.stderr]).toEqual([
+    const rejected = await push('n2', '--master', 'n1');
+    expect([rejected.exitCode, rejected.stderr]).toEqual([
       72,
       `covey: Cannot push shop: the cluster has commit ${first}, which the local branch master does not contain.\n` +
         'Merge that commit first, or overwrite it with `--force`. If this is a different app, choose another name with `--name NAME`.',
     ]);
-    expect((await kept())?.commit).toBe(first);
+    expect((await readPushed())?.commit).toBe(first);
     expect((await push('n2', '--master', 'n1', '--force')).stderr).toBe('');
-    expect((await kept())?.commit).toBe(other);
+    expect((await readPushed())?.commit).toBe(other);
   });
 });
 
-describe('what was pushed', () => {
-  it('goes to who was away, and from who has no part in it any more', async () => {
-    const { push, on, record, kept, deployed } = await cluster();
+describe('pushed commits', () => {
+  it('are copied to a new master, and later deleted from nodes that no longer need them', async () => {
+    const { push, on, record, kept: readPushed, deployed } = await cluster();
     const tip = await commit('one');
     expect((await push('n3', '--master', 'n1')).exitCode).toBe(0);
     expect(deployed).toHaveLength(1);
-    const hadAt = async (change: object) => {
+    const updatePushed = async (change: object) => {
       const key = (await kv.list('covey/pushed/'))[0]?.key ?? '';
-      await kv.put(key, JSON.stringify({ ...(await kept()), ...change }));
+      await kv.put(key, JSON.stringify({ ...(await readPushed()), ...change }));
     };
     await record('n2', null);
-    await eventually(async () => expect((await kept())?.nodes.toSorted()).toEqual(['n1', 'n2', 'n3']));
-    await hadAt({ at: Date.now() - 2 * 24 * 3_600_000 });
-    await eventually(async () => expect((await kept())?.nodes).toEqual(['n2']));
+    await eventually(async () => expect((await readPushed())?.nodes.toSorted()).toEqual(['n1', 'n2', 'n3']));
+    await updatePushed({ at: Date.now() - 2 * 24 * 3_600_000 });
+    await eventually(async () => expect((await readPushed())?.nodes).toEqual(['n2']));
     await eventually(async () => expect(await readdir(join(folder, 'n3', '.pushed'))).toEqual([]));
     await on('n1').stop();
     await on('n3').stop();
     expect((await on('n2').checkout()).commit).toBe(tip);
   });
 
-  it('that nobody gives any more has to be pushed again', async () => {
+  it('must be pushed again if no reachable node has them', async () => {
     const { push, on, app } = await cluster();
     await expect(on('n1').checkout()).rejects.toThrow(
       'Branch master of covey:shop has not been pushed to this cluster.',
@@ -97,7 +97,7 @@ describe('what was pushed', () => {
   it.each([
     ['../other', 'The submodule lib has a relative URL, which cannot be resolved for a pushed app.'],
     ['file:///etc', "transport 'file' not allowed"],
-  ])('reads no submodule of this node, as %s', async (url, message) => {
+  ])("cannot read this node's files through the submodule URL %s", async (url, message) => {
     const { push, on } = await cluster();
     const tip = await commit(`[submodule "lib"]\n\tpath = lib\n\turl = ${url}\n`, '.gitmodules');
     await git('update-index', '--add', '--cacheinfo', `160000,${tip},lib`);

@@ -26,13 +26,16 @@ import { main } from '../cli/runs.ts';
 import { createCertificates, createCleanup, logger, startServer } from './support.ts';
 
 const NODES = ['n1', 'n2', 'n3'] as const;
-type Name = (typeof NODES)[number];
+type NodeName = (typeof NODES)[number];
 
-/** All of them listen at the same port, as nodes do. */
+/** Each node has its own address, so that all can use the same port, as real nodes do. */
 const addresses: Record<string, string> = { n1: '127.0.0.1', n2: '127.0.0.2', n3: '127.0.0.3' };
 
-/** A Consul as slow to answer as it may be: who watches knows of a write before its writer does. */
-const late = (): Kv => ({
+/**
+ * Returns a Consul client whose transactions respond late, so that watchers see a write before its
+ * writer does.
+ */
+const slowKv = (): Kv => ({
   ...kv,
   transaction: async (ops, signal) => {
     const written = await kv.transaction(ops, signal);
@@ -46,7 +49,7 @@ const keys = new Map<string, TlsMaterial>();
 const cleanup = createCleanup();
 export let folder: string;
 
-/** For a file of tests: a Consul and certificates for all, and a folder for each. */
+/** Sets up Consul and certificates for a test file, and a new directory for each test. */
 export function usePushing(): void {
   vi.setConfig({ testTimeout: 180_000 });
   useConsul();
@@ -66,14 +69,14 @@ export function usePushing(): void {
   afterAll(() => certificates.remove());
 }
 
-/** Runs git in the folder `shop`, which it makes. */
+/** Runs git in the directory `shop`, which it creates if necessary. */
 export async function git(...args: string[]): Promise<string> {
   const identity = ['-c', 'user.name=a', '-c', 'user.email=a@example.com', '-c', 'init.defaultBranch=master'];
   await mkdir(join(folder, 'shop'), { recursive: true });
   return (await run('git', [...identity, ...args], { cwd: join(folder, 'shop') })).stdout.trim();
 }
 
-/** Commits a file of the folder, and gives the commit. */
+/** Commits a file in `shop` and returns the commit hash. */
 export async function commit(text: string, name = 'file'): Promise<string> {
   await git('init', '--quiet');
   await writeFile(join(folder, 'shop', name), text);
@@ -82,23 +85,26 @@ export async function commit(text: string, name = 'file'): Promise<string> {
   return git('rev-parse', 'HEAD');
 }
 
-interface Node {
-  /** Gets what a deploy there would, into a new folder. */
+interface PushNode {
+  /** Checks out the pushed branch into a new directory, as a deploy on this node would. */
   checkout(): Promise<{ commit: string; dir: string }>;
   stop(): Promise<void>;
 }
 
-/** Three peers that take pushes, and keep them for each other; no app runs. */
+/**
+ * Starts three peers that accept pushes and replicate them to each other. They run no apps. In the
+ * result, `kept` reads the app's push state from Consul.
+ */
 export async function cluster() {
   const changes = createWatched<void>(undefined);
   const view = createWatched<View | undefined>(undefined);
-  const show = async () => {
+  const refreshView = async () => {
     view.set({ apps: readApps(await kv.list('app/')), maintenance: new Set(), members: [] });
     changes.set();
   };
-  await show();
+  await refreshView();
   const deployed: Parameters<Handlers['Cluster']['Deploy']>[0][] = [];
-  const nodes = new Map<Name, Node>();
+  const nodes = new Map<NodeName, PushNode>();
   const members = NODES.map((name) => ({
     name,
     address: addresses[name] ?? '',
@@ -112,16 +118,16 @@ export async function cluster() {
     const root = join(folder, name);
     const copies = createCopies(root);
     const address = async (node: string) => addresses[node];
-    const others = {
+    const peerAccess = {
       channels,
       address,
       get port() {
         return port;
       },
     };
-    const pushed = createPushed(Object.assign(others, { node: name, kv: late(), copies, logger }));
+    const pushed = createPushed(Object.assign(peerAccess, { node: name, kv: slowKv(), copies, logger }));
     const deps = { node: name, kv, logger, pushed: pushed.here, members: async () => members };
-    const given = {
+    const handlers = {
       Cluster: {
         Push: push(deps as unknown as Deps),
         Apps: async () => ({ apps: [] }),
@@ -133,28 +139,28 @@ export async function cluster() {
       Peer: { Pushed: pushedHere(deps as unknown as Deps) },
     };
     const config = { listen: { host: addresses[name] ?? '', port }, insecure: false };
-    const served = await startServer(tls, given, { config });
-    port = served.port;
-    const ending = new AbortController();
+    const server = await startServer(tls, handlers, { config });
+    port = server.port;
+    const stopping = new AbortController();
     const kinds = [pushed.kind];
-    const tended = runSchedule({ kinds, view, volumes: changes, kv, logger }, ending.signal);
+    const scheduler = runSchedule({ kinds, view, volumes: changes, kv, logger }, stopping.signal);
     let checkouts = 0;
     const stop = async () => {
       const member = members.find((each) => each.name === name);
       if (member) member.state = 'failed';
-      ending.abort();
-      await tended;
-      await served.stop(0);
+      stopping.abort();
+      await scheduler;
+      await server.stop(0);
       channels.close();
     };
     cleanup.add(stop);
-    const reads = pushed.read(makeGit());
+    const pushedGit = pushed.read(makeGit());
     nodes.set(name, {
       stop,
       checkout: async () => {
         checkouts += 1;
         const dir = join(root, `shop-${checkouts}`);
-        return { commit: await reads.checkout('covey:shop', 'master', null, dir), dir };
+        return { commit: await pushedGit.checkout('covey:shop', 'master', null, dir), dir };
       },
     });
   }
@@ -162,19 +168,19 @@ export async function cluster() {
   return {
     app,
     deployed,
-    on: (name: Name): Node => nodes.get(name) as Node,
+    on: (name: NodeName): PushNode => nodes.get(name) as PushNode,
     /** Writes the app's record, as a deploy does. */
-    record: async (master: Name, slave: Name | null) => {
+    record: async (master: NodeName, slave: NodeName | null) => {
       const record = { repo_url: 'covey:shop', branch: 'master', master, slave };
       await kv.put(`app/${app}`, formatRecord(recordSchema.parse(record)));
-      await show();
+      await refreshView();
     },
     kept: async () => {
       const entry = await kv.get(`${PUSHED_PREFIX}${app}`);
       return entry && parsePushed(app, entry.value);
     },
-    /** Runs `covey push` in the folder `shop`, and asks that node. */
-    push: (node: Name, ...args: string[]) =>
+    /** Runs `covey push` against `node` in the directory `shop`. */
+    push: (node: NodeName, ...args: string[]) =>
       execa(process.execPath, [main, 'push', '--peer', `${addresses[node]}:${port}`, ...args], {
         cwd: join(folder, 'shop'),
         env: { PATH: '/usr/bin:/bin', HOME: folder, COVEY_TLS_DIR: certificates.dir('alice') },

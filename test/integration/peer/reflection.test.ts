@@ -7,7 +7,7 @@ import { alice, client, start, useCertificates } from './server-clients.ts';
 
 useCertificates();
 
-/** As much of reflection.proto, which both versions share, as clients of ours need. */
+/** The subset of reflection.proto that these tests need. It is the same in both versions. */
 const { root } = protobuf.parse(`
   syntax = "proto3";
   message Request { oneof message { string file_by_filename = 3; string file_containing_symbol = 4; string list_services = 7; } }
@@ -19,36 +19,37 @@ const { root } = protobuf.parse(`
 `);
 const [Request, Reply] = [root.lookupType('Request'), root.lookupType('Reply')];
 
-interface Answer {
+interface ReflectionReply {
   files: { file: Uint8Array[] } | null;
   services: { service: { name: string }[] } | null;
   failure: { message: string } | null;
 }
 
 describe.each(['v1', 'v1alpha'])('reflection %s', (version) => {
-  const method: Method<object, Answer> = {
+  const method: Method<object, ReflectionReply> = {
     path: `/grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`,
     requestSerialize: (request) => Buffer.from(Request.encode(Request.create(request)).finish()),
-    responseDeserialize: (bytes) => Reply.toObject(Reply.decode(bytes), { defaults: true }) as Answer,
+    responseDeserialize: (bytes) =>
+      Reply.toObject(Reply.decode(bytes), { defaults: true }) as ReflectionReply,
   };
 
-  async function ask(port: number, requests: object[]): Promise<Answer[]> {
+  async function query(port: number, requests: object[]): Promise<ReflectionReply[]> {
     async function* all() {
       yield* requests;
     }
     return await Array.fromAsync(client(port, alice).exchange(method, all));
   }
 
-  /** All services, and all files that are told with them, by their names. */
-  async function learn(port: number) {
-    const [listed] = await ask(port, [{ listServices: '*' }]);
+  /** Returns the names of all services, and the files returned for them by file name. */
+  async function discover(port: number) {
+    const [listed] = await query(port, [{ listServices: '*' }]);
     const services = listed?.services?.service.map(({ name }) => name) ?? [];
-    const answers = await ask(
+    const replies = await query(
       port,
       services.map((name) => ({ fileContainingSymbol: name })),
     );
     const files = new Map<string, IFileDescriptorProto>();
-    for (const bytes of answers.flatMap((answer) => answer.files?.file ?? [])) {
+    for (const bytes of replies.flatMap((reply) => reply.files?.file ?? [])) {
       const file = descriptors.FileDescriptorProto.decode(bytes) as IFileDescriptorProto;
       files.set(file.name ?? '', file);
     }
@@ -57,13 +58,13 @@ describe.each(['v1', 'v1alpha'])('reflection %s', (version) => {
 
   test('lists the services', async () => {
     const { port } = await start({});
-    const { services } = await learn(port);
+    const { services } = await discover(port);
     expect(services.toSorted()).toEqual(['covey.v1.Cluster', 'covey.v1.Peer', 'grpc.health.v1.Health']);
   });
 
-  test('tells files that a strict reader takes, with every call of the services', async () => {
+  test('returns descriptors that pass strict validation and contain every method', async () => {
     const { port } = await start({});
-    const { files } = await learn(port);
+    const { files } = await discover(port);
     expect(problemsOf([...files.values()])).toEqual([]);
     const calls = [...files.values()].flatMap((file) =>
       (file.service ?? []).flatMap(({ name, method }) =>
@@ -75,21 +76,21 @@ describe.each(['v1', 'v1alpha'])('reflection %s', (version) => {
     expect(calls.toSorted()).toEqual([...served, ...health].toSorted());
   });
 
-  test('gives each file by its name, with what it needs', async () => {
+  test('returns each file by its name, together with its dependencies', async () => {
     const { port } = await start({});
     const names = ['covey/v1/cluster.proto', 'covey/v1/peer.proto', 'grpc/health/v1/health.proto'];
-    const answers = await ask(
+    const replies = await query(
       port,
       names.map((fileByFilename) => ({ fileByFilename })),
     );
-    const told = answers.map((answer) =>
-      (answer.files?.file ?? []).map((bytes) => descriptors.FileDescriptorProto.decode(bytes)),
+    const fileSets = replies.map((reply) =>
+      (reply.files?.file ?? []).map((bytes) => descriptors.FileDescriptorProto.decode(bytes)),
     ) as IFileDescriptorProto[][];
-    expect(told.map((files) => files.map(({ name }) => name))).toEqual([
+    expect(fileSets.map((files) => files.map(({ name }) => name))).toEqual([
       ['covey/v1/cluster.proto'],
       ['covey/v1/peer.proto', 'covey/v1/cluster.proto'],
       ['grpc/health/v1/health.proto'],
     ]);
-    expect(told.flatMap(problemsOf)).toEqual([]);
+    expect(fileSets.flatMap(problemsOf)).toEqual([]);
   });
 });

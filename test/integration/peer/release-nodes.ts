@@ -28,7 +28,7 @@ export const FOLDER = `${APP}-0b9f`;
 export const git = makeGit({ allowFile: true });
 
 let certificates: Awaited<ReturnType<typeof createCertificates>>;
-let giver: TlsMaterial;
+let sourceTls: TlsMaterial;
 export let taker: TlsMaterial;
 let coordinator: TlsMaterial;
 export let operator: TlsMaterial;
@@ -37,7 +37,7 @@ export const cleanup = createCleanup();
 
 export let folder: string;
 export let commit: string;
-/** Deploy roots of the two nodes. */
+/** The deploy roots of the source node ("giver") and the target node ("taker"). */
 export let given: string;
 export let taken: string;
 
@@ -46,7 +46,7 @@ export const inWork = async (...args: string[]) => {
   return (await run('git', [...identity, ...args], { cwd: join(folder, 'work') })).stdout.trim();
 };
 
-export const fetch = (more: Partial<Extract<Action, { kind: 'fetch' }>> = {}): Step => ({
+export const fetch = (overrides: Partial<Extract<Action, { kind: 'fetch' }>> = {}): Step => ({
   id: 'fetch@taker',
   node: 'taker',
   title: 'fetch',
@@ -59,36 +59,41 @@ export const fetch = (more: Partial<Extract<Action, { kind: 'fetch' }>> = {}): S
     branch: 'master',
     commit,
     from: 'giver',
-    ...more,
+    ...overrides,
   },
 });
 
 /**
- * Two peers over TLS, and a third that asks the taker to do steps.
- * @param byCall the giver gives releases by gRPC alone, as version 0.1.0 does
+ * Starts the source and target peers over TLS, and a coordinator that runs steps on the target. In
+ * the result, `take` runs a fetch step.
+ * @param grpcHandler if set, the source serves releases only through this gRPC handler, as version
+ * 0.1.0 does
  */
-export async function cluster(gives: Partial<ReleaseDeps> = {}, byCall?: Handlers['Peer']['Release']) {
-  const kept: ReleaseDeps = {
+export async function cluster(
+  sourceOverrides: Partial<ReleaseDeps> = {},
+  grpcHandler?: Handlers['Peer']['Release'],
+) {
+  const releaseDeps: ReleaseDeps = {
     deployments: (app) => deploymentsOf(given, app),
     putAway: (app) => putAwayOf(given, app),
     pack,
-    ...gives,
+    ...sourceOverrides,
   };
   const address = async (node: string) => (node === 'nobody' ? undefined : '127.0.0.1');
-  const reached = createChannels({ tls: taker });
-  cleanup.add(() => reached.close());
-  const about = { kept, channels: reached, address, logger };
-  const { protocols } = startReleaseTransfers({ ...about, port: 0, tls: giver });
-  const giving = await startServer(
-    giver,
-    { Peer: { Release: byCall ?? release(kept) } },
-    byCall ? {} : { protocols },
+  const targetChannels = createChannels({ tls: taker });
+  cleanup.add(() => targetChannels.close());
+  const transferDeps = { kept: releaseDeps, channels: targetChannels, address, logger };
+  const { protocols } = startReleaseTransfers({ ...transferDeps, port: 0, tls: sourceTls });
+  const sourceServer = await startServer(
+    sourceTls,
+    { Peer: { Release: grpcHandler ?? release(releaseDeps) } },
+    grpcHandler ? {} : { protocols },
   );
-  cleanup.add(() => giving.stop(0));
+  cleanup.add(() => sourceServer.stop(0));
   const actions = actionsWith({
     git,
     deployRoot: taken,
-    takeRelease: startReleaseTransfers({ ...about, port: giving.port, tls: taker }).take,
+    takeRelease: startReleaseTransfers({ ...transferDeps, port: sourceServer.port, tls: taker }).take,
   } as unknown as StepFakes);
   const fences = await openFences(join(folder, 'state'));
   const steps = {
@@ -98,30 +103,30 @@ export async function cluster(gives: Partial<ReleaseDeps> = {}, byCall?: Handler
     turns: createTurns(),
     watch: () => undefined,
   };
-  const taking = await startServer(taker, {
+  const targetServer = await startServer(taker, {
     Peer: { RunStep: runStep(steps), UndoStep: undoStep(steps) },
   });
-  cleanup.add(() => taking.stop(0));
+  cleanup.add(() => targetServer.stop(0));
   const channels = createChannels({ tls: coordinator });
   cleanup.add(() => channels.close());
-  const peer = createPeerClients({ channels, port: taking.port, address });
+  const peer = createPeerClients({ channels, port: targetServer.port, address });
   const performer = remotePerformer(peer, { app: APP, id: 'o', fence: 1 });
   const options = (signal: AbortSignal) => ({ signal, report: () => undefined, results: new Map() });
   return {
-    port: giving.port,
+    port: sourceServer.port,
     take: (step = fetch(), signal = new AbortController().signal) => performer.run(step, options(signal)),
     undo: (step = fetch()) => performer.undo(step, undefined, options(new AbortController().signal)),
   };
 }
 
 /**
- * For a file of tests: certificates for all, and before each a release that the one node has, and
- * room for it on the other.
+ * Creates certificates for a test file. Before each test, creates a release on the source node and
+ * an empty deploy root on the target node.
  */
 export function useRelease(): void {
   beforeAll(async () => {
     certificates = await createCertificates();
-    giver = await certificates.of('giver');
+    sourceTls = await certificates.of('giver');
     taker = await certificates.of('taker');
     coordinator = await certificates.of('coordinator');
     operator = await certificates.of('alice', 'operator');

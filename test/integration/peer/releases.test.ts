@@ -30,10 +30,10 @@ import {
 
 useRelease();
 
-describe('a release that another node has', () => {
-  it('arrives as it is there, is kept when it is there already, and its undo removes all but what was written there', async () => {
-    const { take, undo } = await cluster();
-    expect(await take()).toEqual({ commit });
+describe('fetching a release from another node', () => {
+  it('copies it exactly, keeps an existing copy, and on undo saves only the files that were added', async () => {
+    const { take: fetchRelease, undo } = await cluster();
+    expect(await fetchRelease()).toEqual({ commit });
     const dir = join(taken, FOLDER);
     expect(await readdir(taken)).toEqual([FOLDER]);
     expect((await readdir(dir)).sort()).toEqual(
@@ -48,7 +48,7 @@ describe('a release that another node has', () => {
     expect(changed.stdout.split('\n').filter((line) => line !== '')).toEqual(['?? .env']);
 
     await writeFile(join(dir, 'mine'), '');
-    expect(await take()).toEqual({ commit });
+    expect(await fetchRelease()).toEqual({ commit });
     expect(await readdir(dir)).toContain('mine');
 
     for (let i = 0; i < 2; i++) await undo();
@@ -56,52 +56,58 @@ describe('a release that another node has', () => {
     expect(await readdir(join(taken, '.written', FOLDER))).toEqual(['mine']);
   });
 
-  it('of many megabytes arrives whole', async () => {
+  it('transfers a 40 MB file intact', async () => {
     const big = Buffer.alloc(40_000_000);
     for (let i = 0; i < big.length; i += 4096) big.writeUInt32LE(i, i);
     await writeFile(join(folder, 'work', 'big'), big);
     await inWork('add', 'big');
     await inWork('commit', '-q', '-m', 'big');
-    const grown = await git.checkout(`file://${join(folder, 'work')}`, 'master', null, join(given, FOLDER));
-    const { take } = await cluster();
-    await take(fetch({ commit: grown }));
+    const bigCommit = await git.checkout(
+      `file://${join(folder, 'work')}`,
+      'master',
+      null,
+      join(given, FOLDER),
+    );
+    const { take: fetchRelease } = await cluster();
+    await fetchRelease(fetch({ commit: bigCommit }));
     expect(big.equals(await readFile(join(taken, FOLDER, 'big')))).toBe(true);
   });
 
-  it('replaces one of another commit', async () => {
+  it('replaces an existing copy of another commit', async () => {
     await inWork('commit', '-q', '--allow-empty', '-m', 'two');
     await git.checkout(`file://${join(folder, 'work')}`, 'master', null, join(taken, FOLDER));
-    const { take } = await cluster();
-    await take();
+    const { take: fetchRelease } = await cluster();
+    await fetchRelease();
     expect(await git.commitOf(join(taken, FOLDER))).toBe(commit);
     expect(await readdir(taken)).toEqual([FOLDER]);
   });
 });
-describe('a release that ran elsewhere', () => {
+describe('fetching a release that has run on another node', () => {
   const ran = () => ({ commit, release: FOLDER, nodes: ['nobody', 'giver'] });
   const next = () => fetch({ folder: join(taken, `${APP}-next`), from: '', ran: ran() });
   const files = ['.env', '.git', 'bin', 'docker-compose.yml', 'inside', 'outside'];
 
   it.each([
-    ['comes without what it has written, and without git', true, false],
-    ['comes from a peer that gives the whole folder too', false, false],
-    ['comes from what is put away of it', true, true],
-  ])('%s', async (_what, knows, isPast) => {
+    ['transfers only .git and checks out the files without their local changes', true, false],
+    ['also works with an older peer that sends the entire directory', false, false],
+    ['also works if the source has archived the release', true, true],
+  ])('%s', async (_label, supportsGitOnly, isArchived) => {
     await writeFile(join(given, FOLDER, 'docker-compose.yml'), 'changed');
-    if (isPast) await removeFolders(given, APP, { keep: '', past: [FOLDER] }, AbortSignal.timeout(10_000));
-    const asked: string[] = [];
-    const give = release({
+    if (isArchived)
+      await removeFolders(given, APP, { keep: '', past: [FOLDER] }, AbortSignal.timeout(10_000));
+    const archived: string[] = [];
+    const handler = release({
       deployments: (app) => deploymentsOf(given, app),
       putAway: (app) => putAwayOf(given, app),
       pack: (dir, signal) => {
-        asked.push(basename(dir));
+        archived.push(basename(dir));
         return pack(dir, signal);
       },
     });
-    const older: typeof give = (request, call) => give({ ...request, gitOnly: false }, call);
-    const { take, undo } = await cluster({}, knows ? give : older);
-    expect(await take(next())).toEqual({ commit, takenFrom: 'giver' });
-    expect(asked).toEqual([knows ? '.git' : FOLDER]);
+    const olderHandler: typeof handler = (request, call) => handler({ ...request, gitOnly: false }, call);
+    const { take: fetchRelease, undo } = await cluster({}, supportsGitOnly ? handler : olderHandler);
+    expect(await fetchRelease(next())).toEqual({ commit, takenFrom: 'giver' });
+    expect(archived).toEqual([supportsGitOnly ? '.git' : FOLDER]);
     const dir = join(taken, `${APP}-next`);
     expect((await readdir(dir)).sort()).toEqual(files);
     expect(await readFile(join(dir, 'docker-compose.yml'), 'utf8')).toBe('services: {}\n');
@@ -109,8 +115,8 @@ describe('a release that ran elsewhere', () => {
     expect(await readdir(taken)).toEqual([]);
   });
 });
-describe('a node gives', () => {
-  async function ask(tls: TlsMaterial, request: { app: string; folder: string }) {
+describe('serving releases', () => {
+  async function download(tls: TlsMaterial, request: { app: string; folder: string }) {
     const { port } = await cluster();
     const connection = connect({ host: '127.0.0.1', port, name: 'giver' }, { tls });
     cleanup.add(() => connection.close());
@@ -119,21 +125,21 @@ describe('a node gives', () => {
     return bytes;
   }
 
-  it('its releases to peers alone', async () => {
+  it('allows a peer and denies an operator over gRPC', async () => {
     const request = { app: APP, folder: FOLDER };
-    expect(await ask(taker, request)).toBeGreaterThan(0);
-    await expect(ask(operator, request)).rejects.toMatchObject({ code: 'denied' });
+    expect(await download(taker, request)).toBeGreaterThan(0);
+    await expect(download(operator, request)).rejects.toMatchObject({ code: 'denied' });
   });
 
-  it('them to peers alone, whatever they speak', async () => {
+  it('denies an operator over the release protocol', async () => {
     const { port } = await cluster();
     const target = { host: '127.0.0.1', port, name: 'giver' };
     const link = createLink(await openStream(target, { tls: operator, protocol: releaseProtocol }), {
       other: 'giver',
     });
     link.send({ kind: 'release', version: 1, app: APP, folder: FOLDER });
-    const asked = link.receive('end');
-    await expect(asked).rejects.toMatchObject({
+    const reply = link.receive('end');
+    await expect(reply).rejects.toMatchObject({
       code: 'denied',
       message: expect.stringContaining('(operator) is not allowed to fetch releases'),
     });
@@ -141,17 +147,17 @@ describe('a node gives', () => {
   });
 
   it.each([
-    ['of another app', 'bar_master.12345', FOLDER],
-    ['of no app', '', FOLDER],
-    ['of all apps', APP, ''],
-    ['outside', APP, '..'],
-    ['by a path', APP, `../given/${FOLDER}`],
-    ['by a path of the app', '../given/foo_master.12345', basename(FOLDER)],
-    ['through a link', APP, `${APP}-link`],
-    ['half-made', APP, `.${FOLDER}.cloning-0a1b2c3d`],
-  ])('nothing %s', async (_what, app, name) => {
+    ['a release of another app', 'bar_master.12345', FOLDER],
+    ['an empty app name', '', FOLDER],
+    ['an empty release name', APP, ''],
+    ['the parent directory', APP, '..'],
+    ['a path as the release name', APP, `../given/${FOLDER}`],
+    ['a path as the app name', '../given/foo_master.12345', basename(FOLDER)],
+    ['a symbolic link', APP, `${APP}-link`],
+    ['an incomplete clone', APP, `.${FOLDER}.cloning-0a1b2c3d`],
+  ])('returns not-found for %s', async (_label, app, name) => {
     await mkdir(join(given, `.${FOLDER}.cloning-0a1b2c3d`));
     await symlink('/etc', join(given, `${APP}-link`));
-    await expect(ask(taker, { app, folder: name })).rejects.toMatchObject({ code: 'not-found' });
+    await expect(download(taker, { app, folder: name })).rejects.toMatchObject({ code: 'not-found' });
   });
 });

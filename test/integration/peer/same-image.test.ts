@@ -19,10 +19,10 @@ it('compares two indexes by the manifests of the given architectures, and fetche
   const fetched: string[] = [];
   const server = createServer((request, response) => {
     const digest = request.url?.split('/').at(-1) ?? '';
-    const found = stored.get(digest);
-    if (found === undefined) return void response.writeHead(404).end();
+    const manifest = stored.get(digest);
+    if (manifest === undefined) return void response.writeHead(404).end();
     if (request.method === 'GET') fetched.push(digest);
-    const { body, mediaType } = found;
+    const { body, mediaType } = manifest;
     const headers = {
       'content-type': mediaType,
       'content-length': body.length,

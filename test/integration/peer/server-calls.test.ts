@@ -6,7 +6,7 @@ import { alice, client, node2, start, useCertificates } from './server-clients.t
 
 useCertificates();
 
-test('the configuration of thousands of apps arrives as a whole', async () => {
+test('delivers a 30 MB reply, the configuration of thousands of apps, intact', async () => {
   const text = `${'x'.repeat(999)}\n`.repeat(30_000);
   const files = [{ name: 'Caddyfile', text }];
   const { port } = await start({
@@ -20,41 +20,50 @@ test('the configuration of thousands of apps arrives as a whole', async () => {
   }
 });
 
-describe('errors', () => {
-  test.each(['unary', 'stream'])('of a %s handler keep code, message and hint', async (kind) => {
-    const thrown = new CoveyError('locked', 'shop — locked by node2', { hint: 'Use --wait' });
-    const { port } = await start({
-      Cluster: {
-        Apps: () => Promise.reject(thrown),
-        async *Deploy() {
-          yield { warning: 'first' };
-          throw thrown;
+describe('an error', () => {
+  test.each(['unary', 'stream'])(
+    'from a %s handler reaches the client with its code, message and hint',
+    async (kind) => {
+      const thrown = new CoveyError('locked', 'shop — locked by node2', { hint: 'Use --wait' });
+      const { port } = await start({
+        Cluster: {
+          Apps: () => Promise.reject(thrown),
+          async *Deploy() {
+            yield { warning: 'first' };
+            throw thrown;
+          },
         },
-      },
-    });
-    const connection = client(port, alice);
-    const seen: string[] = [];
-    const run = async () => {
-      if (kind === 'unary') return connection.call(clusterMethods.Apps, {});
-      for await (const message of connection.stream(clusterMethods.Deploy, {})) seen.push(message.warning);
-    };
-    await expect(run()).rejects.toMatchObject({ code: 'locked', message: thrown.message, hint: thrown.hint });
-    expect(seen).toEqual(kind === 'stream' ? ['first'] : []);
-  });
+      });
+      const connection = client(port, alice);
+      const seen: string[] = [];
+      const run = async () => {
+        if (kind === 'unary') return connection.call(clusterMethods.Apps, {});
+        for await (const message of connection.stream(clusterMethods.Deploy, {})) seen.push(message.warning);
+      };
+      await expect(run()).rejects.toMatchObject({
+        code: 'locked',
+        message: thrown.message,
+        hint: thrown.hint,
+      });
+      expect(seen).toEqual(kind === 'stream' ? ['first'] : []);
+    },
+  );
 });
 
-describe('the signal of a handler', () => {
-  /** A server whose calls wait for their signal, and tell its reason. */
-  async function waiting() {
+describe("a handler's signal", () => {
+  /**
+   * Starts a server whose handlers wait until their signal aborts, and records the abort reasons.
+   */
+  async function startWaitingServer() {
     const reasons: CoveyError[] = [];
-    const { promise: begun, resolve: begin } = Promise.withResolvers<void>();
+    const { promise: started, resolve: markStarted } = Promise.withResolvers<void>();
     const untilAborted = async ({ signal }: CallContext): Promise<never> => {
-      begin();
+      markStarted();
       await new Promise((resolve) => signal.addEventListener('abort', resolve));
       reasons.push(signal.reason);
       throw signal.reason;
     };
-    const served = await start({
+    const server = await start({
       Cluster: {
         Apps: (_, call) => untilAborted(call),
         async *Deploy(_, call) {
@@ -63,40 +72,40 @@ describe('the signal of a handler', () => {
         },
       },
     });
-    return { served, reasons, begun };
+    return { served: server, reasons, begun: started };
   }
 
   test.each(['unary', 'stream'])('aborts when the caller of a %s call cancels', async (kind) => {
-    const { served, reasons, begun } = await waiting();
+    const { served: server, reasons, begun: started } = await startWaitingServer();
     const controller = new AbortController();
-    const connection = client(served.port, alice);
+    const connection = client(server.port, alice);
     const { signal } = controller;
     const run = async () => {
       if (kind === 'unary') return connection.call(clusterMethods.Apps, {}, { signal });
       for await (const _ of connection.stream(clusterMethods.Deploy, {}, { signal }));
     };
     const running = run();
-    void begun.then(() => controller.abort(new CoveyError('cancelled', 'enough')));
+    void started.then(() => controller.abort(new CoveyError('cancelled', 'enough')));
     await expect(running).rejects.toMatchObject({ code: 'cancelled', message: 'enough' });
     await vi.waitFor(() => expect(reasons).toMatchObject([{ code: 'cancelled' }]));
   });
 
-  test('aborts when the caller leaves the loop', async () => {
-    const { served, reasons } = await waiting();
-    for await (const _ of client(served.port, alice).stream(clusterMethods.Deploy, {})) break;
+  test('aborts when the caller stops iterating over the stream', async () => {
+    const { served: server, reasons } = await startWaitingServer();
+    for await (const _ of client(server.port, alice).stream(clusterMethods.Deploy, {})) break;
     const cancelled = { code: 'cancelled', message: 'The caller cancelled /covey.v1.Cluster/Deploy.' };
     await vi.waitFor(() => expect(reasons).toMatchObject([cancelled]));
   });
 
   test("aborts at the caller's deadline", async () => {
-    const { served, reasons } = await waiting();
-    const call = client(served.port, alice).call(clusterMethods.Apps, {}, { deadline: 200 });
+    const { served: server, reasons } = await startWaitingServer();
+    const call = client(server.port, alice).call(clusterMethods.Apps, {}, { deadline: 200 });
     await expect(call).rejects.toMatchObject({ code: 'timeout' });
     await vi.waitFor(() => expect(reasons).toHaveLength(1));
     expect(['timeout', 'cancelled']).toContain(reasons[0]?.code);
   });
 
-  test('does not abort after a call that went well', async () => {
+  test('does not abort after a successful call', async () => {
     const signals: AbortSignal[] = [];
     const { port } = await start({
       Cluster: {
@@ -113,7 +122,7 @@ describe('the signal of a handler', () => {
   });
 });
 
-test('a stream waits for a slow reader', async () => {
+test('a streaming handler is paused while the client reads slowly', async () => {
   let produced = 0;
   const detail = 'x'.repeat(64 * 1024);
   const { port } = await start({
@@ -125,7 +134,7 @@ test('a stream waits for a slow reader', async () => {
   });
   const stream = client(port, alice).stream(clusterMethods.Deploy, {});
   await stream.next();
-  // Until the windows are full and nothing moves any more.
+  // Wait until the flow control windows are full and the handler stops producing.
   let before = -1;
   await vi.waitFor(
     () => {

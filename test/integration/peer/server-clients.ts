@@ -11,12 +11,12 @@ export let alice: TlsMaterial;
 export const cleanup = createCleanup();
 
 export async function start(
-  given: Parameters<typeof startServer>[1],
-  more: Parameters<typeof startServer>[2] = {},
+  handlers: Parameters<typeof startServer>[1],
+  options: Parameters<typeof startServer>[2] = {},
 ) {
-  const served = await startServer(node1, given, more);
-  cleanup.add(() => served.stop(0));
-  return served;
+  const server = await startServer(node1, handlers, options);
+  cleanup.add(() => server.stop(0));
+  return server;
 }
 
 export function client(port: number, tls: TlsMaterial | undefined, name?: string) {
@@ -38,8 +38,8 @@ export function keys({ ca, cert, key }: TlsMaterial) {
 }
 
 /**
- * For a file of tests: certificates of two nodes and an operator; what a test started ends after
- * it.
+ * Creates certificates for two nodes and an operator for a test file, and cleans up after each
+ * test.
  */
 export function useCertificates(): void {
   beforeAll(async () => {

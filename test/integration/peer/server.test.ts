@@ -21,8 +21,8 @@ import { createCertificates, handlersWith, startServer } from './support.ts';
 
 useCertificates();
 
-describe('who may call what', () => {
-  test('a peer may call everything, and is known by its name', async () => {
+describe('authentication', () => {
+  test('lets a peer call both services and passes its name to the handler', async () => {
     const { port } = await start({ Peer: { Hello: hello }, Cluster: { Apps: apps } });
     const connection = client(port, node2);
     expect(await connection.call(peerMethods.Hello, {})).toMatchObject({
@@ -34,7 +34,7 @@ describe('who may call what', () => {
     ]);
   });
 
-  test('an operator may call Cluster, not Peer', async () => {
+  test('lets an operator call the Cluster service, but not the Peer service', async () => {
     const { port } = await start({ Peer: { Hello: hello }, Cluster: { Apps: apps } });
     const connection = client(port, alice);
     expect((await connection.call(clusterMethods.Apps, {})).apps).toMatchObject([{ name: 'alice' }]);
@@ -47,12 +47,12 @@ describe('who may call what', () => {
     await expect(steps.next()).rejects.toMatchObject({ code: 'denied' });
   });
 
-  test('nobody gets in without a certificate of this cluster', async () => {
+  test("rejects a client without a certificate from this cluster's CA", async () => {
     const { port } = await start({ Cluster: { Apps: apps } });
-    const strangers = await createCertificates();
-    cleanup.add(strangers.remove);
-    const stranger = await strangers.of('node2');
-    for (const tls of [stranger, { ...stranger, ca: node1.ca }, undefined]) {
+    const otherCluster = await createCertificates();
+    cleanup.add(otherCluster.remove);
+    const foreignTls = await otherCluster.of('node2');
+    for (const tls of [foreignTls, { ...foreignTls, ca: node1.ca }, undefined]) {
       await expect(client(port, tls).call(clusterMethods.Apps, {})).rejects.toMatchObject({
         code: 'unavailable',
       });
@@ -62,10 +62,10 @@ describe('who may call what', () => {
     await expect(once(bare, 'close')).rejects.toThrow(/certificate required/i);
   });
 
-  test("an operator's certificate can't pose as a server, nor one node as another", async () => {
-    const posing = await startServer(alice, { Cluster: { Apps: apps } });
-    cleanup.add(() => posing.stop(0));
-    await expect(client(posing.port, node2).call(clusterMethods.Apps, {})).rejects.toThrow(
+  test("rejects a server that presents an operator's or another node's certificate", async () => {
+    const impostor = await startServer(alice, { Cluster: { Apps: apps } });
+    cleanup.add(() => impostor.stop(0));
+    await expect(client(impostor.port, node2).call(clusterMethods.Apps, {})).rejects.toThrow(
       /unsuitable certificate purpose|is not a node certificate/,
     );
     const { port } = await start({ Cluster: { Apps: apps } });
@@ -76,36 +76,36 @@ describe('who may call what', () => {
   });
 });
 
-describe('health', () => {
-  test('are there for every certificate', async () => {
-    const served = await start({});
-    const connection = client(served.port, alice);
+describe('the health service', () => {
+  test('reports the serving status of each service to an operator', async () => {
+    const server = await start({});
+    const connection = client(server.port, alice);
     const check = async (service: string) => (await connection.call(healthMethods.Check, { service })).status;
     for (const service of ['', 'covey.v1.Cluster', 'covey.v1.Peer'])
       expect(await check(service)).toBe('SERVING');
-    served.setServing(false);
+    server.setServing(false);
     expect(await check('')).toBe('NOT_SERVING');
     await expect(check('nope')).rejects.toMatchObject({ code: 'not-found' });
   });
 });
 
-describe('stop', () => {
-  test('lets running calls finish, and takes no new ones', async () => {
+describe('stopping the server', () => {
+  test('lets running calls finish and rejects new ones', async () => {
     const gate = Promise.withResolvers<void>();
-    const begun = Promise.withResolvers<void>();
-    const served = await startServer(node1, {
+    const started = Promise.withResolvers<void>();
+    const server = await startServer(node1, {
       Cluster: {
         Apps: async () => {
-          begun.resolve();
+          started.resolve();
           await gate.promise;
           return { apps: [{ name: 'done' }] };
         },
       },
     });
-    const running = client(served.port, alice).call(clusterMethods.Apps, {});
-    await begun.promise;
-    const stopped = served.stop(5_000);
-    await expect(client(served.port, alice).call(clusterMethods.Apps, {})).rejects.toMatchObject({
+    const running = client(server.port, alice).call(clusterMethods.Apps, {});
+    await started.promise;
+    const stopped = server.stop(5_000);
+    await expect(client(server.port, alice).call(clusterMethods.Apps, {})).rejects.toMatchObject({
       code: 'unavailable',
     });
     expect(await Promise.race([stopped, 'still waiting'])).toBe('still waiting');
@@ -114,57 +114,57 @@ describe('stop', () => {
     await stopped;
   });
 
-  test('aborts what does not finish in time, which may still say why', async () => {
-    const begun = Promise.withResolvers<void>();
-    const served = await startServer(node1, {
+  test('aborts calls that exceed the grace period and returns the reason to the client', async () => {
+    const started = Promise.withResolvers<void>();
+    const server = await startServer(node1, {
       Cluster: {
         Apps: async (_, { signal }) => {
-          begun.resolve();
+          started.resolve();
           await new Promise((resolve) => signal.addEventListener('abort', resolve));
           throw signal.reason;
         },
       },
     });
-    const running = client(served.port, alice).call(clusterMethods.Apps, {});
+    const running = client(server.port, alice).call(clusterMethods.Apps, {});
     await Promise.all([
       expect(running).rejects.toMatchObject({ code: 'unavailable', message: 'The peer is stopping.' }),
-      begun.promise.then(() => served.stop(50)),
+      started.promise.then(() => server.stop(50)),
     ]);
   });
 });
 
-describe('plaintext', () => {
-  test('is on loopback only, where everybody is a peer', async () => {
+describe('a server without TLS', () => {
+  test('listens only on loopback and treats every caller as a peer', async () => {
     const config = { listen: { host: '0.0.0.0', port: 0 }, insecure: false };
-    const served = await startServer(undefined, { Peer: { Hello: hello } }, { config });
-    cleanup.add(() => served.stop(0));
-    expect(await client(served.port, undefined).call(peerMethods.Hello, {})).toMatchObject({
+    const server = await startServer(undefined, { Peer: { Hello: hello } }, { config });
+    cleanup.add(() => server.stop(0));
+    expect(await client(server.port, undefined).call(peerMethods.Hello, {})).toMatchObject({
       version: 'peer',
     });
     const outside = Object.values(networkInterfaces())
       .flat()
       .find((entry) => entry !== undefined && !entry.internal && entry.family === 'IPv4');
     if (outside !== undefined) {
-      const connection = connect({ host: outside.address, port: served.port }, { tls: undefined });
+      const connection = connect({ host: outside.address, port: server.port }, { tls: undefined });
       await expect(connection.call(peerMethods.Hello, {})).rejects.toMatchObject({ code: 'unavailable' });
       connection.close();
     }
   });
 
-  test('is everywhere when told to be insecure', async () => {
+  test('listens on all interfaces if `insecure` is set', async () => {
     const config = { listen: { host: '0.0.0.0', port: 0 }, insecure: true };
-    const served = await startServer(undefined, { Peer: { Hello: hello } }, { config });
-    cleanup.add(() => served.stop(0));
+    const server = await startServer(undefined, { Peer: { Hello: hello } }, { config });
+    cleanup.add(() => server.stop(0));
     for (const entry of Object.values(networkInterfaces()).flat()) {
       if (entry?.family !== 'IPv4') continue;
-      const connection = connect({ host: entry.address, port: served.port }, { tls: undefined });
+      const connection = connect({ host: entry.address, port: server.port }, { tls: undefined });
       expect(await connection.call(peerMethods.Hello, {})).toMatchObject({ version: 'peer' });
       connection.close();
     }
   });
 });
 
-test('another protocol on the same port gets the bytes, with the same certificates', async () => {
+test("passes a connection with another ALPN protocol to its handler, with the caller's identity", async () => {
   const { port } = await start(
     { Peer: { Hello: hello } },
     {
@@ -185,7 +185,7 @@ test('another protocol on the same port gets the bytes, with the same certificat
   expect(await client(port, node2).call(peerMethods.Hello, {})).toMatchObject({ name: 'node2' });
 });
 
-test('a port that is taken is an error that names it', async () => {
+test('fails with an error that names the port if the port is in use', async () => {
   const { port } = await start({});
   const config = { listen: { host: '127.0.0.1', port }, insecure: false };
   await expect(startServer(node1, {}, { config })).rejects.toMatchObject({
@@ -194,10 +194,10 @@ test('a port that is taken is an error that names it', async () => {
   });
 });
 
-test('a server does not start without a handler for each method', async () => {
+test('fails to start if a method has no handler', async () => {
   const { Cluster, Peer } = handlersWith({});
-  const { Hello: _, ...without } = Peer;
-  const handlers = { Cluster, Peer: without } as Handlers;
+  const { Hello: _, ...incomplete } = Peer;
+  const handlers = { Cluster, Peer: incomplete } as Handlers;
   await expect(start({}, { handlers })).rejects.toMatchObject({
     code: 'internal',
     message: 'No handler is registered for /covey.v1.Peer/Hello.',

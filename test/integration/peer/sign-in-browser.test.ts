@@ -11,7 +11,7 @@ useCompany();
 let browser: Browser | undefined;
 afterAll(() => browser?.close());
 
-test('somebody signs in by his company, stays on the page that he wanted, and signs out', async () => {
+test('a user signs in through the identity provider, returns to the requested page, and signs out', async () => {
   const node = await startNode(
     {},
     {
@@ -27,35 +27,35 @@ test('somebody signs in by his company, stays on the page that he wanted, and si
   );
   const page = await browser.newPage();
   page.setDefaultTimeout(60_000);
-  const told: string[] = [];
-  page.on('console', (message) => told.push(message.text()));
+  const consoleMessages: string[] = [];
+  page.on('console', (message) => consoleMessages.push(message.text()));
   await page.goto(`${SITE}/#/history`);
   const signIn = async () => {
     await page.locator('::-p-text(Sign in with localhost)').click();
-    // The company knows him still when he comes again.
-    if (!isKnown) {
+    // The provider still has a session at the second sign-in and shows no form.
+    if (!hasProviderSession) {
       await page.locator('input[name=login]').fill('zoe');
       await page.locator('input[name=password]').fill('x');
       await page.locator('button[type=submit]').click();
-      isKnown = true;
+      hasProviderSession = true;
     }
     await page.locator('[title="Signed in as zoe"]').wait();
   };
-  let isKnown = false;
+  let hasProviderSession = false;
   await signIn();
   expect(page.url()).toBe(`${SITE}/#/history`);
   await page.locator('::-p-text(Sign out)').click();
   await page.locator('::-p-text(Sign in with localhost)').wait();
   expect(await kv.list('covey/tokens/')).toEqual([]);
-  // An admin sees who is signed in, and takes it back at once: here his own.
+  // An admin sees the sessions and can revoke one immediately, in this case their own.
   await signIn();
   await page.locator('::-p-text(Users)').click();
   await page.locator('::-p-text(zoe, signed in as admin)').wait();
   await page.locator('::-p-text(Revoke)').click();
   await page.locator('::-p-text(is not valid)').wait();
-  // Whoever is led here without having begun gets nothing.
+  // A callback without a sign-in started in this tab is rejected.
   await page.goto(`${SITE}/signed-in?code=x&state=y`);
   await page.locator('::-p-text(No sign-in was started in this tab.)').wait();
   expect(page.url()).toBe(`${SITE}/signed-in`);
-  expect(told.filter((text) => text.includes('Content Security Policy'))).toEqual([]);
+  expect(consoleMessages.filter((text) => text.includes('Content Security Policy'))).toEqual([]);
 }, 600_000);

@@ -41,7 +41,7 @@ test('only one of two accounts gets a name that both claim at once on two nodes'
   expect(results.filter((result) => result.includes('is bound to another account'))).toHaveLength(1);
 });
 
-test('an account without a role is told which groups the provider sent', async () => {
+test('the error for an account without a role lists the groups that the provider sent', async () => {
   const node = await startNode();
   expect(await signIn(node, 'd', 'dora', ['/admins'])).toContain('The provider sent these groups: "/admins"');
 });

@@ -9,65 +9,69 @@ import { node1 } from './server-clients.ts';
 
 useCompany();
 
-/** Nodes hear of a token a moment after it was made. */
-const who = async ({ ask }: Awaited<ReturnType<typeof startNode>>, token: string) => {
-  await expect.poll(() => ask('WhoAmI', {}, token)).toHaveProperty('reply');
-  return (await ask('WhoAmI', {}, token)).reply;
+/**
+ * Returns the WhoAmI reply for a token. It polls, because a new token takes a moment to reach the
+ * nodes.
+ */
+const whoAmI = async ({ ask: callApi }: Awaited<ReturnType<typeof startNode>>, token: string) => {
+  await expect.poll(() => callApi('WhoAmI', {}, token)).toHaveProperty('reply');
+  return (await callApi('WhoAmI', {}, token)).reply;
 };
 
-test('who is a user comes in, begins at one node and ends at another, and is known to all', async () => {
+test('a user starts a sign-in on one node, finishes it on another, and the token works on both', async () => {
   await kv.put('covey/users/anna', '{"role": "operator"}');
   const [one, other] = [await startNode(), await startNode()];
   expect(await one.ask('sign-in/ways')).toEqual({
     reply: { provider: new URL(company.issuer).host, sites: [SITE] },
   });
-  const { url, kept } = await one.begin();
-  const answer = await company.signIn(url, 'anna');
-  expect(`${answer.origin}${answer.pathname}`).toBe(`${SITE}/signed-in`);
-  const { reply } = await other.finish(answer, kept);
-  // Her role is that of the cluster, whatever her groups are.
+  const { url, kept: attempt } = await one.begin();
+  const callbackUrl = await company.signIn(url, 'anna');
+  expect(`${callbackUrl.origin}${callbackUrl.pathname}`).toBe(`${SITE}/signed-in`);
+  const { reply } = await other.finish(callbackUrl, attempt);
+  // The role stored in the cluster takes precedence over the user's groups.
   for (const node of [one, other])
-    expect(await who(node, reply.token)).toMatchObject({ name: 'anna', role: 'operator' });
+    expect(await whoAmI(node, reply.token)).toMatchObject({ name: 'anna', role: 'operator' });
 
-  // What has signed out is gone everywhere, at once.
+  // Signing out revokes the token on all nodes.
   expect(await one.ask('sign-out', {}, reply.token)).toEqual({ reply: {} });
   await expect
     .poll(() => other.ask('WhoAmI', {}, reply.token))
     .toMatchObject({ error: { message: expect.stringContaining('is not valid') } });
 });
 
-test('a code counts once, and for who has begun alone', async () => {
+test('an authorization code works only once, and only for the attempt that requested it', async () => {
   await kv.put('covey/users/anna', '{"role": "operator"}');
   const { begin, finish } = await startNode();
-  const { url, kept } = await begin();
-  const answer = await company.signIn(url, 'anna');
-  const refused = async (wrong: object, at = answer) => (await finish(at, { ...kept, ...wrong })).error;
-  expect(await refused({ state: 'x' })).toMatchObject({
+  const { url, kept: attempt } = await begin();
+  const callbackUrl = await company.signIn(url, 'anna');
+  const finishWithError = async (overrides: object, callback = callbackUrl) =>
+    (await finish(callback, { ...attempt, ...overrides })).error;
+  expect(await finishWithError({ state: 'x' })).toMatchObject({
     code: 'denied',
     message: expect.stringMatching(/^Sign-in with \S+ failed: .*state/),
   });
-  const iss = new URL(answer);
+  const iss = new URL(callbackUrl);
   iss.searchParams.set('iss', 'https://evil.example');
-  expect(await refused({}, iss)).toMatchObject({ message: expect.stringContaining('"iss"') });
+  expect(await finishWithError({}, iss)).toMatchObject({ message: expect.stringContaining('"iss"') });
   const [second, third] = [await begin(), await begin()];
   const late = await company.signIn(second.url, 'anna');
   expect((await finish(late, { ...second.kept, nonce: 'x' })).error.message).toContain('"nonce"');
   const stolen = await company.signIn(third.url, 'anna');
-  expect((await finish(stolen, { ...third.kept, verifier: kept.verifier })).error.message).toContain(
+  expect((await finish(stolen, { ...third.kept, verifier: attempt.verifier })).error.message).toContain(
     'invalid_grant',
   );
-  expect(await finish(answer, kept)).toHaveProperty('reply.token');
-  expect((await finish(answer, kept)).error).toMatchObject({
+  expect(await finish(callbackUrl, attempt)).toHaveProperty('reply.token');
+  expect((await finish(callbackUrl, attempt)).error).toMatchObject({
     message: expect.stringContaining('failed: invalid_grant'),
     hint: 'Sign in again. Each attempt can be used only once and expires after a few minutes.',
   });
   expect((await kv.list('covey/tokens/')).length).toBe(1);
 });
 
-test('who is no user has the highest role of his groups, and else gets a sentence', async () => {
+test('an account that is not a user gets the highest role of its groups, or an error if there is none', async () => {
   const node = await startNode();
   const { reply } = await node.signIn('zoe');
-  expect(await who(node, reply.token)).toMatchObject({ name: 'zoe', role: 'admin' });
+  expect(await whoAmI(node, reply.token)).toMatchObject({ name: 'zoe', role: 'admin' });
   expect(await node.signIn('ben')).toMatchObject({
     error: {
       code: 'denied',
@@ -75,7 +79,7 @@ test('who is no user has the highest role of his groups, and else gets a sentenc
       hint: expect.stringContaining('`covey user add ben --role ROLE`.'),
     },
   });
-  // Who is blocked has no session any more, nor gets one.
+  // A blocked user loses their session and cannot sign in again.
   await kv.put('covey/users/zoe', '{"role": "viewer", "blocked": true}');
   await expect
     .poll(() => node.ask('WhoAmI', {}, reply.token))
@@ -83,10 +87,10 @@ test('who is no user has the highest role of his groups, and else gets a sentenc
   expect(await node.signIn('zoe')).toMatchObject({ error: { message: 'zoe is blocked.' } });
 });
 
-test('a session ends, and goes from Consul with the next one', async () => {
+test('a session expires and is deleted from Consul at the next sign-in', async () => {
   const node = await startNode({ COVEY_LOGIN_SESSION: '1500ms' });
   const { reply } = await node.signIn('zoe');
-  expect(await who(node, reply.token)).toMatchObject({ name: 'zoe' });
+  expect(await whoAmI(node, reply.token)).toMatchObject({ name: 'zoe' });
   await expect
     .poll(() => node.ask('WhoAmI', {}, reply.token), { timeout: 5_000 })
     .toMatchObject({ error: { message: expect.stringContaining('expired on') } });
@@ -97,31 +101,31 @@ test('a session ends, and goes from Consul with the next one', async () => {
   );
 });
 
-test('nobody is led to a site that is not of the cluster', async () => {
-  const { ask, begin } = await startNode();
+test('rejects a sign-in for a site that is not listed in `login.sites`', async () => {
+  const { ask: callApi, begin } = await startNode();
   const site = 'https://evil.example';
-  const refusal = {
+  const rejection = {
     error: {
       code: 'refused',
       message: expect.stringContaining(`is not enabled for ${site}.`),
       hint: `Open ${SITE}. The setting \`login.sites\` lists the allowed addresses.`,
     },
   };
-  expect(await ask('sign-in/begin', { site })).toMatchObject(refusal);
-  const { kept } = await begin();
-  expect(await ask('sign-in/finish', { site, query: 'code=x', kept })).toMatchObject(refusal);
-  expect(await ask('sign-in/finish', { site: SITE, query: 'code=x' })).toHaveProperty('error');
+  expect(await callApi('sign-in/begin', { site })).toMatchObject(rejection);
+  const { kept: attempt } = await begin();
+  expect(await callApi('sign-in/finish', { site, query: 'code=x', kept: attempt })).toMatchObject(rejection);
+  expect(await callApi('sign-in/finish', { site: SITE, query: 'code=x' })).toHaveProperty('error');
 });
 
-test('what is wrong with the provider, or with the settings, is told', async () => {
+test('reports an unreachable or invalid provider, an unreadable secret file and a wrong client secret', async () => {
   const messageOf = async (settings: Record<string, string>, name?: string) => {
     const node = await startNode(settings);
     const { error } = name ? await node.signIn(name) : await node.ask('sign-in/begin', { site: SITE });
     return error.message;
   };
-  const gone = await startCompany(node1, { redirects: [SITE] });
-  gone.close();
-  expect(await messageOf({ COVEY_LOGIN_ISSUER: gone.issuer })).toContain(
+  const stoppedProvider = await startCompany(node1, { redirects: [SITE] });
+  stoppedProvider.close();
+  expect(await messageOf({ COVEY_LOGIN_ISSUER: stoppedProvider.issuer })).toContain(
     'Cannot reach the identity provider ',
   );
   const { port } = new URL(company.issuer);

@@ -47,41 +47,44 @@ const { signal } = new AbortController();
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 180_000 });
 let kv: Kv;
 let work: string;
-/** Why the slave lacks which release. */
-let told: Record<string, string> = {};
+/** The releases that the slave reports as missing, each with the reason. */
+let missingReleases: Record<string, string> = {};
 let master: Awaited<ReturnType<typeof startNode>>;
 let slave: Awaited<ReturnType<typeof startNode>>;
 
-/** A peer as far as releases go, with a Docker of its own that reaches no registry. */
+/**
+ * Starts a peer that handles only releases and images. It has its own Docker Engine, which cannot
+ * reach any registry.
+ */
 async function startNode(
   name: string,
   port: number,
   certificates: Awaited<ReturnType<typeof createCertificates>>,
 ) {
-  const own = await startOwnEngine();
-  cleanup.add(() => own.stop());
+  const testEngine = await startOwnEngine();
+  cleanup.add(() => testEngine.stop());
   const root = await mkdtemp(join(tmpdir(), `covey-${name}-`));
   cleanup.add(() => rm(root, { recursive: true }));
   const tls = await certificates.of(name);
   const channels = createChannels({ tls });
   cleanup.add(() => channels.close());
   const address = async (node: string) => HOSTS[node];
-  const images = startImageTransfers({ engine: own.engine, port, address, tls, logger });
+  const images = startImageTransfers({ engine: testEngine.engine, port, address, tls, logger });
   const { dockerConfig } = await dockerTools();
   const deployRoot = join(root, 'deploy');
-  const kept = {
+  const releaseDeps = {
     deployments: (app: string) => deploymentsOf(deployRoot, app),
     putAway: (app: string) => putAwayOf(deployRoot, app),
     pack,
   };
-  const releases = startReleaseTransfers({ kept, channels, port, address, tls, logger });
+  const releases = startReleaseTransfers({ kept: releaseDeps, channels, port, address, tls, logger });
   const actions = actionsWith({
     git,
-    engine: own.engine,
+    engine: testEngine.engine,
     deployRoot,
     takeImages: images.take,
     logBounds: undefined,
-    compose: makeCompose({ dockerConfig, socket: own.host.replace('unix://', '') }),
+    compose: makeCompose({ dockerConfig, socket: testEngine.host.replace('unix://', '') }),
     takeRelease: releases.take,
     tenants: { ownerOf: () => undefined },
   } as unknown as StepFakes);
@@ -105,12 +108,12 @@ async function startNode(
   cleanup.add(stop);
   const peer = createPeerClients({ channels, port, address });
   const performerFor = (operation: FencedOperation) => remotePerformer(peer, operation);
-  const act = (action: Action, fence: number) =>
+  const runAction = (action: Action, fence: number) =>
     performerFor({ app: APP, id: 'deploy', fence }).run(
       { id: action.kind, node: name, title: action.kind, afterCommit: false, action },
       { signal, report: () => undefined, results: new Map() },
     );
-  return { ...own, deployRoot, peer, performerFor, act, stop };
+  return { ...testEngine, deployRoot, peer, performerFor, act: runAction, stop };
 }
 
 beforeAll(async () => {
@@ -128,13 +131,13 @@ beforeAll(async () => {
   cleanup.add(() => rm(work, { recursive: true, force: true }));
   await run('git', ['init', '-q', '-b', 'master', work]);
 
-  // What the slave's peer does of itself.
+  // Run the slave's reconcile loop.
   let view: View | undefined;
   const changes = createWatched<void>(undefined);
   const stop = new AbortController();
-  const following = kv.watch('app/', stop.signal);
+  const records = kv.watch('app/', stop.signal);
   const watching = (async () => {
-    for await (const { entries } of following) {
+    for await (const { entries } of records) {
       view = viewOf({ apps: entries, maintenance: [], members: [] });
       changes.set();
     }
@@ -148,38 +151,41 @@ beforeAll(async () => {
     performerFor: slave.performerFor,
     fenceOfNobody: locks.fenceOfNobody,
   } as unknown as Deps;
-  const here = { node: 'n2', engine: slave.engine, deployRoot: slave.deployRoot };
+  const local = { node: 'n2', engine: slave.engine, deployRoot: slave.deployRoot };
   const releases = createReleases({
-    ...here,
-    sourceArchitecture: (app, until) => releaseArchitecture(deps, app, until),
-    standBy: (app, until) => standBy(deps, app, until),
-    tell: (lacking) => {
-      told = Object.fromEntries(lacking);
+    ...local,
+    sourceArchitecture: (app, stopSignal) => releaseArchitecture(deps, app, stopSignal),
+    standBy: (app, stopSignal) => standBy(deps, app, stopSignal),
+    tell: (missing) => {
+      missingReleases = Object.fromEntries(missing);
     },
   });
-  const loop = createLoop(loopDeps({ ...here, releases, logger, view: () => view, changes }));
-  const ended = loop.run(stop.signal);
+  const loop = createLoop(loopDeps({ ...local, releases, logger, view: () => view, changes }));
+  const looping = loop.run(stop.signal);
   cleanup.add(async () => {
     stop.abort();
-    await Promise.all([watching, ended]);
+    await Promise.all([watching, looping]);
   });
 });
 afterAll(() => cleanup.run());
 
-/** Deploys a commit to the master alone, as where the slave is away. Gives its image's id. */
+/**
+ * Deploys a commit to the master only, as if the slave were down. Returns the image ID, the commit
+ * and the record.
+ */
 async function deploy(id: string, text: string) {
   await writeFile(join(work, 'docker-compose.yml'), 'services: {web: {image: "house/web:1"}}\n');
   await writeFile(join(work, 'release'), text);
   const identity = ['-c', 'user.name=a', '-c', 'user.email=a@example.com'];
   await run('git', ['add', '.'], { cwd: work });
   await run('git', [...identity, 'commit', '-qm', text], { cwd: work });
-  const folder = join(master.deployRoot, `${APP}-${id}`);
+  const directory = join(master.deployRoot, `${APP}-${id}`);
   await mkdir(master.deployRoot, { recursive: true });
-  const commit = await git.checkout(`file://${work}`, 'master', null, folder);
+  const commit = await git.checkout(`file://${work}`, 'master', null, directory);
   const image = await master.build('house/web:1', [text]);
   const build = {
     kind: 'build',
-    folder,
+    folder: directory,
     project: PROJECT,
     images: {},
     reuse: {},
@@ -200,41 +206,42 @@ async function deploy(id: string, text: string) {
   return { image, commit, record };
 }
 
-const within = (check: () => Promise<void>) => vi.waitFor(check, { timeout: 60_000, interval: 100 });
-const keptOnSlave = () => slave.engine.imageNames(`covey-kept/${PROJECT}`);
+const eventually = (check: () => Promise<void>) => vi.waitFor(check, { timeout: 60_000, interval: 100 });
+const imagesOnSlave = () => slave.engine.imageNames(`covey-kept/${PROJECT}`);
 
-it('a slave takes what it was away for, and again what it has lost, and needs nobody to take over', async () => {
+it('a slave fetches a release that it missed or lost, and can then take over without the master or the repository', async () => {
   const { image, commit, record } = await deploy('one', 'first');
-  const folder = join(slave.deployRoot, `${APP}-one`);
-  await within(async () => expect(await keptOnSlave()).toEqual([keptName(PROJECT, image)]));
-  await within(async () => expect(await readdir(folder)).toContain('covey.compose.yml'));
-  expect(await git.commitOf(folder)).toBe(commit);
+  const directory = join(slave.deployRoot, `${APP}-one`);
+  await eventually(async () => expect(await imagesOnSlave()).toEqual([keptName(PROJECT, image)]));
+  await eventually(async () => expect(await readdir(directory)).toContain('covey.compose.yml'));
+  expect(await git.commitOf(directory)).toBe(commit);
 
   await slave.docker('image', 'prune', '--all', '--force');
-  expect(await keptOnSlave()).toEqual([]);
-  await rm(folder, { recursive: true });
-  // Any change of the record has it look at once.
+  expect(await imagesOnSlave()).toEqual([]);
+  await rm(directory, { recursive: true });
+  // Any change of the record makes the slave check the release immediately.
   await kv.put(`app/${APP}`, JSON.stringify({ ...record, domains: ['shop.example.com'] }));
-  await within(async () => expect(await keptOnSlave()).toEqual([keptName(PROJECT, image)]));
-  await within(async () => expect(await readdir(folder)).toContain('covey.compose.yml'));
-  // What was taken away while it still looked at the release was told, and is taken back.
-  await within(async () => expect(told).toEqual({}));
+  await eventually(async () => expect(await imagesOnSlave()).toEqual([keptName(PROJECT, image)]));
+  await eventually(async () => expect(await readdir(directory)).toContain('covey.compose.yml'));
+  // If the slave saw the deletion during an earlier check, it reported the release as missing. It
+  // then withdraws that report.
+  await eventually(async () => expect(missingReleases).toEqual({}));
 
   await master.stop();
   await rm(work, { recursive: true });
   const next = join(slave.deployRoot, `${APP}-two`);
-  const here = { folder: next, project: PROJECT };
+  const local = { folder: next, project: PROJECT };
   const ran = { commit, release: `${APP}-one`, nodes: ['n2'] };
   const fence = 1_000_000;
   await slave.act(
-    { kind: 'fetch', ...here, repo: `file://${work}`, branch: 'master', commit, from: '', ran },
+    { kind: 'fetch', ...local, repo: `file://${work}`, branch: 'master', commit, from: '', ran },
     fence,
   );
-  const made = await slave.act(
-    { kind: 'build', ...here, images: {}, reuse: {}, ids: { web: image }, missing: true },
+  const built = await slave.act(
+    { kind: 'build', ...local, images: {}, reuse: {}, ids: { web: image }, missing: true },
     fence,
   );
-  expect(made).toMatchObject({ services: { web: image } });
+  expect(built).toMatchObject({ services: { web: image } });
   expect(await readFile(join(next, 'release'), 'utf8')).toBe('first');
   expect(await readFile(join(next, 'covey.compose.yml'), 'utf8')).toContain(keptName(PROJECT, image));
 });

@@ -13,7 +13,7 @@ import { loadTls, type TlsMaterial } from '../../../src/rpc/tls.ts';
 
 export const logger = createLogger({ level: 'silent' });
 
-/** What a test made and has to undo, last first. */
+/** Returns a list of cleanup functions, which `run` calls in reverse order. */
 export function createCleanup(): { add(undo: () => unknown): void; run(): Promise<void> } {
   const undos: (() => unknown)[] = [];
   return {
@@ -24,7 +24,10 @@ export function createCleanup(): { add(undo: () => unknown): void; run(): Promis
   };
 }
 
-/** Real certificates of one new cluster, in folders as they lie on a node. */
+/**
+ * Creates the CA of a new cluster. `of` issues a real certificate into a directory with the same
+ * layout as on a node.
+ */
 export async function createCertificates(): Promise<{
   dir: (name: string) => string;
   of: (name: string, role?: Role, san?: string[]) => Promise<TlsMaterial>;
@@ -43,8 +46,10 @@ export async function createCertificates(): Promise<{
   };
 }
 
-/** Handlers that refuse everything but what a test gives. */
-export function handlersWith(given: {
+/**
+ * Returns `handlers`, completed with a handler that fails with `refused` for every other method.
+ */
+export function handlersWith(handlers: {
   Cluster?: Partial<Handlers['Cluster']>;
   Peer?: Partial<Handlers['Peer']>;
 }): Handlers {
@@ -61,56 +66,59 @@ export function handlersWith(given: {
       ),
     );
   return {
-    Cluster: { ...refuseAll(clusterMethods), ...given.Cluster } as Handlers['Cluster'],
-    Peer: { ...refuseAll(peerMethods), ...given.Peer } as Handlers['Peer'],
+    Cluster: { ...refuseAll(clusterMethods), ...handlers.Cluster } as Handlers['Cluster'],
+    Peer: { ...refuseAll(peerMethods), ...handlers.Peer } as Handlers['Peer'],
   };
 }
 
-/** A real server on a free port of loopback, serving. */
+/** Starts a real server on a free loopback port and marks it as serving. */
 export async function startServer(
   tls: TlsMaterial | undefined,
-  given: Parameters<typeof handlersWith>[0],
-  more: Partial<Parameters<typeof serve>[0]> = {},
+  handlers: Parameters<typeof handlersWith>[0],
+  options: Partial<Parameters<typeof serve>[0]> = {},
 ): Promise<Served> {
-  const served = await serve({
+  const server = await serve({
     config: { listen: { host: '127.0.0.1', port: 0 }, insecure: false },
     tls,
-    handlers: handlersWith(given),
+    handlers: handlersWith(handlers),
     logger,
-    ...more,
+    ...options,
   });
-  served.setServing(true);
-  return served;
+  server.setServing(true);
+  return server;
 }
 
 /**
- * A TCP proxy that can go silent without closing anything, as a path that a firewall has forgotten.
+ * Starts a TCP proxy that can drop all traffic without closing any connection, like a firewall that
+ * has lost its connection state.
  */
 export async function createStallingProxy(target: number): Promise<{
   port: number;
-  /** Bytes go nowhere; new connections are accepted and left alone. */
+  /** Drops all data from now on. New connections are accepted, but not forwarded. */
   stall: () => void;
-  /** New connections are forwarded again; stalled ones stay dead. */
+  /** Forwards new connections again. Stalled connections stay dead. */
   resume: () => void;
-  /** Connections that the client has not closed. */
+  /** Returns the number of connections that the client has not closed. */
   open: () => number;
   close: () => void;
 }> {
   const sockets = new Set<Socket>();
-  const dead: (() => void)[] = [];
+  const stallers: (() => void)[] = [];
   let stalled = false;
   const server = createServer((client) => {
     sockets.add(client);
     client.on('error', () => undefined).once('close', () => sockets.delete(client));
-    // Read and dropped, so that only silence tells, and a FIN is seen.
+    // Read and discard the data, so that the client notices only the silence and the proxy still
+    // sees its FIN.
     if (stalled) return client.resume();
     const upstream = connect(target, '127.0.0.1');
     upstream.on('error', () => client.destroy()).once('close', () => client.destroy());
     client.once('close', () => upstream.destroy());
     client.on('data', (bytes) => stalled || upstream.write(bytes));
     upstream.on('data', (bytes) => stalled || client.write(bytes));
-    // What was caught by a stall never gets through: half a record would be an error, not silence.
-    dead.push(() => {
+    // A stalled connection never resumes, because a partial TLS record would cause an error instead
+    // of silence.
+    stallers.push(() => {
       client.removeAllListeners('data').resume();
       upstream.removeAllListeners('data').resume();
     });
@@ -121,7 +129,7 @@ export async function createStallingProxy(target: number): Promise<{
     port: (server.address() as AddressInfo).port,
     stall: () => {
       stalled = true;
-      for (const cut of dead.splice(0)) cut();
+      for (const stallConnection of stallers.splice(0)) stallConnection();
     },
     resume: () => {
       stalled = false;

@@ -25,23 +25,27 @@ afterEach(() => cleanup.run());
 
 const caller: Caller = { name: 'agency', role: 'tenant', tenant: { name: 'agency', limits } };
 
-/** What a tenant gets of an exec by this handler. */
+/**
+ * Runs an exec as the tenant against this handler, behind the access guard, and returns the output.
+ */
 async function exec(Exec: Handlers['Cluster']['Exec'], app: string, inputs: ReturnType<typeof held>) {
   const texts = Object.entries(records).map(([name, record]) => [name, JSON.stringify(record)] as const);
   const kv = plainKv();
   for (const [name, text] of texts) kv.write(`app/${name}`, text);
   const memory = memoryOf({ records: Object.fromEntries(texts), members: [] });
   const guarded = guard({ Exec } as Handlers['Cluster'], { kv, memory, methods: clusterMethods });
-  const known: typeof Exec = (requests, { signal }) => guarded.Exec(requests, { signal, caller });
-  const served = await startServer(node1, { Cluster: { Exec: known } });
-  cleanup.add(() => served.stop(0));
-  const connection = connect({ host: '127.0.0.1', port: served.port }, { tls: agency });
+  const asTenant: typeof Exec = (requests, { signal }) => guarded.Exec(requests, { signal, caller });
+  const server = await startServer(node1, { Cluster: { Exec: asTenant } });
+  cleanup.add(() => server.stop(0));
+  const connection = connect({ host: '127.0.0.1', port: server.port }, { tls: agency });
   cleanup.add(connection.close);
-  const all = async function* (ended: AbortSignal): AsyncGenerator<ExecInput, void> {
+  const requests = async function* (finished: AbortSignal): AsyncGenerator<ExecInput, void> {
     yield { start: { app, argv: ['cat'] } };
-    yield* inputs(ended);
+    yield* inputs(finished);
   };
-  return await result(connection.exchange(clusterMethods.Exec, all, { signal: AbortSignal.timeout(20_000) }));
+  return await result(
+    connection.exchange(clusterMethods.Exec, requests, { signal: AbortSignal.timeout(20_000) }),
+  );
 }
 
 const echo: Handlers['Cluster']['Exec'] = async function* (inputs) {
@@ -50,12 +54,12 @@ const echo: Handlers['Cluster']['Exec'] = async function* (inputs) {
   yield { exitCode: 7 };
 };
 
-test('a tenant runs a command in its app, with input', async () => {
+test('a tenant can run a command with input in their own app', async () => {
   const inputs = of(stdin('one '), stdin('two'));
   expect(await exec(echo, own, inputs)).toEqual({ stdout: 'cat:one two', stderr: '', exitCode: 7 });
 });
 
-test('a command that reads no further ends though the input goes on', async () => {
+test('a command that stops reading finishes even though its input stays open', async () => {
   const first: Handlers['Cluster']['Exec'] = async function* (inputs) {
     for await (const { start } of inputs) {
       yield { stdout: Buffer.from(String(start?.argv)) };
@@ -66,7 +70,7 @@ test('a command that reads no further ends though the input goes on', async () =
   expect(await exec(first, own, held())).toMatchObject({ stdout: 'cat', exitCode: 0 });
 });
 
-test('no command of a tenant gets into an app of somebody else', async () => {
+test("a tenant's exec in another owner's app fails with not-found and does not reach the handler", async () => {
   const never: Handlers['Cluster']['Exec'] = () => expect.unreachable();
   await expect(exec(never, foreign[0], held())).rejects.toMatchObject({
     code: 'not-found',

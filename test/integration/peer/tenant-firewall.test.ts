@@ -17,7 +17,7 @@ async function namespace() {
   return { name, start, run: (command: string) => start(command.split(' ')) };
 }
 
-it('the advised rules block link-local addresses for tenants without any chain of Docker', async () => {
+it("the recommended rules block link-local addresses for tenants without relying on Docker's chains", async () => {
   const [tenant, node, outside] = [await namespace(), await namespace(), await namespace()];
   for (const [other, device, prefix] of [
     [tenant, 'cvt-test', '198.51.100'],

@@ -23,38 +23,38 @@ beforeAll(async () => {
 afterAll(() => certificates.remove());
 afterEach(() => cleanup.run());
 
-const container = (state: string, more: object = {}) => ({
+const container = (state: string, overrides: object = {}) => ({
   app: APP,
   service: 'web',
   name: 'shop-web-1',
   state,
   health: '',
   restarts: 0,
-  ...more,
+  ...overrides,
 });
-const node = (name: string, more: NodeStatus = {}): NodeStatus => ({
+const node = (name: string, overrides: NodeStatus = {}): NodeStatus => ({
   name,
   reachable: true,
   version: '1.0.0',
   generation: 7,
-  ...more,
+  ...overrides,
 });
 const nodes = (state = 'running') => [node('node1'), node('node2', { containers: [container(state)] })];
 
-/** A peer that tells what happens, and somebody who asks it. */
-async function watching(request: object = {}, most?: number) {
+/** Starts a peer that streams cluster events. `open` calls Watch as an operator. */
+async function startWatchServer(request: object = {}, maxBacklog?: number) {
   const memory = livingMemory({ nodes: nodes() });
   const kv = followedKeys();
-  const deps = { node: 'node1', memory, kv, ...(most !== undefined && { most }) };
-  const served = await startServer(peer, { Cluster: { Watch: watch(deps) } });
-  cleanup.add(() => served.stop(0));
-  const connection = connect({ host: '127.0.0.1', port: served.port }, { tls: alice });
+  const deps = { node: 'node1', memory, kv, ...(maxBacklog !== undefined && { most: maxBacklog }) };
+  const server = await startServer(peer, { Cluster: { Watch: watch(deps) } });
+  cleanup.add(() => server.stop(0));
+  const connection = connect({ host: '127.0.0.1', port: server.port }, { tls: alice });
   cleanup.add(() => connection.close());
-  const leaving = new AbortController();
-  cleanup.add(() => leaving.abort());
+  const disconnect = new AbortController();
+  cleanup.add(() => disconnect.abort());
   const open = () =>
-    connection.stream(clusterMethods.Watch, request, { signal: leaving.signal, idle: 'never' });
-  return { memory, kv, open, leaving };
+    connection.stream(clusterMethods.Watch, request, { signal: disconnect.signal, idle: 'never' });
+  return { memory, kv, open, leaving: disconnect };
 }
 
 async function next(stream: AsyncGenerator<Occurrence>): Promise<Occurrence> {
@@ -63,9 +63,9 @@ async function next(stream: AsyncGenerator<Occurrence>): Promise<Occurrence> {
   return value;
 }
 
-describe('what happens', () => {
-  test('comes in its order, each with its time and its names', async () => {
-    const { memory, open } = await watching();
+describe('the stream of cluster events', () => {
+  test('delivers events in order, each with its time, app and node', async () => {
+    const { memory, open } = await startWatchServer();
     const stream = open();
     expect(await next(stream)).toMatchObject({
       kind: 'watch.begun',
@@ -90,14 +90,14 @@ describe('what happens', () => {
     expect(await next(stream)).toMatchObject({ kind: 'node.joined', node: 'node3', app: '' });
   });
 
-  test('to operations comes from their journals and histories, whoever runs them', async () => {
-    const { kv, open } = await watching();
+  test('reports operations of any coordinator from their journals and histories', async () => {
+    const { kv, open } = await startWatchServer();
     const stream = open();
     await next(stream);
     const journal = { operation: 'deploy', requestId: 'r1', coordinator: 'node3' };
     kv.put(JOURNAL_PREFIX, { [`${JOURNAL_PREFIX}${APP}`]: JSON.stringify(journal) });
     expect(await next(stream)).toMatchObject({ kind: 'operation.started', app: APP, node: 'node3' });
-    const past = {
+    const finishedOperation = {
       operation: 'deploy',
       by: 'alice',
       begun: 1,
@@ -105,7 +105,7 @@ describe('what happens', () => {
       coordinator: 'node3',
       ended: 2,
     };
-    const value = formatOperations([{ ...past, outcome: 'done', pending: false }]);
+    const value = formatOperations([{ ...finishedOperation, outcome: 'done', pending: false }]);
     kv.put(OPERATIONS_PREFIX, { [`${OPERATIONS_PREFIX}${APP}`]: value });
     expect(await next(stream)).toMatchObject({
       kind: 'operation.done',
@@ -114,8 +114,8 @@ describe('what happens', () => {
     });
   });
 
-  test('without Consul goes on but for operations, and that is said', async () => {
-    const { memory, kv, open } = await watching();
+  test('continues without operation events while Consul is unreachable, and reports that', async () => {
+    const { memory, kv, open } = await startWatchServer();
     memory.becomes({ nodes: nodes(), consulAnswers: false });
     kv.fail();
     const stream = open();
@@ -136,8 +136,8 @@ describe('what happens', () => {
     [{ app: 'other' }, 'maintenance.on'],
     [{ node: 'node3' }, 'node.joined'],
     [{ kinds: ['maintenance', 'node.left'] }, 'maintenance.on'],
-  ])('is told only as far as %j wants it', async (request, expected) => {
-    const { memory, open } = await watching(request);
+  ])('contains only the events that match the filter %j', async (request, expected) => {
+    const { memory, open } = await startWatchServer(request);
     const stream = open();
     await next(stream);
     const after = { nodes: [...nodes('exited'), node('node3')], maintenance: ['other'] };
@@ -151,50 +151,56 @@ describe('what happens', () => {
   });
 });
 
-test('a kind that there is not is refused', async () => {
-  const { open } = await watching({ kinds: ['nodes'] });
+test('rejects an unknown event kind', async () => {
+  const { open } = await startWatchServer({ kinds: ['nodes'] });
   await expect(next(open())).rejects.toMatchObject({
     code: 'invalid',
     message: '"nodes" is not a kind of cluster event.',
   });
 });
 
-test('who takes it slowly hears how much he has missed, and then the newest', async () => {
-  const { memory, open } = await watching({ kinds: ['container'] }, 50);
+test('a slow client gets the number of missed events and then the newest events', async () => {
+  const { memory, open } = await startWatchServer({ kinds: ['container'] }, 50);
   const stream = open();
   await next(stream);
-  // More than what gRPC and the network hold on their own.
+  // These events exceed what gRPC and the network can buffer.
   const many = (state: string) =>
     Array.from({ length: 1_000 }, (_, at) => container(state, { name: `c${at}-${'x'.repeat(500)}` }));
-  const on2 = (containers: ReturnType<typeof many>) => [node('node1'), node('node2', { containers })];
+  const withContainersOnNode2 = (containers: ReturnType<typeof many>) => [
+    node('node1'),
+    node('node2', { containers }),
+  ];
   for (const state of ['exited', 'running', 'exited', 'running']) {
-    memory.becomes({ nodes: on2(many(state)) });
+    memory.becomes({ nodes: withContainersOnNode2(many(state)) });
     await new Promise(setImmediate);
   }
-  memory.becomes({ nodes: on2([...many('running'), container('running', { name: 'last' })]) });
-  const taken: Occurrence[] = [];
-  while (taken.at(-1)?.details.container !== 'last') taken.push(await next(stream));
-  // It may be told in several parts, as some was taken in between.
-  const missed = taken
+  memory.becomes({
+    nodes: withContainersOnNode2([...many('running'), container('running', { name: 'last' })]),
+  });
+  const received: Occurrence[] = [];
+  while (received.at(-1)?.details.container !== 'last') received.push(await next(stream));
+  // The missed events may be reported in several parts, because the client reads some events in
+  // between.
+  const missed = received
     .filter(({ kind }) => kind === 'watch.missed')
     .map(({ details }) => Number(details.count));
   expect(missed.reduce((sum, count) => sum + count, 0)).toBeGreaterThan(500);
-  expect(taken.length).toBeLessThan(1_000);
+  expect(received.length).toBeLessThan(1_000);
 });
 
-test('a caller who is gone is followed no more', async () => {
-  const { open, leaving, memory } = await watching();
+test('stops watching when the client disconnects', async () => {
+  const { open, leaving: disconnect, memory } = await startWatchServer();
   const { changes } = memory;
-  let followers = 0;
+  let watchers = 0;
   memory.changes = async function* (signal) {
-    followers += 1;
+    watchers += 1;
     yield* changes(signal);
-    followers -= 1;
+    watchers -= 1;
   };
   const stream = open();
   await next(stream);
-  expect(followers).toBe(1);
-  leaving.abort();
+  expect(watchers).toBe(1);
+  disconnect.abort();
   await expect(stream.next()).rejects.toThrow();
-  await vi.waitFor(() => expect(followers).toBe(0));
+  await vi.waitFor(() => expect(watchers).toBe(0));
 });

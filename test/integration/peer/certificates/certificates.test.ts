@@ -18,13 +18,13 @@ import { createCertificates, createCleanup, startServer } from '../support.ts';
 const HOSTS = ['a.example.com', 'b.example.com'];
 const { signal } = new AbortController();
 let tls: Awaited<ReturnType<typeof createCertificates>>;
-let giver: TlsMaterial;
-let taker: TlsMaterial;
+let sourceTls: TlsMaterial;
+let targetTls: TlsMaterial;
 let operator: TlsMaterial;
 let ca: Authority;
 beforeAll(async () => {
   tls = await createCertificates();
-  [giver, taker] = [await tls.of('giver'), await tls.of('taker')];
+  [sourceTls, targetTls] = [await tls.of('giver'), await tls.of('taker')];
   operator = await tls.of('alice', 'operator');
   ca = await makeAuthority();
 });
@@ -32,108 +32,115 @@ afterAll(() => tls.remove());
 const cleanup = createCleanup();
 afterEach(() => cleanup.run());
 
-let folder: string;
-/** What the Caddys of the two nodes keep. */
-let given: CaddyStorage;
-let taken: CaddyStorage;
+let directory: string;
+/** Caddy's certificate storage on the source node and on the target node. */
+let sourceStorage: CaddyStorage;
+let targetStorage: CaddyStorage;
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'covey-certificates-'));
-  cleanup.add(() => rm(folder, { recursive: true }));
-  for (const name of ['given', 'taken']) await mkdir(join(folder, name));
-  [given, taken] = [
-    openCaddyStorage(join(folder, 'given/caddy')),
-    openCaddyStorage(join(folder, 'taken/caddy')),
+  directory = await mkdtemp(join(tmpdir(), 'covey-certificates-'));
+  cleanup.add(() => rm(directory, { recursive: true }));
+  for (const name of ['given', 'taken']) await mkdir(join(directory, name));
+  [sourceStorage, targetStorage] = [
+    openCaddyStorage(join(directory, 'given/caddy')),
+    openCaddyStorage(join(directory, 'taken/caddy')),
   ];
 });
 
-/** A node that gives, over TLS or not, and what another one takes by. */
-async function cluster({
-  more = {},
-  material = giver,
-  own = taker,
+/** Starts the source node, with or without TLS, and returns the target node's clients for it. */
+async function startSourceNode({
+  more: overrides = {},
+  material: serverTls = sourceTls,
+  own: clientTls = targetTls,
 }: {
   more?: Partial<Handlers['Peer']>;
   material?: TlsMaterial | 'plaintext';
   own?: TlsMaterial;
 } = {}) {
-  const said: string[] = [];
-  const logger = createLogger({ level: 'trace' }, { write: (line: string) => void said.push(line) });
-  const encrypted = material !== 'plaintext';
-  const here = { storage: given, encrypted };
-  const Peer = { Certificates: certificates(here), InternalRoot: internalRoot(here), ...more };
-  const server = await startServer(encrypted ? material : undefined, { Peer }, { logger });
+  const logLines: string[] = [];
+  const logger = createLogger({ level: 'trace' }, { write: (line: string) => void logLines.push(line) });
+  const encrypted = serverTls !== 'plaintext';
+  const deps = { storage: sourceStorage, encrypted };
+  const Peer = { Certificates: certificates(deps), InternalRoot: internalRoot(deps), ...overrides };
+  const server = await startServer(encrypted ? serverTls : undefined, { Peer }, { logger });
   cleanup.add(() => server.stop(0));
-  const channels = createChannels({ tls: encrypted ? own : undefined });
+  const channels = createChannels({ tls: encrypted ? clientTls : undefined });
   cleanup.add(() => channels.close());
   const address = async (node: string) => (node === 'giver' ? '127.0.0.1' : undefined);
-  const givers = createGivers({ channels, port: server.port, address });
-  const take = createCertificateTaker({ storage: taken, givers });
-  return { port: server.port, givers, take: (node = 'giver') => take(node, HOSTS, signal), said };
+  const sources = createGivers({ channels, port: server.port, address });
+  const fetchCertificates = createCertificateTaker({ storage: targetStorage, givers: sources });
+  return {
+    port: server.port,
+    givers: sources,
+    take: (node = 'giver') => fetchCertificates(node, HOSTS, signal),
+    said: logLines,
+  };
 }
 
-const nothingTaken = async () => expect(await readdir(join(folder, 'taken'))).toEqual([]);
+const expectNothingStored = async () => expect(await readdir(join(directory, 'taken'))).toEqual([]);
 
-describe('certificates that another node has', () => {
-  it('are taken with their keys, once', async () => {
+describe('fetching certificates from another node', () => {
+  it('stores the requested certificates and their keys once, and logs no key', async () => {
     const all = [await ca.certificate('a.example.com'), await ca.certificate('b.example.com')];
-    for (const each of [...all, await ca.certificate('c.example.com')]) await given.keep(each);
-    const { take, said } = await cluster();
+    for (const each of [...all, await ca.certificate('c.example.com')]) await sourceStorage.keep(each);
+    const { take: fetchCertificates, said: logLines } = await startSourceNode();
     const outcomes = (outcome: string) => all.map(({ host, issuer }) => ({ host, issuer, outcome }));
-    expect(await take()).toEqual(outcomes('kept'));
-    expect(await taken.certificates([...HOSTS, 'c.example.com'])).toEqual(all);
-    expect(await take()).toEqual(outcomes('is here'));
-    expect(said.join('')).not.toMatch(/PRIVATE|redacted/);
+    expect(await fetchCertificates()).toEqual(outcomes('kept'));
+    expect(await targetStorage.certificates([...HOSTS, 'c.example.com'])).toEqual(all);
+    expect(await fetchCertificates()).toEqual(outcomes('is here'));
+    expect(logLines.join('')).not.toMatch(/PRIVATE|redacted/);
   });
 
-  it('need not be there', async () => {
-    const { take } = await cluster();
-    expect(await take()).toEqual([]);
-    await nothingTaken();
+  it('stores nothing if the other node has no certificates', async () => {
+    const { take: fetchCertificates } = await startSourceNode();
+    expect(await fetchCertificates()).toEqual([]);
+    await expectNothingStored();
   });
 
-  it('are not taken where nobody asked for them', async () => {
-    const wrong = { ...(await ca.certificate('a.example.com')), host: '../../secret' };
-    const { take, said } = await cluster({
+  it('rejects a certificate that was not requested', async () => {
+    const unrequested = { ...(await ca.certificate('a.example.com')), host: '../../secret' };
+    const { take: fetchCertificates, said: logLines } = await startSourceNode({
       more: {
         Certificates: async function* () {
-          yield wrong satisfies SiteCertificate;
+          yield unrequested satisfies SiteCertificate;
         },
       },
     });
     const message =
       'Another node sent the certificate "local/../../secret", which is invalid or was not requested.';
-    await expect(take()).rejects.toMatchObject({ code: 'invalid', message });
-    await nothingTaken();
-    expect(said.join('')).not.toMatch(/PRIVATE|redacted/);
+    await expect(fetchCertificates()).rejects.toMatchObject({ code: 'invalid', message });
+    await expectNothingStored();
+    expect(logLines.join('')).not.toMatch(/PRIVATE|redacted/);
   });
 
-  it('are not taken from a node that is not there, nor where Caddy keeps none', async () => {
-    await given.keep(await ca.certificate('a.example.com'));
-    const { take } = await cluster();
-    await expect(take('nobody')).rejects.toMatchObject({ code: 'not-found' });
-    await rm(join(folder, 'taken'), { recursive: true });
-    await expect(take()).rejects.toMatchObject({
+  it("fails if the other node is unknown or Caddy's certificate directory is missing", async () => {
+    await sourceStorage.keep(await ca.certificate('a.example.com'));
+    const { take: fetchCertificates } = await startSourceNode();
+    await expect(fetchCertificates('nobody')).rejects.toMatchObject({ code: 'not-found' });
+    await rm(join(directory, 'taken'), { recursive: true });
+    await expect(fetchCertificates()).rejects.toMatchObject({
       code: 'failed',
       message: "The peer cannot access Caddy's certificate directory.",
     });
   });
 });
 
-describe('the internal root', () => {
-  it('is given by its fingerprint', async () => {
-    await given.placeRoot(ca.root);
-    const { givers, said } = await cluster();
-    expect(await givers.root('giver', ca.root.fingerprint, signal)).toEqual(ca.root);
+describe('fetching the internal root CA', () => {
+  it('returns the root with the requested fingerprint, and not-found for any other', async () => {
+    await sourceStorage.placeRoot(ca.root);
+    const { givers: sources, said: logLines } = await startSourceNode();
+    expect(await sources.root('giver', ca.root.fingerprint, signal)).toEqual(ca.root);
     const other = (await makeAuthority()).root.fingerprint;
-    await expect(givers.root('giver', other, signal)).rejects.toMatchObject({ code: 'not-found' });
-    expect(said.join('')).not.toMatch(/PRIVATE|redacted/);
+    await expect(sources.root('giver', other, signal)).rejects.toMatchObject({ code: 'not-found' });
+    expect(logLines.join('')).not.toMatch(/PRIVATE|redacted/);
   });
 
-  it('that is another one, or whose key is not its own, is not taken', async () => {
+  it('rejects a root with another fingerprint or a mismatched key', async () => {
     const { root } = await makeAuthority();
-    const { givers } = await cluster({ more: { InternalRoot: async () => ({ ...ca.root, key: root.key }) } });
+    const { givers: sources } = await startSourceNode({
+      more: { InternalRoot: async () => ({ ...ca.root, key: root.key }) },
+    });
     for (const fingerprint of [ca.root.fingerprint, root.fingerprint]) {
-      await expect(givers.root('giver', fingerprint, signal)).rejects.toMatchObject({
+      await expect(sources.root('giver', fingerprint, signal)).rejects.toMatchObject({
         code: 'invalid',
         message: `The received certificate and key are not those of the root CA with the fingerprint ${fingerprint}.`,
       });
@@ -141,29 +148,29 @@ describe('the internal root', () => {
   });
 });
 
-describe('keys', () => {
-  it('are given to no operator', async () => {
-    await given.keep(await ca.certificate('a.example.com'));
-    await given.placeRoot(ca.root);
-    const { port } = await cluster();
+describe('private keys', () => {
+  it('are not sent to an operator', async () => {
+    await sourceStorage.keep(await ca.certificate('a.example.com'));
+    await sourceStorage.placeRoot(ca.root);
+    const { port } = await startSourceNode();
     const connection = connect({ host: '127.0.0.1', port, name: 'giver' }, { tls: operator });
     cleanup.add(() => connection.close());
     const { fingerprint } = ca.root;
     await expect(connection.call(peerMethods.InternalRoot, { fingerprint })).rejects.toMatchObject({
       code: 'denied',
     });
-    const asked = connection.stream(peerMethods.Certificates, { hosts: HOSTS });
-    await expect(Array.fromAsync(asked)).rejects.toMatchObject({ code: 'denied' });
+    const stream = connection.stream(peerMethods.Certificates, { hosts: HOSTS });
+    await expect(Array.fromAsync(stream)).rejects.toMatchObject({ code: 'denied' });
   });
 
-  it('do not leave a node without TLS', async () => {
-    await given.keep(await ca.certificate('a.example.com'));
-    await given.placeRoot(ca.root);
-    const { givers, take } = await cluster({ material: 'plaintext' });
-    await expect(take()).rejects.toMatchObject({ code: 'refused' });
-    await expect(givers.root('giver', ca.root.fingerprint, signal)).rejects.toMatchObject({
+  it('are not sent without TLS', async () => {
+    await sourceStorage.keep(await ca.certificate('a.example.com'));
+    await sourceStorage.placeRoot(ca.root);
+    const { givers: sources, take: fetchCertificates } = await startSourceNode({ material: 'plaintext' });
+    await expect(fetchCertificates()).rejects.toMatchObject({ code: 'refused' });
+    await expect(sources.root('giver', ca.root.fingerprint, signal)).rejects.toMatchObject({
       code: 'refused',
     });
-    await nothingTaken();
+    await expectNothingStored();
   });
 });

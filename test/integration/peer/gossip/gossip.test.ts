@@ -20,22 +20,22 @@ afterAll(() => certificates.remove());
 const cleanup = createCleanup();
 afterEach(() => cleanup.run());
 
-/** One port at several addresses of loopback, as nodes have it. */
+/** Each node has its own loopback address, so that all can use the same port, as real nodes do. */
 const addressOf = (name: string) => `127.0.0.${NAMES.indexOf(name) + 1}`;
 
-/** Consul's members as all nodes see them. It may not answer. */
+/** Returns a fake of Consul's member list. It reports an error while the list is empty. */
 function createConsul() {
   let members: Member[] = [];
   let changed = Promise.withResolvers<void>();
   const watch: Members['watch'] = async function* (signal, { onError, onRecover } = {}) {
-    const ended = new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()));
+    const aborted = new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()));
     while (!signal.aborted) {
       const next = changed.promise;
       if (members.length > 0) {
         onRecover?.();
         yield members;
       } else onError?.(new Error('no answer') as never);
-      await Promise.race([next, ended]);
+      await Promise.race([next, aborted]);
     }
   };
   return {
@@ -57,10 +57,10 @@ type Consul = ReturnType<typeof createConsul>;
 
 async function startNode(name: string, consul: Consul, port: number, round?: number) {
   const channels = createChannels({ tls: tls.get(name) });
-  let hear: NodeGossip['hear'] | undefined;
+  let receive: NodeGossip['hear'] | undefined;
   const server = await startServer(
     tls.get(name),
-    { Peer: { Gossip: gossipHandler({ hear: (request) => (hear as NodeGossip['hear'])(request) }) } },
+    { Peer: { Gossip: gossipHandler({ hear: (request) => (receive as NodeGossip['hear'])(request) }) } },
     { config: { listen: { host: addressOf(name), port }, insecure: false } },
   );
   const gossip = createNodeGossip({
@@ -72,7 +72,7 @@ async function startNode(name: string, consul: Consul, port: number, round?: num
     changed: createWatched<void>(undefined),
     ...(round !== undefined && { round }),
   });
-  hear = gossip.hear;
+  receive = gossip.hear;
   const stopping = new AbortController();
   const running = gossip.run(stopping.signal);
   const stop = async () => {
@@ -91,103 +91,119 @@ async function startAll(consul: Consul, round?: number) {
   return [first, second, await startNode('node3', consul, first.port, round)] as const;
 }
 
-const toldBy = (at: Pick<NodeGossip, 'states'>, node: string, key: string) =>
-  at
+const publishedValue = (observer: Pick<NodeGossip, 'states'>, node: string, key: string) =>
+  observer
     .states()
     .get(node)
     ?.entries.find((entry) => entry.key === key)?.value;
 
-/** Tells of one container only. */
-function tellContainer({ tell }: Pick<NodeGossip, 'tell'>, name: string, health = 'healthy'): void {
-  const about = { app: 'shop', service: 'web', name, state: 'running', health, restarts: 0 };
-  const fact = { ...about, down: false, oneOff: false };
-  tell('container', new Map([[name, fact]]));
+/** Publishes one container as the node's only container. */
+function publishContainer(
+  { tell: publish }: Pick<NodeGossip, 'tell'>,
+  name: string,
+  health = 'healthy',
+): void {
+  const fields = { app: 'shop', service: 'web', name, state: 'running', health, restarts: 0 };
+  const fact = { ...fields, down: false, oneOff: false };
+  publish('container', new Map([[name, fact]]));
 }
 
-/** Fails unless it holds within that time. */
-const within = (timeout: number, check: () => void) => vi.waitFor(check, { timeout, interval: 5 });
+/** Waits until `check` passes, and fails after `timeoutMs`. */
+const within = (timeoutMs: number, check: () => void) =>
+  vi.waitFor(check, { timeout: timeoutMs, interval: 5 });
 
-test('a change is soon on all nodes, a deletion too', async () => {
+test('spreads a change and a deletion to all nodes within seconds', async () => {
   const consul = createConsul();
   consul.set({ node1: 'alive', node2: 'alive', node3: 'alive' });
   const nodes = await startAll(consul);
   await within(5_000, () => {
-    for (const at of nodes) for (const name of NAMES) expect(toldBy(at, name, 'peer')).toContain('127.0.0.');
+    for (const observer of nodes)
+      for (const name of NAMES) expect(publishedValue(observer, name, 'peer')).toContain('127.0.0.');
   });
-  // With each answer comes the time: they run on one machine, so they agree.
+  // Each reply carries the sender's time. The nodes share a machine, so their clocks agree.
   await within(5_000, () => {
-    for (const at of nodes) expect(at.clock()).toEqual({ wrong: null, witnesses: 2, hasOthers: true });
+    for (const observer of nodes)
+      expect(observer.clock()).toEqual({ wrong: null, witnesses: 2, hasOthers: true });
   });
-  tellContainer(nodes[1], 'web', 'unhealthy');
+  publishContainer(nodes[1], 'web', 'unhealthy');
   await within(5_000, () => {
-    for (const at of nodes) expect(toldBy(at, 'node2', 'container/web')).toContain('unhealthy');
+    for (const observer of nodes)
+      expect(publishedValue(observer, 'node2', 'container/web')).toContain('unhealthy');
   });
   nodes[1].tell('container', new Map());
   await within(5_000, () => {
-    for (const at of nodes) expect(toldBy(at, 'node2', 'container/web')).toBeUndefined();
+    for (const observer of nodes) expect(publishedValue(observer, 'node2', 'container/web')).toBeUndefined();
   });
 });
 
-test('a node that restarts is known by what it says then, and one that left is known to be gone', async () => {
+test('replaces the state of a node that restarts, and marks a node that left Consul as gone', async () => {
   const consul = createConsul();
   consul.set({ node1: 'alive', node2: 'alive', node3: 'alive' });
   const [first, second, third] = await startAll(consul, 100);
-  tellContainer(third, 'old');
+  publishContainer(third, 'old');
   await within(5_000, () => {
-    for (const at of [first, second]) expect(toldBy(at, 'node3', 'container/old')).toBeDefined();
+    for (const observer of [first, second])
+      expect(publishedValue(observer, 'node3', 'container/old')).toBeDefined();
   });
   const before = first.states().get('node3')?.stamp.incarnation ?? 0;
   await third.stop();
-  const again = await startNode('node3', consul, first.port, 100);
-  tellContainer(again, 'new');
+  const restarted = await startNode('node3', consul, first.port, 100);
+  publishContainer(restarted, 'new');
   await within(5_000, () => {
-    for (const at of [first, second]) {
-      expect(toldBy(at, 'node3', 'container/new')).toBeDefined();
-      expect(toldBy(at, 'node3', 'container/old')).toBeUndefined();
-      expect(at.states().get('node3')?.stamp.incarnation).toBeGreaterThan(before);
+    for (const observer of [first, second]) {
+      expect(publishedValue(observer, 'node3', 'container/new')).toBeDefined();
+      expect(publishedValue(observer, 'node3', 'container/old')).toBeUndefined();
+      expect(observer.states().get('node3')?.stamp.incarnation).toBeGreaterThan(before);
     }
-    expect(toldBy(again, 'node1', 'peer')).toBeDefined();
+    expect(publishedValue(restarted, 'node1', 'peer')).toBeDefined();
   });
-  await again.stop();
+  await restarted.stop();
   consul.set({ node1: 'alive', node2: 'alive', node3: 'left' });
   await within(5_000, () => {
-    for (const at of [first, second])
-      expect(at.states().get('node3')).toMatchObject({ stamp: { goneAt: expect.any(Number) }, entries: [] });
+    for (const observer of [first, second])
+      expect(observer.states().get('node3')).toMatchObject({
+        stamp: { goneAt: expect.any(Number) },
+        entries: [],
+      });
   });
 });
 
-test('a node that says that it is gone is so at once, for all', async () => {
+test('marks a node as gone on all others when it announces that it is leaving', async () => {
   const consul = createConsul();
   consul.set({ node1: 'alive', node2: 'alive', node3: 'alive' });
   const [first, second, third] = await startAll(consul);
   await within(5_000, () => {
-    for (const at of [first, second]) expect(toldBy(at, 'node3', 'peer')).toBeDefined();
+    for (const observer of [first, second]) expect(publishedValue(observer, 'node3', 'peer')).toBeDefined();
   });
   third.leave();
   await within(5_000, () => {
-    for (const at of [first, second])
-      expect(at.states().get('node3')).toMatchObject({ stamp: { goneAt: expect.any(Number) }, entries: [] });
+    for (const observer of [first, second])
+      expect(observer.states().get('node3')).toMatchObject({
+        stamp: { goneAt: expect.any(Number) },
+        entries: [],
+      });
   });
   expect(first.states().get('node3')?.stamp.goneAt).toBeGreaterThan(0);
 });
 
-test('without Consul nodes go on with those that they know, by what these have told', async () => {
+test('keeps gossiping without Consul, using the addresses that nodes have published', async () => {
   const consul = createConsul();
   consul.set({ node1: 'alive', node2: 'alive', node3: 'alive' });
-  const silent = createConsul();
+  const unreachableConsul = createConsul();
   const first = await startNode('node1', consul, 0, 50);
   const second = await startNode('node2', consul, first.port, 50);
-  const third = await startNode('node3', silent, first.port, 50);
-  // Nobody tells node3 of the others, but they ask it.
-  await within(5_000, () => expect(toldBy(third, 'node2', 'peer')).toBeDefined());
+  const third = await startNode('node3', unreachableConsul, first.port, 50);
+  // node3 gets no members from Consul, but the other nodes contact it.
+  await within(5_000, () => expect(publishedValue(third, 'node2', 'peer')).toBeDefined());
   consul.set({});
-  tellContainer(third, 'web');
+  publishContainer(third, 'web');
   await within(5_000, () => {
-    for (const at of [first, second]) expect(toldBy(at, 'node3', 'container/web')).toBeDefined();
+    for (const observer of [first, second])
+      expect(publishedValue(observer, 'node3', 'container/web')).toBeDefined();
   });
 });
 
-test('what has not the form of gossip is refused', async () => {
+test('rejects a malformed gossip message', async () => {
   const consul = createConsul();
   const node = await startNode('node1', consul, 0);
   const channels = createChannels({ tls: tls.get('node2') });
@@ -202,7 +218,7 @@ test('what has not the form of gossip is refused', async () => {
   expect(node.states().has('node2')).toBe(false);
 });
 
-test('only nodes may gossip', async () => {
+test('denies gossip from an operator', async () => {
   const node = await startNode('node1', createConsul(), 0);
   const channels = createChannels({ tls: await certificates.of('alice', 'operator') });
   cleanup.add(() => channels.close());

@@ -12,12 +12,12 @@ export let operator: TlsMaterial;
 
 type Store = Parameters<typeof startOwnEngine>[0];
 
-/** All nodes have this port, each on its own address of loopback. */
+/** The port of all nodes. Each node has its own loopback address. */
 let port = 0;
-/** By the names of nodes. */
+/** The address of each node, by name. */
 const addresses = new Map<string, string>();
 
-/** A node as far as images go. */
+/** A node that has only a Docker Engine and image transfers. */
 export interface ImageNode extends OwnEngine {
   name: string;
   take(
@@ -27,51 +27,55 @@ export interface ImageNode extends OwnEngine {
   ): Promise<{ bytes: number }>;
 }
 
-/** What a node does with images, with this certificate. */
-export function transfersOf(own: OwnEngine, tls: TlsMaterial) {
+/** Starts the image transfers for an engine, with the given certificate. */
+export function transfersOf(testEngine: OwnEngine, tls: TlsMaterial) {
   const address = async (node: string) => addresses.get(node);
-  return startImageTransfers({ engine: own.engine, port, address, tls, logger });
+  return startImageTransfers({ engine: testEngine.engine, port, address, tls, logger });
 }
 
 async function startNode(name: string, store: Store): Promise<ImageNode> {
-  const own = await startOwnEngine(store);
+  const testEngine = await startOwnEngine(store);
   const tls = await certificates.of(name);
   const host = `127.0.0.${addresses.size + 2}`;
-  const transfers = transfersOf(own, tls);
+  const transfers = transfersOf(testEngine, tls);
   const config = { listen: { host, port }, insecure: false };
   const server = await startServer(tls, {}, { config, protocols: transfers.protocols });
   port = server.port;
   addresses.set(name, host);
-  const taking = transfersOf(own, tls);
+  const clientTransfers = transfersOf(testEngine, tls);
   return {
-    ...own,
+    ...testEngine,
     name,
-    take: (from, names, { signal = new AbortController().signal, said = [] } = {}) =>
-      taking.take(from, names, { signal, report: (percent, line) => said.push(`${percent} ${line}`) }),
+    take: (from, names, { signal = new AbortController().signal, said: progress = [] } = {}) =>
+      clientTransfers.take(from, names, {
+        signal,
+        report: (percent, line) => progress.push(`${percent} ${line}`),
+      }),
     stop: async () => {
-      await taking.close();
+      await clientTransfers.close();
       await transfers.close();
       await server.stop(0);
-      await own.stop();
+      await testEngine.stop();
     },
   };
 }
 
 /**
- * Leads the way to a node through a proxy that cuts everything once so many bytes came from there.
+ * Routes connections to a node through a proxy that closes them all after the node has sent `bytes`
+ * bytes.
  */
 export async function cutAfter(node: string, bytes: number): Promise<void> {
   const target = addresses.get(node) as string;
   const host = '127.0.0.99';
   const sockets = new Set<Socket>();
-  let left = bytes;
+  let remaining = bytes;
   const server = createServer((client) => {
     const upstream = connect(port, target);
     for (const socket of [client, upstream]) sockets.add(socket.on('error', () => undefined));
     client.pipe(upstream);
     upstream.on('data', (data) => {
-      left -= data.length;
-      if (left < 0) for (const socket of sockets) socket.destroy();
+      remaining -= data.length;
+      if (remaining < 0) for (const socket of sockets) socket.destroy();
       else if (!client.write(data)) upstream.pause();
     });
     client.on('drain', () => upstream.resume());
@@ -86,9 +90,7 @@ export async function cutAfter(node: string, bytes: number): Promise<void> {
   });
 }
 
-/**
- * For a file of tests: nodes of these names, each with an engine of its own that keeps images so.
- */
+/** Starts nodes for a test file. Each has its own engine with the given kind of image store. */
 export function useNodes<const N extends string>(stores: Record<N, Store>): Record<N, ImageNode> {
   const nodes = {} as Record<N, ImageNode>;
   beforeAll(async () => {

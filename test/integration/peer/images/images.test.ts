@@ -6,118 +6,124 @@ import { cleanup, cutAfter, type ImageNode, operator, transfersOf, useNodes } fr
 const nodes = useNodes({ one: 'graph', two: 'graph', three: 'containerd' });
 
 const MB = 1_000_000;
-const text = (bytes: number) => randomBytes(bytes / 2).toString('hex');
+const randomText = (bytes: number) => randomBytes(bytes / 2).toString('hex');
 
-/** Builds an image of such layers, and gives it the name under which nodes keep it. */
-async function keep(node: ImageNode, project: string, layers: readonly string[], from?: string) {
+/**
+ * Builds an image with these layers and tags it as a node tags the images of a release. Returns
+ * that name.
+ */
+async function buildReleaseImage(node: ImageNode, project: string, layers: readonly string[], from?: string) {
   const id = await node.build(`covey-test/${project}`, layers, from);
   const name = `covey-kept/${project}:${id.replace('sha256:', '')}`;
   await node.docker('tag', id, name);
   return name;
 }
 
-/** What `docker load` makes of an image, of which not a byte may differ. */
-const look = async (node: ImageNode, name: string) => {
+/**
+ * Returns the image's creation time, layers and configuration, which a transfer must preserve
+ * exactly.
+ */
+const inspect = async (node: ImageNode, name: string) => {
   const format = '{{.Created}} {{json .RootFS.Layers}} {{json .Config}}';
   return node.docker('image', 'inspect', '--format', format, name);
 };
 
-describe('images come from a peer', () => {
-  it('whole, then only by the layers that are new, and go on from there', async () => {
+describe('fetching images from a peer', () => {
+  it('transfers the full image first, and later only the new layers', async () => {
     const { one, two } = nodes;
-    const first = await keep(one, 'shop', [text(4 * MB), text(2 * MB)]);
-    const said: string[] = [];
-    const whole = await two.take('one', [first], { said });
-    expect(whole.bytes / MB).toBeCloseTo(6, 1);
-    expect(said.at(-1)).toMatch(/^99 Images: 6\.0 MB sent, [\d.]+ MB\/s$/);
-    expect(await look(two, first)).toBe(await look(one, first));
+    const first = await buildReleaseImage(one, 'shop', [randomText(4 * MB), randomText(2 * MB)]);
+    const progress: string[] = [];
+    const full = await two.take('one', [first], { said: progress });
+    expect(full.bytes / MB).toBeCloseTo(6, 1);
+    expect(progress.at(-1)).toMatch(/^99 Images: 6\.0 MB sent, [\d.]+ MB\/s$/);
+    expect(await inspect(two, first)).toBe(await inspect(one, first));
     expect(await two.take('one', [first])).toEqual({ bytes: 0 });
 
-    // Two images that share a layer that is new, upon one that is there.
-    const middle = await keep(one, 'middle', [text(MB)], first);
-    const web = await keep(one, 'web', [text(MB)], middle);
-    const worker = await keep(one, 'worker', [text(MB)], middle);
-    const more = await two.take('one', [web, worker]);
-    expect(more.bytes / MB).toBeCloseTo(3, 1);
-    for (const name of [web, worker]) expect(await look(two, name)).toBe(await look(one, name));
+    // Two images share a new layer on top of layers that the target already has.
+    const middle = await buildReleaseImage(one, 'middle', [randomText(MB)], first);
+    const web = await buildReleaseImage(one, 'web', [randomText(MB)], middle);
+    const worker = await buildReleaseImage(one, 'worker', [randomText(MB)], middle);
+    const incremental = await two.take('one', [web, worker]);
+    expect(incremental.bytes / MB).toBeCloseTo(3, 1);
+    for (const name of [web, worker]) expect(await inspect(two, name)).toBe(await inspect(one, name));
 
     expect(await two.docker('image', 'ls', '--quiet', 'covey-incoming/layers')).toBe('');
   });
 
-  it('at the same time, twice', async () => {
+  it('transfers an image once if it is requested twice concurrently', async () => {
     const { one, two } = nodes;
-    const name = await keep(one, 'twice', [text(2 * MB)]);
-    const taken = await Promise.all([two.take('one', [name]), two.take('one', [name, name])]);
-    expect(taken.map(({ bytes }) => Math.round(bytes / MB)).sort()).toEqual([0, 2]);
+    const name = await buildReleaseImage(one, 'twice', [randomText(2 * MB)]);
+    const fetched = await Promise.all([two.take('one', [name]), two.take('one', [name, name])]);
+    expect(fetched.map(({ bytes }) => Math.round(bytes / MB)).sort()).toEqual([0, 2]);
   });
 
-  it('also where the name that keeps it is gone there, but not the image', async () => {
+  it('finds the image by its ID if the source no longer has the tag', async () => {
     const { one, two } = nodes;
-    const name = await keep(one, 'nameless', [text(MB)]);
+    const name = await buildReleaseImage(one, 'nameless', [randomText(MB)]);
     await one.docker('image', 'rm', name);
     expect((await two.take('one', [name])).bytes / MB).toBeCloseTo(1, 1);
   });
 });
 
-describe('images go from one kind of store to the other', () => {
-  it('and back, and only by the layers that are new', async () => {
+describe('fetching images between the graph driver and containerd stores', () => {
+  it('transfers only the new layers in both directions', async () => {
     const { one, two, three } = nodes;
-    const first = await keep(one, 'plain', [text(2 * MB), text(MB)]);
-    const taken = await three.take('one', [first]);
-    expect(taken.bytes / MB).toBeCloseTo(3, 1);
-    expect(await look(three, first)).toBe(await look(one, first));
+    const first = await buildReleaseImage(one, 'plain', [randomText(2 * MB), randomText(MB)]);
+    const fetched = await three.take('one', [first]);
+    expect(fetched.bytes / MB).toBeCloseTo(3, 1);
+    expect(await inspect(three, first)).toBe(await inspect(one, first));
     expect(await three.take('one', [first])).toEqual({ bytes: 0 });
 
-    // What containerd's store makes it compresses: to half, for a text of 16 letters.
-    const second = await keep(three, 'packed', [text(2 * MB)], first);
+    // The containerd store compresses the layers that it builds, to half their size for hex text.
+    const second = await buildReleaseImage(three, 'packed', [randomText(2 * MB)], first);
     const back = await one.take('three', [second]);
     expect(back.bytes / MB).toBeCloseTo(1.15, 0);
-    expect(await look(one, second)).toBe(await look(three, second));
-    const third = await keep(one, 'third', [text(MB)], second);
+    expect(await inspect(one, second)).toBe(await inspect(three, second));
+    const third = await buildReleaseImage(one, 'third', [randomText(MB)], second);
     expect((await three.take('one', [third, second])).bytes / MB).toBeCloseTo(1, 1);
     expect((await two.take('three', [third, second])).bytes / MB).toBeCloseTo(5.2, 0);
-    expect(await look(two, third)).toBe(await look(one, third));
+    expect(await inspect(two, third)).toBe(await inspect(one, third));
     expect(await three.docker('image', 'ls', '--quiet', 'covey-incoming/layers')).toBe('');
   });
 });
 
-describe('a transfer that broke', () => {
-  it('goes on where it was cut, within a layer', async () => {
+describe('an interrupted image transfer', () => {
+  it('resumes within the layer in which it was interrupted', async () => {
     const { one, two } = nodes;
-    const name = await keep(one, 'cut', [text(30 * MB)]);
-    // Packed, all of it is 15 MB.
+    const name = await buildReleaseImage(one, 'cut', [randomText(30 * MB)]);
+    // The complete image is 15 MB when compressed.
     await cutAfter('one', 10 * MB);
     await expect(two.take('one', [name])).rejects.toMatchObject({ code: 'unavailable' });
     expect(await two.engine.imageId(name)).toBeUndefined();
     await cleanup.run();
-    const rest = await two.take('one', [name]);
-    expect(rest.bytes / MB).toBeGreaterThan(5);
-    expect(rest.bytes / MB).toBeLessThan(25);
-    expect(await look(two, name)).toBe(await look(one, name));
+    const resumed = await two.take('one', [name]);
+    expect(resumed.bytes / MB).toBeGreaterThan(5);
+    expect(resumed.bytes / MB).toBeLessThan(25);
+    expect(await inspect(two, name)).toBe(await inspect(one, name));
   });
 });
 
-describe('nothing is given', () => {
-  it('of other names, of what is not there, or to who is no peer', async () => {
+describe('an image transfer fails', () => {
+  it('for a missing image, a name outside covey-kept, an unknown node or an operator', async () => {
     const { two } = nodes;
-    const none = `covey-kept/shop:${'0'.repeat(64)}`;
-    await expect(two.take('one', [none])).rejects.toMatchObject({
+    const missing = `covey-kept/shop:${'0'.repeat(64)}`;
+    await expect(two.take('one', [missing])).rejects.toMatchObject({
       code: 'not-found',
-      message: `one: Image ${none} does not exist on the sending node.`,
+      message: `one: Image ${missing} does not exist on the sending node.`,
     });
     await expect(two.take('one', ['covey-test/shop:latest'])).rejects.toMatchObject({ code: 'invalid' });
-    await expect(two.take('nobody', [none])).rejects.toMatchObject({ code: 'not-found' });
+    await expect(two.take('nobody', [missing])).rejects.toMatchObject({ code: 'not-found' });
     const { signal } = new AbortController();
-    const asOperator = transfersOf(two, operator).take('one', [none], { signal, report: () => undefined });
+    const asOperator = transfersOf(two, operator).take('one', [missing], { signal, report: () => undefined });
     await expect(asOperator).rejects.toMatchObject({
       code: 'denied',
       message: 'one: someone (operator) is not allowed to fetch images.',
     });
   });
 
-  it('to who gives up', async () => {
+  it('if its signal is aborted', async () => {
     const { one, two } = nodes;
-    const name = await keep(one, 'given-up', [text(MB)]);
+    const name = await buildReleaseImage(one, 'given-up', [randomText(MB)]);
     const signal = AbortSignal.abort(new CoveyError('cancelled', 'The lock was lost'));
     await expect(two.take('one', [name], { signal })).rejects.toThrow('The lock was lost');
   });

@@ -38,9 +38,12 @@ interface Slave {
   stop(): Promise<void>;
 }
 
-/** A node that only receives, on a port of its own or on that of one that has stopped. */
+/**
+ * Starts a node that only receives replicas. It listens on a free port, or on the port of a slave
+ * that has stopped.
+ */
 export async function startSlave(root: string, port = 0): Promise<Slave> {
-  const { store, transfers } = await volumesOf('node2', root, 1);
+  const { store, transfers } = await openVolumes('node2', root, 1);
   const server = await startServer(
     tls.node2,
     {},
@@ -57,8 +60,11 @@ export async function startSlave(root: string, port = 0): Promise<Slave> {
   return { store, transfers, port: server.port, stop };
 }
 
-/** The volumes of a node as the peer wires them. `port`: where it finds the other node. */
-async function volumesOf(node: 'node1' | 'node2', root: string, port: number) {
+/**
+ * Opens a node's volume store and starts its transfers, as the peer does. `port` is the other
+ * node's port.
+ */
+async function openVolumes(node: 'node1' | 'node2', root: string, port: number) {
   await mkdir(root, { recursive: true });
   const state = await mkdtemp(path.join(tmpdir(), 'covey-state-'));
   cleanup.add(() => rm(state, { recursive: true, force: true }));
@@ -78,21 +84,22 @@ async function volumesOf(node: 'node1' | 'node2', root: string, port: number) {
   return { store, transfers, state };
 }
 
-/** The master with a volume `db`, its slave, and the app's record in Consul. */
+/** Sets up a master with the volume `db`, its slave, and the app's record in Consul. */
 export async function setUp() {
   const name = `shop${++count}`;
-  const [first = '', second = ''] = disks.map((disk) => path.join(disk.path, name));
-  const slave = await startSlave(second);
-  const { store, transfers, state } = await volumesOf('node1', first, slave.port);
+  const [masterRoot = '', slaveRoot = ''] = disks.map((disk) => path.join(disk.path, name));
+  const slave = await startSlave(slaveRoot);
+  const { store, transfers, state } = await openVolumes('node1', masterRoot, slave.port);
   await store.create('db');
   await run('dd', ['if=/dev/urandom', `of=${store.volumePath('db')}/big`, 'bs=1M', 'count=8']);
 
   const base = { repo_url: 'r', branch: 'b', master: 'node1', slave: 'node2', volumes: ['db'] };
   const schedules = [{ volume: 'db', replicate: '1s' }];
   const record = parseRecord(name, JSON.stringify({ ...base, schedules }));
-  const put = (more: Partial<AppRecord> = {}) => kv.put(`app/${name}`, formatRecord({ ...record, ...more }));
+  const put = (overrides: Partial<AppRecord> = {}) =>
+    kv.put(`app/${name}`, formatRecord({ ...record, ...overrides }));
   await put();
-  /** What the master believes, which need not be what Consul says. */
+  /** The master's view, which does not follow later changes in Consul. */
   const view: View = viewOf({
     apps: [{ key: `app/${name}`, value: formatRecord(record), modifyIndex: 1 }],
     maintenance: [],
@@ -113,7 +120,7 @@ export async function setUp() {
       },
       logger,
     });
-    const ended = runSchedule(
+    const running = runSchedule(
       {
         kinds: [kind],
         view: createWatched<View | undefined>(view),
@@ -125,23 +132,24 @@ export async function setUp() {
     );
     const stop = async () => {
       controller.abort();
-      await ended;
+      await running;
     };
     cleanup.add(stop);
     return { replicas, stop };
   }
   const write = (text: string) => writeFile(path.join(store.volumePath('db'), 'row'), text);
-  const snapshots = async (of: Store) => (await of.snapshots('db')).map(({ name: snapshot }) => snapshot);
-  const row = async (of: Store) => {
-    const newest = await of.newest('db');
-    return newest && (await run('cat', [`${of.snapshotPath(newest.name)}/row`], { accept: [0, 1] })).stdout;
+  const snapshots = async (nodeStore: Store) =>
+    (await nodeStore.snapshots('db')).map(({ name: snapshot }) => snapshot);
+  const row = async (nodeStore: Store) => {
+    const newest = await nodeStore.newest('db');
+    return (
+      newest && (await run('cat', [`${nodeStore.snapshotPath(newest.name)}/row`], { accept: [0, 1] })).stdout
+    );
   };
-  return { name, store, transfers, slave, second, put, start, bytes, write, snapshots, row };
+  return { name, store, transfers, slave, second: slaveRoot, put, start, bytes, write, snapshots, row };
 }
 
-/**
- * For a file of tests: disks, a Consul and certificates for all; what a test started ends after it.
- */
+/** Sets up disks, Consul and certificates for a test file, and cleans up after each test. */
 export function useNodes(): void {
   vi.setConfig({ testTimeout: 60_000, hookTimeout: 120_000 });
   beforeAll(async () => {

@@ -7,8 +7,8 @@ import { MB, patient, setUp, useNodes } from './replication-nodes.ts';
 
 useNodes();
 
-describe('a purge of both ends', () => {
-  /** By a pattern so short that everything goes that may. */
+describe('purging snapshots on the master and the slave', () => {
+  /** Purges with a retention so short that every snapshot that may be removed is removed. */
   const purge = async (
     store: Store,
     { pins, guard }: Transfers,
@@ -18,14 +18,14 @@ describe('a purge of both ends', () => {
     const removed: string[] = [];
     const order = { volume: 'db', ages: [1, 1], partner, releases: [] };
     const signal = AbortSignal.timeout(30_000);
-    const done = await createPurger({ store, pins, replicas, guard, doubt: () => null }).purge(order, {
+    const result = await createPurger({ store, pins, replicas, guard, doubt: () => null }).purge(order, {
       signal,
       removed: (name) => removed.push(name),
     });
-    return { ...done, removed };
+    return { ...result, removed };
   };
 
-  it('leaves what the next increment starts from, also where newer ones came since', async () => {
+  it('keeps the parent of the next incremental transfer, even if newer snapshots exist', async () => {
     const { store, transfers, slave, start, bytes, write, snapshots, row } = await setUp();
     const { replicas, stop } = await start();
     await expect.poll(() => bytes, patient).toHaveLength(1);
@@ -33,27 +33,27 @@ describe('a purge of both ends', () => {
       await write(text);
       await expect.poll(() => row(slave.store), patient).toBe(text);
     }
-    // It is on the slave a moment before either end gives up what they had in common before.
+    // A snapshot reaches the slave shortly before both nodes unpin their previous common snapshot.
     const arrived = (await slave.store.newest('db'))?.name;
     await expect.poll(() => transfers.pins.common('db', 'node2'), patient).toEqual([arrived]);
     await expect.poll(() => slave.transfers.pins.common('db', 'node1'), patient).toEqual([arrived]);
     await stop();
     const [common = ''] = transfers.pins.common('db', 'node2');
-    // Newer ones than the parent, on either side.
+    // Both nodes get a snapshot that is newer than the common parent.
     await write('four');
     const newest = await store.snapshot('db');
     await slave.store.create('db');
-    const theirs = await slave.store.snapshot('db');
+    const newestOnSlave = await slave.store.snapshot('db');
 
     const before = { here: await snapshots(store), there: await snapshots(slave.store) };
-    const here = await purge(store, transfers, replicas, 'node2');
-    const there = await purge(slave.store, slave.transfers, { snapshots: () => [] }, 'node1');
-    expect([here.done, there.done]).toEqual([true, true]);
+    const onMaster = await purge(store, transfers, replicas, 'node2');
+    const onSlave = await purge(slave.store, slave.transfers, { snapshots: () => [] }, 'node1');
+    expect([onMaster.done, onSlave.done]).toEqual([true, true]);
     expect(await snapshots(store)).toEqual([common, newest]);
-    expect(await snapshots(slave.store)).toEqual([common, theirs]);
-    expect(here.removed).toHaveLength(before.here.length - 2);
-    expect(there.removed).toHaveLength(before.there.length - 2);
-    await slave.store.removeSnapshot(theirs);
+    expect(await snapshots(slave.store)).toEqual([common, newestOnSlave]);
+    expect(onMaster.removed).toHaveLength(before.here.length - 2);
+    expect(onSlave.removed).toHaveLength(before.there.length - 2);
+    await slave.store.removeSnapshot(newestOnSlave);
 
     bytes.length = 0;
     await start();
@@ -61,7 +61,7 @@ describe('a purge of both ends', () => {
     expect(Math.max(...bytes)).toBeLessThan(1 * MB);
   });
 
-  it('removes nothing before both are known to have one in common', async () => {
+  it('removes nothing until the nodes have a snapshot in common', async () => {
     const { store, transfers, write, snapshots } = await setUp();
     await store.snapshot('db');
     await write('two');
@@ -76,12 +76,14 @@ describe('a purge of both ends', () => {
   });
 });
 
-describe('a volume that was restored', () => {
+describe('replicating a restored volume', () => {
   const signal = () => AbortSignal.timeout(30_000);
-  /** A state that both have, and one that was given up for it and had not arrived. */
-  async function restored() {
-    const made = await setUp();
-    const { name, store, transfers, write } = made;
+  /**
+   * Replicates a good state, snapshots a bad state without sending it, and restores the good state.
+   */
+  async function setUpRestoredVolume() {
+    const fixture = await setUp();
+    const { name, store, transfers, write } = fixture;
     const job = { volume: 'db', to: 'node2', every: 3_600_000 };
     const replicate = (pending: { snapshot: string; at: number } | null) => {
       const mandate = { app: name, fence: null, operation: 'replicate-x' };
@@ -93,18 +95,18 @@ describe('a volume that was restored', () => {
     await write('bad');
     const bad = await store.snapshot('db');
     await store.restore('db', good);
-    return { ...made, good, bad, replicate };
+    return { ...fixture, good, bad, replicate };
   }
 
-  it('is sent as it is now, and never as it was when that had not arrived', async () => {
-    const { slave, bad, replicate, row, snapshots } = await restored();
+  it('sends the current state instead of a pending snapshot from before the restore', async () => {
+    const { slave, bad, replicate, row, snapshots } = await setUpRestoredVolume();
     await replicate({ snapshot: bad, at: Date.now() });
     expect(await row(slave.store)).toBe('good');
     expect(await snapshots(slave.store)).not.toContain(bad);
   });
 
-  it('is the newest on the slave too once its state was promoted and sent, which costs next to nothing', async () => {
-    const { name, store, slave, transfers, good, replicate, row } = await restored();
+  it('makes the promoted snapshot the newest on the slave, with almost no data transferred', async () => {
+    const { name, store, slave, transfers, good, replicate, row } = await setUpRestoredVolume();
     const snapshot = await store.promote(good);
     const mandate = { app: name, fence: 1, operation: 'restore' };
     const options = { mandate, signal: signal(), report: () => undefined, snapshot };

@@ -3,8 +3,8 @@ import { cleanup, locks, MB, patient, setUp, startSlave, useNodes } from './repl
 
 useNodes();
 
-describe('a volume is replicated by schedule', () => {
-  it('in full, then what changed, and not at all while nothing changes', async () => {
+describe('scheduled replication', () => {
+  it('sends the full volume first, then only changes, and nothing while the volume is unchanged', async () => {
     const { store, slave, start, bytes, write, snapshots, row } = await setUp();
     const { replicas } = await start();
     await expect.poll(() => bytes, patient).toHaveLength(1);
@@ -12,7 +12,7 @@ describe('a volume is replicated by schedule', () => {
     const first = replicas.of('db', 'node2');
     expect(await snapshots(slave.store)).toEqual([first.snapshot]);
 
-    // Some rounds without a change: the time goes on, and nothing else does.
+    // In rounds without a change, only `equalAt` advances.
     await expect.poll(() => bytes.length, patient).toBeGreaterThanOrEqual(3);
     expect(bytes.slice(1).every((sent) => sent === 0)).toBe(true);
     expect(await snapshots(store)).toEqual([first.snapshot]);
@@ -26,7 +26,7 @@ describe('a volume is replicated by schedule', () => {
     expect(await snapshots(slave.store)).toHaveLength(2);
   });
 
-  it('and sent again to a slave that has lost it, though it has not changed', async () => {
+  it('resends an unchanged volume if the slave has lost its replica', async () => {
     const { slave, start, bytes, snapshots } = await setUp();
     await start();
     await expect.poll(() => bytes, patient).toHaveLength(1);
@@ -35,7 +35,7 @@ describe('a volume is replicated by schedule', () => {
     await expect.poll(() => snapshots(slave.store), patient).toEqual([snapshot]);
   });
 
-  it('in the rhythm of before after a restart', async () => {
+  it('keeps its interval across a restart', async () => {
     const { start, bytes } = await setUp();
     const before = await start();
     await expect.poll(() => bytes, patient).toHaveLength(1);
@@ -48,14 +48,14 @@ describe('a volume is replicated by schedule', () => {
     expect(replicas.of('db', 'node2').equalAt).toBeGreaterThanOrEqual(equalAt + 990);
   });
 
-  it('but not while an operation has the lock of its app', async () => {
+  it("waits while an operation holds the app's lock", async () => {
     const { name, slave, start, bytes, snapshots } = await setUp();
     const holder = { node: 'node3', operation: 'deploy', requestId: 'r', since: new Date().toISOString() };
     const options = { wait: false, signal: AbortSignal.timeout(30_000) };
     const lock = await locks.acquire(`lock/app/${name}`, holder, options);
     cleanup.add(() => lock.release());
     await start();
-    // Of another app one is sent meanwhile.
+    // Another app's volume is replicated in the meantime.
     const other = await setUp();
     await other.start();
     await expect.poll(() => other.bytes, patient).toHaveLength(1);
@@ -66,8 +66,8 @@ describe('a volume is replicated by schedule', () => {
   });
 });
 
-describe('a replication fails', () => {
-  it('where the record names another master, and goes on when it does not any more', async () => {
+describe('a failing replication', () => {
+  it('is rejected while the record names another master, and resumes afterwards', async () => {
     const { name, slave, put, start, snapshots } = await setUp();
     await put({ master: 'node3' });
     const { replicas } = await start();
@@ -80,30 +80,30 @@ describe('a replication fails', () => {
     expect(await snapshots(slave.store)).toHaveLength(1);
   });
 
-  it('while the slave is away, is told and tried again', async () => {
-    const { store, slave, second, start, write, row, snapshots } = await setUp();
+  it('is reported and retried without further snapshots while the slave is down', async () => {
+    const { store, slave, second: slaveRoot, start, write, row, snapshots } = await setUp();
     const { replicas } = await start();
     await expect.poll(() => replicas.of('db', 'node2').equalAt, patient).toBeGreaterThan(0);
     await slave.stop();
     await write('two');
     await expect.poll(() => replicas.of('db', 'node2').failure?.error, patient).toMatch(/node2/);
-    const failures = async (count: number) => {
+    const waitForFailures = async (count: number) => {
       for (let seen = 0; seen < count; seen++) {
         const { at } = replicas.of('db', 'node2').failure ?? { at: 0 };
         await expect.poll(() => replicas.of('db', 'node2').failure?.at, patient).toBeGreaterThan(at);
       }
     };
-    // The first one may have seen the file half written.
-    await failures(1);
-    const made = await snapshots(store);
-    await failures(2);
-    expect(await snapshots(store)).toEqual(made);
-    const back = await startSlave(second, slave.port);
-    await expect.poll(() => row(back.store), patient).toBe('two');
+    // The first failed attempt may have snapshotted the file while it was half written.
+    await waitForFailures(1);
+    const snapshotsBefore = await snapshots(store);
+    await waitForFailures(2);
+    expect(await snapshots(store)).toEqual(snapshotsBefore);
+    const restarted = await startSlave(slaveRoot, slave.port);
+    await expect.poll(() => row(restarted.store), patient).toBe('two');
     await expect.poll(() => replicas.of('db', 'node2').failure, patient).toBeNull();
   });
 
-  it('for a volume that is not there', async () => {
+  it('reports a volume that is missing from the store', async () => {
     const { store, start } = await setUp();
     await store.remove('db');
     const { replicas } = await start();

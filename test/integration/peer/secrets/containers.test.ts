@@ -17,20 +17,20 @@ const { signal } = new AbortController();
 const project = `coveytest${randomBytes(3).toString('hex')}`;
 const container = `${project}-web-1`;
 const [FIRST, SECOND] = ['horse-1f0c', 'staple-77ab'];
-const place = { app: project, name: 'db-password' };
+const secretRef = { app: project, name: 'db-password' };
 let dockerConfig: string;
 beforeAll(async () => {
   ({ dockerConfig } = await dockerTools());
 }, 300_000);
 
-const compose = (read: string) => `services:
+const composeFile = (secretName: string) => `services:
   web:
     image: ${TINY_IMAGE}
     user: "1000"
     restart: always
     stop_grace_period: 0s
     command: [/bin/sh, -c, "cat /run/secrets/db-password /run/own; exec sleep 600"]
-    secrets: [db-password, {source: ${read}, target: /run/own, uid: "1000"}]
+    secrets: [db-password, {source: ${secretName}, target: /run/own, uid: "1000"}]
   task: {image: ${TINY_IMAGE}, profiles: [tools], secrets: [later]}
 secrets:
   db-password: {external: true}
@@ -38,71 +38,73 @@ secrets:
 `;
 
 const docker = (...args: string[]) => run('docker', args, { accept: [0, 1] });
-/** What the containers have read, at each start two files. */
+/** Returns the values that the container has printed. It reads two secret files at each start. */
 const logs = async () => (await docker('logs', container)).stdout.split('\n');
 const twice = (...values: string[]) => values.flatMap((value) => [value, value]);
 
-it('a container reads its secrets, and nothing else tells them', { timeout: 240_000 }, async () => {
-  let isAway = false;
-  const away = async () => {
-    if (isAway) throw new CoveyError('unavailable', 'Consul does not answer');
+it('a container reads its secrets, and their values appear in no state file, log, Consul key or Docker metadata', {
+  timeout: 240_000,
+}, async () => {
+  let isConsulDown = false;
+  const failIfConsulDown = async () => {
+    if (isConsulDown) throw new CoveyError('unavailable', 'Consul does not answer');
   };
-  const get: typeof kv.get = async (...args) => away().then(() => kv.get(...args));
+  const get: typeof kv.get = async (...args) => failIfConsulDown().then(() => kv.get(...args));
   const node = await startNode('node1', { kv: { ...kv, get } });
   const root = await mkdtemp(join(tmpdir(), 'covey-deploy-'));
   cleanup.add(() => rm(root, { recursive: true }));
   const dir = join(root, `${project}-4f8d2c-1`);
   await mkdir(dir);
-  await writeFile(join(dir, 'compose.yml'), compose('db-password'));
-  const here: Compose = makeCompose({ dockerConfig, secrets: node.files });
-  cleanup.add(() => here.down(dir, project));
+  await writeFile(join(dir, 'compose.yml'), composeFile('db-password'));
+  const nodeCompose: Compose = makeCompose({ dockerConfig, secrets: node.files });
+  cleanup.add(() => nodeCompose.down(dir, project));
 
-  const declared = await here.config(dir, project);
-  await here.seal(dir, project, { images: { web: TINY_IMAGE }, logBounds: undefined });
-  expect(await here.config(dir, project)).toEqual(declared);
-  await expect(here.up(dir, project)).rejects.toMatchObject({
+  const declared = await nodeCompose.config(dir, project);
+  await nodeCompose.seal(dir, project, { images: { web: TINY_IMAGE }, logBounds: undefined });
+  expect(await nodeCompose.config(dir, project)).toEqual(declared);
+  await expect(nodeCompose.up(dir, project)).rejects.toMatchObject({
     code: 'not-found',
     message: `${project} needs the secret db-password, which is not set.`,
     hint: `Run \`covey secret set ${project} db-password\`.`,
   });
   expect(await node.files.missing(project, ['db-password'], signal)).toEqual(['db-password']);
 
-  await node.vault.set(place, Buffer.from(`${FIRST}\n`), 'alice', signal);
+  await node.vault.set(secretRef, Buffer.from(`${FIRST}\n`), 'alice', signal);
   expect(await node.files.missing(project, ['db-password'], signal)).toEqual([]);
-  await here.up(dir, project);
+  await nodeCompose.up(dir, project);
   await expect.poll(logs).toEqual(twice(FIRST));
-  const folder = join(node.files.folder, project);
+  const secretsDirectory = join(node.files.folder, project);
   const modes = async (owner: string) => {
-    const { mode, uid } = await stat(join(folder, owner, 'db-password'));
+    const { mode, uid } = await stat(join(secretsDirectory, owner, 'db-password'));
     return [(mode & 0o777).toString(8), uid];
   };
   expect([await modes('0-0-444'), await modes('1000-0-400')]).toEqual([
     ['444', 0],
     ['400', 1000],
   ]);
-  expect((await stat(folder)).mode & 0o777).toBe(0o700);
+  expect((await stat(secretsDirectory)).mode & 0o777).toBe(0o700);
 
-  // What runs keeps its value until it is started again.
-  await node.vault.set(place, Buffer.from(`${SECOND}\n`), 'alice', signal);
+  // A container keeps the old value until covey starts it again. A restart by Docker is not enough.
+  await node.vault.set(secretRef, Buffer.from(`${SECOND}\n`), 'alice', signal);
   await docker('restart', '--time', '0', container);
   await expect.poll(logs).toEqual(twice(FIRST, FIRST));
-  await here.stop(dir, project);
-  await here.up(dir, project);
+  await nodeCompose.stop(dir, project);
+  await nodeCompose.up(dir, project);
   await expect.poll(logs).toEqual(twice(FIRST, FIRST, SECOND));
 
-  // A boot: the memory is empty, and Docker comes before the peer.
-  await here.stop(dir, project);
-  await rm(folder, { recursive: true });
-  const early = await docker('start', container);
-  expect([early.exitCode, early.stderr]).toEqual([
+  // Simulate a boot: the tmpfs is empty, and Docker starts before the peer.
+  await nodeCompose.stop(dir, project);
+  await rm(secretsDirectory, { recursive: true });
+  const earlyStart = await docker('start', container);
+  expect([earlyStart.exitCode, earlyStart.stderr]).toEqual([
     1,
     expect.stringContaining('bind source path does not exist'),
   ]);
-  await expect(access(folder)).rejects.toThrow('ENOENT');
-  isAway = true;
-  await here.up(dir, project);
+  await expect(access(secretsDirectory)).rejects.toThrow('ENOENT');
+  isConsulDown = true;
+  await nodeCompose.up(dir, project);
   await expect.poll(logs).toEqual(twice(FIRST, FIRST, SECOND, SECOND));
-  isAway = false;
+  isConsulDown = false;
 
   const { stdout: inspected } = await docker('inspect', container);
   const written = await readdir(node.state, { recursive: true, withFileTypes: true });
@@ -112,37 +114,39 @@ it('a container reads its secrets, and nothing else tells them', { timeout: 240_
     [dir, '.env'],
   ];
   const texts = await Promise.all(
-    files.map(([at = '', name = '']) => readFile(join(at, name), 'utf8').catch(() => '')), // a folder
+    // the entry is a directory
+    files.map(([parent = '', name = '']) => readFile(join(parent, name), 'utf8').catch(() => '')),
   );
-  const config = JSON.stringify(await here.config(dir, project));
+  const config = JSON.stringify(await nodeCompose.config(dir, project));
   const consul = (await kv.list('')).map(({ value }) => value);
   for (const text of [inspected, ...texts, config, ...consul, ...said])
     for (const value of [FIRST, SECOND])
-      for (const shown of [value, Buffer.from(value).toString('base64').slice(0, 12)])
-        expect(text).not.toContain(shown);
+      for (const encoding of [value, Buffer.from(value).toString('base64').slice(0, 12)])
+        expect(text).not.toContain(encoding);
   expect(texts.join('')).toContain('"tag"');
 
-  // It stays while the record or a container is here, and goes with the last of them.
-  const recorded = (master: string) =>
+  // The secret files stay while the record names this node or a container exists here, and are
+  // deleted afterwards.
+  const viewWithMaster = (master: string) =>
     ({ apps: [{ name: project, index: 1, record: { master } }] }) as unknown as View;
-  const isThere = () =>
-    access(folder).then(
+  const exists = () =>
+    access(secretsDirectory).then(
       () => true,
-      () => false, // it is gone
+      () => false, // the directory was deleted
     );
-  node.view.now = recorded('node1');
+  node.view.now = viewWithMaster('node1');
   await node.files.sweep();
-  expect(await isThere()).toBe(true);
-  node.view.now = recorded('node2');
+  expect(await exists()).toBe(true);
+  node.view.now = viewWithMaster('node2');
   node.running.add(project);
   await node.files.sweep();
-  expect(await isThere()).toBe(true);
+  expect(await exists()).toBe(true);
   node.running.clear();
   await node.files.sweep();
-  expect([await isThere(), await readdir(join(node.state, 'secrets'))]).toEqual([false, []]);
+  expect([await exists(), await readdir(join(node.state, 'secrets'))]).toEqual([false, []]);
 });
 
-it('nothing is written to a disk', async () => {
+it('refuses to write decrypted secrets to a directory on disk', async () => {
   const node = await startNode('node2');
   const { createSecretFiles } = await import('../../../../src/peer/secrets/files.ts');
   const onDisk = await mkdtemp(join(tmpdir(), 'covey-run-'));
@@ -158,7 +162,8 @@ it('nothing is written to a disk', async () => {
     logger: { warn() {}, error() {}, info() {} } as never,
   });
   const message = `${onDisk}-secrets is on a disk, but decrypted secrets may only be stored in memory.`;
-  // Before there is an app that asks for one, and a slave has to start it.
+  // The check warns even before any app uses a secret, so that a slave does not first fail when it
+  // has to start one.
   expect(await files.check.look(signal)).toEqual({
     state: 'warning',
     found: `apps with secrets cannot start on this node: ${message}`,

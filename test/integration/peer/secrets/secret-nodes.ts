@@ -16,16 +16,16 @@ import { createCertificates, createCleanup, startServer } from '../support.ts';
 
 export let certificates: Awaited<ReturnType<typeof createCertificates>>;
 export const cleanup = createCleanup();
-/** All that the nodes have logged. */
+/** The log lines of all nodes. */
 export const said: string[] = [];
 
 const members: Member[] = [];
 const ports = new Map<string, number>();
-/** State, and memory: a tmpfs, as `/run` is. */
+/** The directory for the nodes' state. `memory` is on a tmpfs, like `/run`. */
 let disk: string;
 let memory: string;
 
-/** For a file of tests: a Consul, certificates, and folders for nodes. */
+/** Sets up Consul, certificates and the nodes' directories for a test file. */
 export function useNodes(): void {
   useConsul();
   beforeAll(async () => {
@@ -36,7 +36,7 @@ export function useNodes(): void {
   afterAll(async () => {
     await cleanup.run();
     await certificates?.remove();
-    for (const folder of [disk, memory]) if (folder) await rm(folder, { recursive: true });
+    for (const directory of [disk, memory]) if (directory) await rm(directory, { recursive: true });
   });
 }
 
@@ -45,15 +45,15 @@ export interface SecretNode extends Secrets {
   port: number;
   state: string;
   run: (signal: AbortSignal) => Promise<void>;
-  /** Projects that have containers here. */
+  /** The compose projects that have containers on this node. */
   running: Set<string>;
   view: { now: View | undefined };
   changed: () => void;
   leave: () => Promise<void>;
 }
 
-/** A node's real part of secrets, which the others reach over TLS. */
-export async function startNode(name: string, more: { kv?: typeof kv } = {}): Promise<SecretNode> {
+/** Starts a node's real secrets service, which the other nodes reach over TLS. */
+export async function startNode(name: string, overrides: { kv?: typeof kv } = {}): Promise<SecretNode> {
   const tls = await certificates.of(name);
   const channels = createChannels({ tls });
   cleanup.add(() => channels.close());
@@ -67,7 +67,7 @@ export async function startNode(name: string, more: { kv?: typeof kv } = {}): Pr
   const secrets = createSecrets({
     config: { node: name, run, state },
     encrypted: true,
-    kv: more.kv ?? kv,
+    kv: overrides.kv ?? kv,
     members: { list: async () => members },
     channels: { ...channels, to: (node) => channels.to({ ...node, port: ports.get(node.name) ?? 0 }) },
     port: 0,
@@ -79,15 +79,15 @@ export async function startNode(name: string, more: { kv?: typeof kv } = {}): Pr
     changes,
     logger,
   });
-  const served = await startServer(tls, { Peer: { SecretKey: secretKey(secrets.here) } }, { logger });
+  const server = await startServer(tls, { Peer: { SecretKey: secretKey(secrets.here) } }, { logger });
   const member = { name, address: '127.0.0.1', state: 'alive' } as Member;
   members.push(member);
-  ports.set(name, served.port);
+  ports.set(name, server.port);
   const leave = async () => {
     if (members.includes(member)) members.splice(members.indexOf(member), 1);
-    await served.stop(0);
+    await server.stop(0);
   };
   cleanup.add(leave);
-  const { port } = served;
+  const { port } = server;
   return { ...secrets, tls, port, state, running, view, changed: changes.set, leave };
 }

@@ -11,7 +11,7 @@ import { cleanup, said, startNode, useNodes } from './secret-nodes.ts';
 useNodes();
 
 const { signal } = new AbortController();
-/** Whatever compose might take for more than text. */
+/** Values with characters that compose might interpret. */
 const VALUES = {
   PLAIN: 'correct horse',
   QUOTES: `it's "5 $$" \${HOME} $HOME # no comment`,
@@ -20,7 +20,9 @@ const VALUES = {
   EQUALS: ' =a=b ',
 };
 
-it('a variable that is left open gets its secret, also by hand', { timeout: 240_000 }, async () => {
+it('a variable without a value gets its secret verbatim, also with a manual `docker compose up`', {
+  timeout: 240_000,
+}, async () => {
   const { dockerConfig } = await dockerTools();
   const node = await startNode('node1');
   const project = `coveytest${randomBytes(3).toString('hex')}`;
@@ -28,11 +30,11 @@ it('a variable that is left open gets its secret, also by hand', { timeout: 240_
   cleanup.add(() => rm(root, { recursive: true }));
   const dir = join(root, `${project}-1`);
   await mkdir(dir);
-  const open = [...Object.keys(VALUES), 'NOWHERE'].map((name) => `      ${name}:`).join('\n');
+  const unsetVariables = [...Object.keys(VALUES), 'NOWHERE'].map((name) => `      ${name}:`).join('\n');
   const web = `image: ${TINY_IMAGE}\n    command: [/bin/sleep, "600"]\n    stop_grace_period: 0s`;
   await writeFile(
     join(dir, 'compose.yml'),
-    `services:\n  web:\n    ${web}\n    environment:\n      MODE: fast\n${open}\n`,
+    `services:\n  web:\n    ${web}\n    environment:\n      MODE: fast\n${unsetVariables}\n`,
   );
   const compose = makeCompose({ dockerConfig, secrets: node.files });
   cleanup.add(() => compose.down(dir, project));
@@ -51,20 +53,21 @@ it('a variable that is left open gets its secret, also by hand', { timeout: 240_
     return { id, env: Config.Env };
   };
   const started = await inspect();
-  const wanted = Object.entries(VALUES).map(([name, value]) => `${name}=${value}`);
-  expect(started.env).toEqual(expect.arrayContaining(['MODE=fast', ...wanted]));
+  const expected = Object.entries(VALUES).map(([name, value]) => `${name}=${value}`);
+  expect(started.env).toEqual(expect.arrayContaining(['MODE=fast', ...expected]));
   expect(started.env.some((each) => each.startsWith('NOWHERE='))).toBe(false);
   await run('docker', ['compose', 'up', '--detach'], { cwd: dir, env: { DOCKER_CONFIG: dockerConfig } });
   expect(await inspect()).toEqual(started);
 
-  // As one of several nodes starts them, which has had none of the files before.
+  // Start the service as an additional node of the app would, which has none of the secret files
+  // yet.
   await compose.down(dir, project);
   await rm(join(node.files.folder, project), { recursive: true });
   await compose.up(dir, project, { services: ['web'] });
-  expect((await inspect()).env).toEqual(expect.arrayContaining(wanted));
+  expect((await inspect()).env).toEqual(expect.arrayContaining(expected));
 
-  const sealed = await readFile(join(dir, 'covey.compose.yml'), 'utf8');
-  for (const text of [sealed, ...said]) expect(text).not.toContain(VALUES.PLAIN);
+  const pinnedCompose = await readFile(join(dir, 'covey.compose.yml'), 'utf8');
+  for (const text of [pinnedCompose, ...said]) expect(text).not.toContain(VALUES.PLAIN);
 
   await node.vault.set({ app: project, name: 'PLAIN' }, Buffer.from([0xff]), 'alice', signal);
   await expect(node.files.kept({ dir, project, owner: undefined }, ['PLAIN'], signal)).rejects.toMatchObject({

@@ -12,9 +12,12 @@ interface Received {
   message: Record<string, unknown>;
 }
 
-/** A receiver of webhooks on loopback, which answers as `answer` does. */
+/**
+ * Starts a webhook receiver on loopback. It records each request and passes the response to
+ * `respond`.
+ */
 export async function startReceiver(
-  answer: (response: ServerResponse, count: number) => void = (response) => response.end(),
+  respond: (response: ServerResponse, count: number) => void = (response) => response.end(),
   tls?: { key: string; cert: string },
 ) {
   const received: Received[] = [];
@@ -22,7 +25,7 @@ export async function startReceiver(
     const body = await text(request);
     const { method, url: path, headers } = request;
     received.push({ method, path, headers, body, message: JSON.parse(body) as Received['message'] });
-    answer(response, received.length);
+    respond(response, received.length);
   };
   const server = tls ? createSecureServer(tls, onRequest) : createServer(onRequest);
   server.listen(0, '127.0.0.1');

@@ -19,48 +19,48 @@ afterEach(() => cleanup.run());
 const node = (name: string) => ({ name, reachable: true, version: '1.0.0', generation: 7 });
 const nodes = [node('node1'), node('node2')];
 
-async function receiver(...how: Parameters<typeof startReceiver>) {
-  const made = await startReceiver(...how);
-  cleanup.add(made.close);
-  return made;
+async function createReceiver(...args: Parameters<typeof startReceiver>) {
+  const started = await startReceiver(...args);
+  cleanup.add(started.close);
+  return started;
 }
 
-/** The webhooks of a node with these settings, which run. */
-async function sending(
+/** Starts a node's webhook sender with these settings. */
+async function startSender(
   settings: readonly object[],
-  more: { patience?: Partial<Patience>; name?: string } = {},
+  options: { patience?: Partial<Patience>; name?: string } = {},
 ) {
-  const { name = 'node1', patience } = more;
+  const { name = 'node1', patience: limits } = options;
   const lines: Record<string, unknown>[] = [];
   const logger = createLogger({ level: 'info' }, { write: (line) => lines.push(JSON.parse(line)) });
   const memory = livingMemory({ nodes });
   const env = { COVEY_WEBHOOKS: JSON.stringify(settings) };
   const { webhooks } = loadConfig({ env, readFile: () => undefined, hostname: name });
   const deps = { node: name, memory, logger };
-  const made = createWebhooks(deps, await readHooks(webhooks), { ...PATIENCE, pause: 5, ...patience });
+  const sender = createWebhooks(deps, await readHooks(webhooks), { ...PATIENCE, pause: 5, ...limits });
   const stop = new AbortController();
-  const running = made.run(stop.signal);
-  // It has its first picture once all is done that needs no waiting.
+  const running = sender.run(stop.signal);
+  // The sender has observed the initial cluster state once all pending promise callbacks have run.
   await new Promise(setImmediate);
   cleanup.add(async () => {
     stop.abort();
     await running;
   });
-  const operation = (requestId: string, phase: 'started' | 'done' | 'failed' = 'done', more = {}) =>
-    made.operation({ app: APP, kind: 'deploy', requestId, by: 'alice', phase, ...more });
-  return { memory, operation, lines, made };
+  const operation = (requestId: string, phase: 'started' | 'done' | 'failed' = 'done', options = {}) =>
+    sender.operation({ app: APP, kind: 'deploy', requestId, by: 'alice', phase, ...options });
+  return { memory, operation, lines, made: sender };
 }
 
 const idsOf = (received: { message: Record<string, unknown> }[]) =>
   received.map(({ message }) => (message.details as { id: string }).id);
-const until = (check: () => void) => vi.waitFor(check, { timeout: 10_000 });
+const eventually = (check: () => void) => vi.waitFor(check, { timeout: 10_000 });
 
-describe('a receiver', () => {
-  test('gets what happens, signed, as covey watch tells it', async () => {
-    const { url, received } = await receiver();
-    const { operation } = await sending([{ url, secret: 'geheim' }]);
+describe('a webhook receiver', () => {
+  test('gets a signed event with the same fields as in `covey watch`', async () => {
+    const { url, received } = await createReceiver();
+    const { operation } = await startSender([{ url, secret: 'geheim' }]);
     operation('r1', 'failed', { durationMs: 1_200, error: new Error('no disk') });
-    await until(() => expect(received).toHaveLength(1));
+    await eventually(() => expect(received).toHaveLength(1));
     const [{ headers, body, message } = { headers: {}, body: '', message: {} }] = received;
     expect(message).toEqual({
       id: expect.any(String),
@@ -83,71 +83,71 @@ describe('a receiver', () => {
     );
   });
 
-  test('gets only the kinds that it wants, and no recovery of an operation', async () => {
-    const [all, some] = [await receiver(), await receiver()];
-    const { operation, made } = await sending([
+  test('gets only the configured event kinds, and no events for the recovery of an operation', async () => {
+    const [all, filtered] = [await createReceiver(), await createReceiver()];
+    const { operation, made: sender } = await startSender([
       { url: all.url },
-      { url: some.url, kinds: ['operation.failed'] },
+      { url: filtered.url, kinds: ['operation.failed'] },
     ]);
-    made.operation({ app: APP, kind: 'recover', requestId: 'r0', by: 'node1', phase: 'done' });
+    sender.operation({ app: APP, kind: 'recover', requestId: 'r0', by: 'node1', phase: 'done' });
     operation('r1', 'started');
     operation('r2', 'failed');
-    await until(() => expect(idsOf(all.received)).toEqual(['r1', 'r2']));
-    await until(() => expect(idsOf(some.received)).toEqual(['r2']));
+    await eventually(() => expect(idsOf(all.received)).toEqual(['r1', 'r2']));
+    await eventually(() => expect(idsOf(filtered.received)).toEqual(['r2']));
     expect(all.received[0]?.headers['x-covey-signature']).toBeUndefined();
   });
 
-  test('for people gets a text, and a room of Matrix the same message once however often it is sent', async () => {
-    const { url, received } = await receiver((response, count) => {
+  test('in the Matrix format gets a text message with the same transaction ID on each retry', async () => {
+    const { url, received } = await createReceiver((response, count) => {
       response.statusCode = count === 1 ? 503 : 200;
       response.end();
     });
-    const { operation } = await sending([{ url, format: 'matrix', secret: 'geheim' }]);
+    const { operation } = await startSender([{ url, format: 'matrix', secret: 'geheim' }]);
     operation('r1', 'failed', { error: new Error('no disk') });
-    await until(() => expect(received).toHaveLength(2));
-    const [first, again] = received;
+    await eventually(() => expect(received).toHaveLength(2));
+    const [first, retry] = received;
     expect(first).toMatchObject({
       method: 'PUT',
       path: expect.stringMatching(/^\/hook\/[0-9a-f-]{36}\?token=/),
       headers: { authorization: 'Bearer geheim' },
       message: { msgtype: 'm.text', body: `Operation "deploy" of ${APP} failed: no disk` },
     });
-    expect(again?.path).toBe(first?.path);
+    expect(retry?.path).toBe(first?.path);
   });
 
-  test('by TLS is believed by its authority alone', async () => {
+  test('with TLS is trusted only if its CA is configured', async () => {
     const dir = await mkdtemp(join(tmpdir(), 'covey-hook-'));
     cleanup.add(() => rm(dir, { recursive: true }));
     await initCa({ dir });
     const { cert, key } = await issue({ name: 'hook', role: 'peer', dir, out: dir });
     const tls = { cert: await readFile(cert, 'utf8'), key: await readFile(key, 'utf8') };
-    const { url, received, origin } = await receiver(undefined, tls);
+    const { url, received, origin } = await createReceiver(undefined, tls);
     await writeFile(join(dir, 'secret'), 'geheim\n');
     const files = { ca: join(dir, 'ca.pem'), secretFile: join(dir, 'secret') };
-    const [known, unknown] = [await sending([{ url, ...files }]), await sending([{ url }])];
-    known.operation('r1');
-    unknown.operation('r2');
-    await until(() => expect(idsOf(received)).toEqual(['r1']));
+    const [trusting, untrusting] = [await startSender([{ url, ...files }]), await startSender([{ url }])];
+    trusting.operation('r1');
+    untrusting.operation('r2');
+    await eventually(() => expect(idsOf(received)).toEqual(['r1']));
     expect(received[0]?.headers['x-covey-signature']).toBe(signature('geheim', received[0]?.body ?? ''));
-    await until(() =>
-      expect(unknown.lines).toMatchObject([
+    await eventually(() =>
+      expect(untrusting.lines).toMatchObject([
         { msg: expect.stringContaining(`Cannot reach the webhook ${origin}: `) },
       ]),
     );
   });
 });
 
-describe('one that does not take it', () => {
-  test('gets it again, in the same order, and no secret is in the log', async () => {
-    const { url, received, origin } = await receiver((response, count) => {
+describe('delivery to a failing receiver', () => {
+  test('is retried in order, and logs no secret', async () => {
+    const { url, received, origin } = await createReceiver((response, count) => {
       response.statusCode = count <= 3 ? 503 : 200;
       response.end();
     });
-    const { operation, lines } = await sending([{ url, secret: 'geheim' }]);
+    const { operation, lines } = await startSender([{ url, secret: 'geheim' }]);
     for (const id of ['r1', 'r2', 'r3']) operation(id);
-    await until(() => expect(idsOf(received)).toEqual(['r1', 'r1', 'r1', 'r1', 'r2', 'r3']));
+    await eventually(() => expect(idsOf(received)).toEqual(['r1', 'r1', 'r1', 'r1', 'r2', 'r3']));
     expect(new Set(received.slice(0, 4).map(({ message }) => message.id)).size).toBe(1);
-    await until(() => expect(lines).toHaveLength(2));
+    await eventually(() => expect(lines).toHaveLength(2));
     expect(lines).toMatchObject([
       { level: 'warn', webhook: origin, msg: `The webhook ${origin} responded with HTTP 503.` },
       { level: 'info', lost: 0, msg: `The webhook ${origin} accepts messages again (0 dropped)` },
@@ -158,55 +158,57 @@ describe('one that does not take it', () => {
   test.each([
     [401, 'rejected the message with HTTP 401.'],
     [302, 'responded with a redirect (HTTP 302), which covey does not follow.'],
-  ])('with %d is not asked again, and what comes next goes on', async (status, said) => {
-    const elsewhere = await receiver();
-    const { url, received, origin } = await receiver((response, count) => {
+  ])('is not retried after HTTP %d, and continues with the next message', async (status, message) => {
+    const elsewhere = await createReceiver();
+    const { url, received, origin } = await createReceiver((response, count) => {
       if (count === 1) response.writeHead(status, { location: elsewhere.url });
       response.end();
     });
-    const { operation, lines } = await sending([{ url }]);
+    const { operation, lines } = await startSender([{ url }]);
     for (const id of ['r1', 'r2']) operation(id);
-    await until(() => expect(idsOf(received)).toEqual(['r1', 'r2']));
-    await until(() => expect(lines).toHaveLength(2));
-    expect(lines).toMatchObject([{ msg: `The webhook ${origin} ${said}` }, { lost: 1 }]);
+    await eventually(() => expect(idsOf(received)).toEqual(['r1', 'r2']));
+    await eventually(() => expect(lines).toHaveLength(2));
+    expect(lines).toMatchObject([{ msg: `The webhook ${origin} ${message}` }, { lost: 1 }]);
     expect(elsewhere.received).toEqual([]);
     expect(JSON.stringify(lines)).not.toContain('5e884898');
   });
 
-  test('is given up after some tries, holds up no other one, and is said once', async () => {
-    const silent = await receiver(() => undefined);
-    const quick = await receiver();
-    const { operation, lines } = await sending([{ url: silent.url }, { url: quick.url }], {
+  test('is abandoned after the last attempt, does not delay other receivers, and is logged once', async () => {
+    const unresponsive = await createReceiver(() => undefined);
+    const quick = await createReceiver();
+    const { operation, lines } = await startSender([{ url: unresponsive.url }, { url: quick.url }], {
       patience: { timeout: 500, tries: 3 },
     });
     for (const id of ['r1', 'r2']) operation(id);
-    await until(() => expect(idsOf(quick.received)).toEqual(['r1', 'r2']));
-    await until(() => expect(idsOf(silent.received)).toEqual(['r1', 'r1', 'r1', 'r2', 'r2', 'r2']));
-    expect(lines).toMatchObject([{ msg: `The webhook ${silent.origin} did not respond in time.` }]);
+    await eventually(() => expect(idsOf(quick.received)).toEqual(['r1', 'r2']));
+    await eventually(() =>
+      expect(idsOf(unresponsive.received)).toEqual(['r1', 'r1', 'r1', 'r2', 'r2', 'r2']),
+    );
+    expect(lines).toMatchObject([{ msg: `The webhook ${unresponsive.origin} did not respond in time.` }]);
   });
 
-  test('makes no more wait than it may', async () => {
+  test('drops the oldest messages if the queue is full', async () => {
     const held: (() => void)[] = [];
-    const { url, received } = await receiver((response) => held.push(() => response.end()));
-    const { operation } = await sending([{ url }], { patience: { most: 10 } });
+    const { url, received } = await createReceiver((response) => held.push(() => response.end()));
+    const { operation } = await startSender([{ url }], { patience: { most: 10 } });
     operation('first');
-    await until(() => expect(held).toHaveLength(1));
+    await eventually(() => expect(held).toHaveLength(1));
     for (let number = 1; number <= 100; number++) operation(`r${number}`);
-    const free = setInterval(() => held.shift()?.(), 1);
-    cleanup.add(() => clearInterval(free));
-    await until(() => expect(received).toHaveLength(11));
+    const releaseTimer = setInterval(() => held.shift()?.(), 1);
+    cleanup.add(() => clearInterval(releaseTimer));
+    await eventually(() => expect(received).toHaveLength(11));
     expect(idsOf(received)).toEqual(['first', ...Array.from({ length: 10 }, (_, at) => `r${at + 91}`)]);
   });
 });
 
-test('what all nodes see is sent by one of them', async () => {
-  const { url, received } = await receiver();
-  const all = await Promise.all(['node1', 'node2'].map((name) => sending([{ url }], { name })));
+test('an event that all nodes observe is sent by only one of them', async () => {
+  const { url, received } = await createReceiver();
+  const all = await Promise.all(['node1', 'node2'].map((name) => startSender([{ url }], { name })));
   for (const { memory } of all) memory.becomes({ nodes, maintenance: [APP] });
   for (const { memory } of all) memory.becomes({ nodes: [...nodes, node('node3')], maintenance: [APP] });
-  await until(() => expect(received.map(({ message }) => message.kind)).toContain('node.joined'));
+  await eventually(() => expect(received.map(({ message }) => message.kind)).toContain('node.joined'));
   for (const { operation } of all) operation('last');
-  await until(() => expect(received).toHaveLength(4));
+  await eventually(() => expect(received).toHaveLength(4));
   expect(received.map(({ message }) => `${message.kind} ${message.from}`).toSorted()).toEqual([
     'maintenance.on node1',
     'node.joined node1',
@@ -215,12 +217,12 @@ test('what all nodes see is sent by one of them', async () => {
   ]);
 });
 
-test('a file that is not there, or a kind that is none, is wrong at the start', async () => {
+test('an unreadable secret file or an unknown event kind fails at startup', async () => {
   const url = 'http://localhost:1/';
-  await expect(sending([{ url, secretFile: '/nowhere' }])).rejects.toThrow(
+  await expect(startSender([{ url, secretFile: '/nowhere' }])).rejects.toThrow(
     'Cannot read a file of the `webhooks` settings: ENOENT',
   );
-  await expect(sending([{ url, kinds: ['nodes'] }])).rejects.toThrow(
+  await expect(startSender([{ url, kinds: ['nodes'] }])).rejects.toThrow(
     '"nodes" is not a kind of cluster event.',
   );
 });
