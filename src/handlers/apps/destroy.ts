@@ -14,17 +14,19 @@ import { createLostMasterCheck } from '../nodes/lost-master.ts';
 import { lookAt } from './look.ts';
 import { assertMasterAlive, assertMasterLost } from './targets.ts';
 
-/** Removes an app from the cluster; snapshots of its volumes stay. */
+/**
+ * Handles `Destroy`, which removes an app from the cluster. Snapshots of its volumes are retained.
+ */
 export function destroy(deps: Deps): StreamHandler<DestroyRequest__Output, Progress> {
   return (request, call) =>
     streamed(async (emit) => {
-      const asked = askedBy(call, request, emit);
+      const baseRequest = askedBy(call, request, emit);
       const found = findAppOf(await loadRecords(deps.kv, call.signal), request);
       const { name } = found;
       const isMasterLost = request.lost;
       const assertNotRunning = createLostMasterCheck(deps, call.signal);
       if (isMasterLost) await assertNotRunning(found, liveNames(await deps.members()));
-      await operate(deps, { ...asked, app: name, kind: 'destroy', isMasterLost }, async (operation) => {
+      await operate(deps, { ...baseRequest, app: name, kind: 'destroy', isMasterLost }, async (operation) => {
         const records = await loadRecords(deps.kv, operation.signal);
         const existing = findAppOf(records, request);
         const others = records.readable.filter((each) => each.name !== name);

@@ -16,45 +16,50 @@ import { lacksMembers } from '../status/services.ts';
 import { lookUpArchitecture } from './deploy/architectures.ts';
 
 /**
- * Brings the services of an app that this node has besides its master to the release that is
- * recorded: it was away when that came, or was the master then. Where it has to make them anew, or
- * cannot, the other nodes answer for it. Does nothing where the record wants nothing of this node.
- * Errors: `locked` while an operation works on the app, `cancelled` where one has begun meanwhile;
- * those of the steps, and then it is tried again.
+ * Updates the services that this node runs as an additional node of an app to the recorded release.
+ * The node missed that release because it was down, or because it was the master at the time. While
+ * it recreates the services, or if it cannot, the other nodes serve its requests. Does nothing if
+ * the record assigns no services to this node.
+ * Errors: `locked` during another operation on the app, `cancelled` if one has started meanwhile,
+ * and those of the steps. The caller retries.
  */
 export async function followRelease(deps: Deps, app: string, signal: AbortSignal): Promise<void> {
   const { node, kv, memory } = deps;
-  const wanted = await wantedHere(deps, app, signal);
-  const services = [...(wanted?.needs.runs ?? [])];
-  if (wanted === undefined || services.length === 0) return;
-  const { index, here, keep, past, needs, record } = wanted;
-  const ready = (step: StepHere) => obtain(deps, step, wanted, { services }, signal);
-  // A slave may be taking all of the release, which seals the folder: an operation ends that.
+  const assignment = await loadAssignment(deps, app, signal);
+  const services = [...(assignment?.needs.runs ?? [])];
+  if (assignment === undefined || services.length === 0) return;
+  const { index, here, keep, past, needs, record } = assignment;
+  const prepare = (step: StepHere) => fetchFromMaster(deps, step, assignment, { services }, signal);
+  // A slave prepares under the lock. It may be fetching the complete release in the background,
+  // which pins the directory, and starting an operation cancels that fetch.
   const isSlave = needs.images === 'all';
-  const failure = isSlave ? undefined : await whyNot(deps, wanted, ready, signal);
+  const failure = isSlave ? undefined : await tryPrepareWithoutLock(deps, assignment, prepare, signal);
   await operateByItself(deps, { app, kind: 'follow', signal }, async (operation) => {
-    await assertSame(kv, app, index, operation.signal);
+    await assertRecordUnchanged(kv, app, index, operation.signal);
     const step: StepHere = (title, action) => operation.prepare(node, title, action);
     const balance = { kind: 'balance', name: app, project: here.project, record: '', index } as const;
-    const out = () => step('route requests to the other nodes', { ...balance, in: false });
+    const routeToOtherNodes = () => step('route requests to the other nodes', { ...balance, in: false });
     try {
       if (failure) throw failure;
-      if (isSlave) await ready(step);
+      if (isSlave) await prepare(step);
     } catch (thrown) {
-      // It may be long until it can, and what runs here is no release that visitors should get.
-      if (!operation.signal.aborted) await out().catch(() => undefined); // why it cannot says more
+      // A successful retry may be far off, and clients must not get the outdated release that runs
+      // here.
+      if (!operation.signal.aborted) await routeToOtherNodes().catch(() => undefined); // the original error is more useful
       throw thrown;
     }
-    await out();
+    await routeToOtherNodes();
     await step(`start ${services.join(', ')}`, { kind: 'start', ...here, newVolumes: [], services });
-    // After all nodes were off the members wait for each other, and the next one for this lock.
-    const isAlone =
+    // After all nodes were down, quorum members wait for each other. Waiting for health here would
+    // hold the lock that the next member needs in order to start.
+    const lacksQuorum =
       record.balanced?.quorum !== undefined &&
       lacksMembers(
         { name: app, record, index },
         ifHeard(() => memory.nodes()),
       );
-    if (!isAlone) await step('wait until the containers are healthy', { kind: 'health', ...here, sites: [] });
+    if (!lacksQuorum)
+      await step('wait until the containers are healthy', { kind: 'health', ...here, sites: [] });
     await step('clean up the previous release', {
       kind: 'clear',
       ...here,
@@ -65,21 +70,24 @@ export async function followRelease(deps: Deps, app: string, signal: AbortSignal
       past,
     });
     await step('route requests to this node again', { ...balance, in: true });
-    await letGo(step, wanted, keep);
+    await pruneImages(step, assignment, keep);
   });
 }
 
-/** Gets the release ready before the lock is taken. Why that failed, unless it gives way. */
-async function whyNot(
+/**
+ * Prepares the release before the lock is acquired. Returns the error if that fails. Throws instead
+ * if it was aborted or has to yield to another operation.
+ */
+async function tryPrepareWithoutLock(
   deps: Deps,
-  { app, index }: Wanted,
-  ready: (step: StepHere) => Promise<unknown>,
+  { app, index }: Assignment,
+  prepare: (step: StepHere) => Promise<unknown>,
   signal: AbortSignal,
 ): Promise<CoveyError | undefined> {
   try {
     await prepareByItself(deps, app, signal, async (step) => {
-      await assertSame(deps.kv, app, index, signal);
-      await ready(step);
+      await assertRecordUnchanged(deps.kv, app, index, signal);
+      await prepare(step);
     });
     return undefined;
   } catch (thrown) {
@@ -90,18 +98,19 @@ async function whyNot(
 }
 
 /**
- * Takes the recorded release to this node, its slave, which was away when that came or has lost it:
- * then it can take over without master, git and registry. Gives the folder; undefined where the
- * record wants none here. Errors: as `followRelease`.
+ * Fetches the recorded release onto this node, the app's slave, which has missed or lost it. The
+ * slave can then take over without the master, git or a registry. Returns the release's directory,
+ * or undefined if this node is not the slave. Errors: as for `catchUpServices`.
  */
 export async function standBy(deps: Deps, app: string, signal: AbortSignal): Promise<string | undefined> {
   return prepareByItself(deps, app, signal, async (step) => {
-    const wanted = await wantedHere(deps, app, signal);
-    if (wanted?.needs.images !== 'all') return undefined;
-    // What it made by itself would not be what ran; without certificates there is no other way.
-    const made = await obtain(deps, step, wanted, { giverOnly: !deps.insecure }, signal);
-    await letGo(step, wanted, [...wanted.keep, ...made]);
-    return wanted.here.folder;
+    const assignment = await loadAssignment(deps, app, signal);
+    if (assignment?.needs.images !== 'all') return undefined;
+    // Images built here would differ from those that ran. Without certificates, nodes cannot
+    // exchange images, so building is the only way.
+    const imageIds = await fetchFromMaster(deps, step, assignment, { giverOnly: !deps.insecure }, signal);
+    await pruneImages(step, assignment, [...assignment.keep, ...imageIds]);
+    return assignment.here.folder;
   });
 }
 
@@ -115,22 +124,22 @@ export async function releaseArchitecture(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   try {
-    const wanted = await wantedHere(deps, app, signal);
-    return wanted && (await masterArchitecture(deps, wanted, signal));
+    const assignment = await loadAssignment(deps, app, signal);
+    return assignment && (await masterArchitecture(deps, assignment, signal));
   } catch (thrown) {
     if (asCoveyError(thrown).code === 'unavailable') return undefined;
     throw thrown;
   }
 }
 
-async function masterArchitecture({ peer }: Deps, { record, images }: Wanted, signal: AbortSignal) {
+async function masterArchitecture({ peer }: Deps, { record, images }: Assignment, signal: AbortSignal) {
   return images?.architecture ?? (await lookUpArchitecture(peer, record.master, signal));
 }
 
-type Wanted = NonNullable<Awaited<ReturnType<typeof wantedHere>>>;
+type Assignment = NonNullable<Awaited<ReturnType<typeof loadAssignment>>>;
 
-/** What the record wants of this node, and what is known of that. */
-async function wantedHere({ node, kv, logger, deployRoot }: Deps, app: string, signal: AbortSignal) {
+/** Returns what the app's record requires of this node, or undefined if it requires nothing. */
+async function loadAssignment({ node, kv, logger, deployRoot }: Deps, app: string, signal: AbortSignal) {
   const existing = await loadRecord(kv, app, signal);
   const needs = existing && needsOf(node, existing.record);
   if (!needs) return undefined;
@@ -143,51 +152,65 @@ async function wantedHere({ node, kv, logger, deployRoot }: Deps, app: string, s
     record,
     needs,
     here: { folder: deployFolder(deployRoot, app, record), project: projectOf(app) },
-    /** Undefined: nothing is known of them. */
+    /** The images of the recorded release, or undefined if they are unknown. */
     images: releases.find((each) => each.record.deploy_id === record.deploy_id)?.images,
-    /** The ids of the images of all releases. */
+    /** The image IDs of all releases. */
     keep: releases.flatMap((each) => idsOf(each.images)),
-    /** The folders of releases that one may go back to; null: it is not known which. */
+    /**
+     * The directories of the releases that a rollback can return to, or null if they are unknown.
+     */
     past: pastFrom(app, record, releases),
   };
 }
 
-/** Takes folder and images of the release from its master. Gives the ids of the images. */
-async function obtain(
+/** Fetches the release's directory and images from the master. Returns the image IDs. */
+async function fetchFromMaster(
   deps: Deps,
   step: StepHere,
-  wanted: Wanted,
-  which: { services: string[] } | { giverOnly: boolean },
+  assignment: Assignment,
+  buildOptions: { services: string[] } | { giverOnly: boolean },
   signal: AbortSignal,
 ): Promise<string[]> {
-  const { record, here, images } = wanted;
+  const { record, here, images } = assignment;
   const { repo_url: repo, branch, commit = '', master, trial } = record;
   const hosts = trial?.hosts;
   const fetch = { kind: 'fetch', ...here, repo, branch, commit, from: master, hosts } as const;
   await step(`fetch the release from ${master}`, fetch);
-  const sourceArchitecture = await masterArchitecture(deps, wanted, signal);
-  const made = await step(titleOfTaking({ record, insecure: deps.insecure }), {
+  const sourceArchitecture = await masterArchitecture(deps, assignment, signal);
+  const result = await step(titleOfTaking({ record, insecure: deps.insecure }), {
     kind: 'build',
     ...here,
     images: {},
     giver: master,
-    ...which,
+    ...buildOptions,
     ...sealOf(record),
     reuse: { ...images?.ids },
     ids: { ...images?.services },
     ...(sourceArchitecture && { sourceArchitecture }),
   });
-  return Object.values(buildResult.safeParse(made).data?.services ?? {});
+  return Object.values(buildResult.safeParse(result).data?.services ?? {});
 }
 
-/** Without any release it is not known which images are needed. */
-async function letGo(step: StepHere, { here, keep: known }: Wanted, keep: string[]): Promise<void> {
-  if (known.length === 0) return;
+/**
+ * Removes all images except `keep`. Does nothing if no stored release lists any image, because the
+ * needed images are then unknown.
+ */
+async function pruneImages(
+  step: StepHere,
+  { here, keep: releaseImages }: Assignment,
+  keep: string[],
+): Promise<void> {
+  if (releaseImages.length === 0) return;
   await step('remove unused images', { kind: 'prune', project: here.project, keep });
 }
 
-/** Errors: `cancelled` where the record is another one by now. */
-async function assertSame(kv: Deps['kv'], app: string, index: number, signal: AbortSignal): Promise<void> {
+/** Errors: `cancelled` if the app's record has changed since `index`. */
+async function assertRecordUnchanged(
+  kv: Deps['kv'],
+  app: string,
+  index: number,
+  signal: AbortSignal,
+): Promise<void> {
   if ((await loadRecord(kv, app, signal))?.index === index) return;
   throw new CoveyError('cancelled', `Cancelled: the record of ${app} has changed in the meantime.`);
 }

@@ -15,18 +15,29 @@ import type { Handlers } from '../../rpc/handler.ts';
 import type { Vault } from '../../secrets/vault.ts';
 import type { Deps } from '../deps.ts';
 
-/** Below it each node takes the webhooks of git servers, behind the address of its peer. */
+/** The URL path under which each peer receives the webhooks of git servers. */
 export const HOOKS = '/hooks/';
 
-/** The secret of an app by which covey may tell the git server how its deploys go. */
+/** The name of the app secret with which covey reports deploy statuses to the git server. */
 export const API_TOKEN = 'git-server-token';
 
-/** Has an app follow its branch, or ends that. Its master does the rest: see `peer/follow`. */
+/**
+ * Handles `Follow`, which enables or disables an app's automatic deploys. It only stores the
+ * settings: the app's master polls the branch and deploys.
+ */
 export function follow({ node, port, kv, vault, logger }: Deps): Handlers['Cluster']['Follow'] {
   return async (request, { signal, caller }) => {
     const { record } = findApp(await loadRecords(kv, signal), request.app);
     const { app, off } = request;
-    const about = { app, branch: record.branch, notBetween: '', url: '', secret: '', report: '', trials: '' };
+    const baseReply = {
+      app,
+      branch: record.branch,
+      notBetween: '',
+      url: '',
+      secret: '',
+      report: '',
+      trials: '',
+    };
     if (off) {
       if (request.webhook || `${request.notBetween}${request.report}${request.trials}` !== '')
         throw new CoveyError(
@@ -36,27 +47,28 @@ export function follow({ node, port, kv, vault, logger }: Deps): Handlers['Clust
             hint: 'Remove either `--off` or the other options.',
           },
         );
-      // Else the compose file would have it follow again.
+      // Without this marker, the compose file would enable automatic deploys again.
       if (record.follow) await kv.put(`${FOLLOW_PREFIX}${app}`, OFF, signal);
       else await kv.remove(`${FOLLOW_PREFIX}${app}`, undefined, signal);
       logger.info({ app, by: caller.name }, 'Automatic deploys were disabled for the app');
-      return about;
+      return baseReply;
     }
     if (request.asDeclared) {
       if (!record.follow)
         throw new CoveyError('refused', `The compose file of ${app} does not enable automatic deploys.`, {
           hint: 'Add `x-covey: { follow: true }` to the compose file and deploy the app, or omit `--as-declared`.',
         });
-      const told = await changeFollow(kv, app, signal, (before) => {
+      const updated = await changeFollow(kv, app, signal, (before) => {
         const declared = declaredFollow(undefined, record);
-        // Their try-outs go with them, whoever has said that there are any.
+        // Retain the merge requests so that their previews are still removed with them, whether the
+        // command or the compose file enabled previews.
         return declared && { ...declared, requests: before?.requests ?? [] };
       });
       logger.info(
         { app, by: caller.name },
         "Automatic deploys now use the settings in the app's compose file",
       );
-      return { ...about, ...(told && saidOf(told)) };
+      return { ...baseReply, ...(updated && replyFieldsOf(updated)) };
     }
     const hours = askedHours(request.notBetween, request.zone);
     const trials = askedTrials(request.trials);
@@ -68,7 +80,7 @@ export function follow({ node, port, kv, vault, logger }: Deps): Handlers['Clust
       throw new CoveyError('denied', 'A tenant cannot report commit statuses to another host.', {
         hint: 'Ask an operator to run this command.',
       });
-    const report = reportOf(request, record.repo_url);
+    const report = parseReportChange(request, record.repo_url);
     if (report && !(await vault.find({ app, owner: record.owner, name: API_TOKEN }, signal)))
       throw new CoveyError(
         'refused',
@@ -78,7 +90,9 @@ export function follow({ node, port, kv, vault, logger }: Deps): Handlers['Clust
         },
       );
     const id = randomUUID();
-    const made = request.webhook ? await vault.derive(purposeOf(app, id), undefined, signal) : undefined;
+    const webhookSecret = request.webhook
+      ? await vault.derive(webhookKeyPurpose(app, id), undefined, signal)
+      : undefined;
     const { user: by = caller.name, role } = caller;
     const next = await changeFollow(kv, app, signal, (before) => ({
       ...(before ?? { passed: [], requests: [] }),
@@ -86,17 +100,20 @@ export function follow({ node, port, kv, vault, logger }: Deps): Handlers['Clust
       by,
       role,
       since: new Date().toISOString(),
-      asked: later(before),
+      asked: nextRequestTime(before),
       ...(hours !== undefined && { hours: hours ?? undefined }),
       ...(report !== undefined && { report: report ?? undefined, reportError: undefined }),
       ...(trials !== undefined && { trials: trials ?? undefined }),
-      ...(made && { webhook: { key: made.key, id } }),
+      ...(webhookSecret && { webhook: { key: webhookSecret.key, id } }),
     }));
     logger.info({ app, by: caller.name }, 'Automatic deploys were enabled for the app');
     return {
-      ...about,
-      ...(next && saidOf(next)),
-      ...(made && { url: `https://${node}:${port}${HOOKS}${encodeURIComponent(app)}`, secret: made.secret }),
+      ...baseReply,
+      ...(next && replyFieldsOf(next)),
+      ...(webhookSecret && {
+        url: `https://${node}:${port}${HOOKS}${encodeURIComponent(app)}`,
+        secret: webhookSecret.secret,
+      }),
       ...(record.follow && { warningDetails: [overriddenWarning(app, next?.webhook !== undefined)] }),
     };
   };
@@ -110,14 +127,14 @@ function overriddenWarning(app: string, hasWebhook: boolean): Problem {
   });
 }
 
-const saidOf = ({ hours, report = '', trials = '' }: Follow) => ({
+const replyFieldsOf = ({ hours, report = '', trials = '' }: Follow) => ({
   notBetween: hours ? formatHours(hours) : '',
   report,
   trials,
 });
 
-/** Null: none any more; undefined: as before. */
-function reportOf(
+/** Returns the API URL for commit statuses, null to disable them, or undefined for no change. */
+function parseReportChange(
   { report, reportOtherHost }: FollowRequest__Output,
   repo: string,
 ): string | null | undefined {
@@ -125,9 +142,12 @@ function reportOf(
   return report === 'none' ? null : parseApi(report, repo, { anyHost: reportOtherHost });
 }
 
-const purposeOf = (app: string, id: string): string => `webhook ${app} ${id}`;
+const webhookKeyPurpose = (app: string, id: string): string => `webhook ${app} ${id}`;
 
-/** What the git server signs the webhooks of an app with; undefined: it has none. */
+/**
+ * Returns the secret with which the git server signs the app's webhooks, or undefined if the app
+ * has no webhook.
+ */
 export async function hookSecret(
   vault: Pick<Vault, 'derive'>,
   app: string,
@@ -135,10 +155,10 @@ export async function hookSecret(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const { webhook } = follow ?? {};
-  return webhook && (await vault.derive(purposeOf(app, webhook.id), webhook.key, signal)).secret;
+  return webhook && (await vault.derive(webhookKeyPurpose(app, webhook.id), webhook.key, signal)).secret;
 }
 
-/** Has an app follow its branch as its compose file says, unless somebody has said otherwise. */
+/** Applies the compose file's `x-covey.follow`, unless `covey follow` has overridden it. */
 export async function followAsDeclared(
   kv: Pick<Kv, 'get' | 'cas' | 'remove'>,
   { name: app, record }: Pick<Existing, 'name' | 'record'>,
@@ -147,43 +167,43 @@ export async function followAsDeclared(
   const key = `${FOLLOW_PREFIX}${app}`;
   const entry = await kv.get(key, { signal, consistent: true });
   if (entry?.value === OFF) return;
-  const before = entry && followIn(app, entry.value);
+  const before = entry && tryParseFollow(app, entry.value);
   if (!before?.declared || record.follow) {
-    await changeFollow(kv, app, signal, (now) => declaredFollow(now, record));
+    await changeFollow(kv, app, signal, (current) => declaredFollow(current, record));
     return;
   }
-  // It does not say so any more. Who changes it meanwhile means it.
+  // The compose file no longer has the setting. The index protects a concurrent change.
   await kv.remove(key, entry?.modifyIndex, signal);
 }
 
-/** Has the master look for a newer commit now. Does nothing for an app that does not follow. */
+/** Asks the master to check for a new commit now. Does nothing if automatic deploys are off. */
 export async function askToLook(
   kv: Pick<Kv, 'get' | 'cas'>,
   app: string,
   signal: AbortSignal,
 ): Promise<void> {
-  await changeFollow(kv, app, signal, (before) => before && { ...before, asked: later(before) });
+  await changeFollow(kv, app, signal, (before) => before && { ...before, asked: nextRequestTime(before) });
 }
 
 /**
- * Writes down what the git server has told of merge requests, in its order. Their app's master
- * makes the try-outs.
+ * Stores the git server's reports about merge requests, in the given order. The app's master then
+ * creates the previews.
  */
 export async function hearOf(
   kv: Pick<Kv, 'get' | 'cas'>,
   app: string,
-  told: readonly ToldRequest[],
+  reports: readonly ToldRequest[],
   signal: AbortSignal,
 ): Promise<void> {
   await changeFollow(kv, app, signal, (before) => {
     if (before === undefined) return undefined;
     let requests: readonly MergeRequest[] = before.requests;
-    for (const each of told) requests = heard(requests, each, Date.now()) ?? requests;
+    for (const each of reports) requests = heard(requests, each, Date.now()) ?? requests;
     return { ...before, requests: [...requests] };
   });
 }
 
-/** The commit that an operator does not want any more is not deployed by itself. */
+/** Excludes a commit from automatic deploys, because an operator has rolled it back. */
 export async function passOver(
   kv: Pick<Kv, 'get' | 'cas'>,
   app: string,
@@ -193,12 +213,13 @@ export async function passOver(
   await changeFollow(kv, app, signal, (before) => before && passingOver(before, commit));
 }
 
-/** Higher than before, also by a clock that was set back. */
-const later = (before: Follow | undefined): number => Math.max(Date.now(), (before?.asked ?? 0) + 1);
+/** Returns the next value for `asked`. It always increases, even if the clock was set back. */
+const nextRequestTime = (before: Follow | undefined): number =>
+  Math.max(Date.now(), (before?.asked ?? 0) + 1);
 
 /**
- * Changes what is kept of an app that follows, by what it is at that moment; undefined: nothing.
- * Gives what it is then.
+ * Updates an app's follow state with compare-and-set, and returns the result of `change`. If
+ * `change` returns undefined, nothing is written.
  */
 export async function changeFollow(
   kv: Pick<Kv, 'get' | 'cas'>,
@@ -209,7 +230,7 @@ export async function changeFollow(
   const key = `${FOLLOW_PREFIX}${app}`;
   for (;;) {
     const entry = await kv.get(key, { signal, consistent: true });
-    const before = entry && followIn(app, entry.value);
+    const before = entry && tryParseFollow(app, entry.value);
     const next = change(before);
     const value = next && formatFollow(next);
     if (value === undefined || value === entry?.value) return next;
@@ -218,21 +239,23 @@ export async function changeFollow(
   }
 }
 
-/** What can't be read has nothing followed; each peer's log says so. */
-function followIn(app: string, value: string): Follow | undefined {
+/** Treats an unreadable value as disabled. Each peer logs such a value elsewhere. */
+function tryParseFollow(app: string, value: string): Follow | undefined {
   try {
     return parseFollow(app, value);
   } catch {
-    return undefined; // as it says above
+    return undefined; // see the function's comment
   }
 }
 
-/** As Consul's leader knows it; undefined: the app does not follow. */
+/**
+ * Reads an app's follow state from Consul's leader. Returns undefined if automatic deploys are off.
+ */
 export async function loadFollow(
   kv: Pick<Kv, 'get'>,
   app: string,
   signal: AbortSignal,
 ): Promise<Follow | undefined> {
   const entry = await kv.get(`${FOLLOW_PREFIX}${app}`, { signal, consistent: true });
-  return entry && followIn(app, entry.value);
+  return entry && tryParseFollow(app, entry.value);
 }

@@ -14,11 +14,11 @@ import type { Deps } from '../deps.ts';
 import { lookAt } from './look.ts';
 
 /**
- * Takes from this node what it still holds of an app whose master another node is by now: it was
- * cut off or switched off while that one took over from its replica, or a move could not clear it.
- * Containers and live volumes go; data that the app does not have now stays as a snapshot,
- * `diverged`. From the master go the folders of other releases alone. Errors: `locked` while an
- * operation works on the app.
+ * Removes what this node still has of an app whose master is now another node. This happens if the
+ * node was unreachable or down during a failover, or if a move could not clean it up. Containers
+ * and live volumes are removed. Data that the app does not have now is retained as a safety
+ * snapshot labeled `diverged`. On the master, only the directories of other releases are removed.
+ * Errors: `locked` during another operation on the app.
  */
 export async function leave(deps: Deps, app: string, signal: AbortSignal): Promise<void> {
   const { node } = deps;
@@ -27,7 +27,7 @@ export async function leave(deps: Deps, app: string, signal: AbortSignal): Promi
     const existing = readable.find(({ name }) => name === app);
     if (!existing) return;
     if (existing.record.master === node) {
-      await clearOlder(deps, existing, operation);
+      await clearOtherReleases(deps, existing, operation);
       return;
     }
     const others = othersOn(
@@ -41,7 +41,7 @@ export async function leave(deps: Deps, app: string, signal: AbortSignal): Promi
       ...ownVolumesOn(node, existing.record),
     ];
     const project = projectOf(app);
-    const held = await lookAt(node, {
+    const survey = await lookAt(node, {
       operation,
       name: app,
       volumes: record.volumes,
@@ -55,16 +55,16 @@ export async function leave(deps: Deps, app: string, signal: AbortSignal): Promi
       project,
       name: app,
       everything: true,
-      volumes: held.volumes,
+      volumes: survey.volumes,
       leftTo: record.master,
       copies: true,
       past: isSlave ? pastFrom(app, record, releases) : [],
       ...(spared.length > 0 && { spared }),
     });
-    const isOut = !isSlave && !furtherNodes(record).includes(node);
-    // Without any release it is not known which are needed.
-    if (!isOut || releases.length === 0) return;
-    // A rollback takes them from where the release ran.
+    const hasNoRole = !isSlave && !furtherNodes(record).includes(node);
+    // Without a stored release, the needed images are unknown.
+    if (!hasNoRole || releases.length === 0) return;
+    // A rollback fetches images from the node on which the release ran.
     const keep = releases.filter(({ images }) => images.node === node).flatMap(({ images }) => idsOf(images));
     const prune = { kind: 'prune', project, keep, everything: true } as const;
     await operation.prepare(node, 'remove unused images', prune);
@@ -74,11 +74,19 @@ export async function leave(deps: Deps, app: string, signal: AbortSignal): Promi
 const releasesOf = ({ kv, logger }: Deps, { app, signal }: Operation) =>
   releasesOrNew(kv, app, { signal, warn: (warning) => logger.warn({ app }, problemText(warning)) });
 
-/** An older backup of Consul has older releases, too: nobody goes by them until people do. */
-async function clearOlder(deps: Deps, { name, record }: Existing, operation: Operation): Promise<void> {
+/**
+ * Removes the directories of other releases from the master. Does nothing while Consul's data is
+ * from an older backup: its list of releases is outdated too, until an operator resolves the
+ * conflict.
+ */
+async function clearOtherReleases(
+  deps: Deps,
+  { name, record }: Existing,
+  operation: Operation,
+): Promise<void> {
   if (isOfBackup(await loadKnown(deps, name, operation.signal))) return;
   const past = pastFrom(name, record, await releasesOf(deps, operation));
-  const here = { folder: deployFolder(deps.deployRoot, name, record), project: projectOf(name), name };
-  const action: Action = { kind: 'clear', ...here, everything: false, volumes: [], leftTo: '', past };
+  const location = { folder: deployFolder(deps.deployRoot, name, record), project: projectOf(name), name };
+  const action: Action = { kind: 'clear', ...location, everything: false, volumes: [], leftTo: '', past };
   await operation.prepare(deps.node, 'clean up other releases', action);
 }

@@ -7,59 +7,71 @@ import type { Operation } from '../../engine/operations/operation.ts';
 import type { Action } from '../../engine/plan.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 
-/** Where an app comes from that is not there yet, and whose it is to be. */
-type First = Extract<Action, { kind: 'survey' }>['first'];
+/** The repository, branch and future owner of a new app. */
+type NewAppOrigin = Extract<Action, { kind: 'survey' }>['first'];
 
-/** What a node holds of an app. `names`: also who else has these, its volumes if none are given. */
+/**
+ * Returns a node's containers and volumes of an app. It also finds other projects that use the
+ * names in `names`, which defaults to the app's volumes.
+ */
 export async function lookAt(
   node: string,
-  about: {
+  options: {
     operation: Pick<Operation, 'prepare'>;
     name: string;
     volumes: readonly string[];
     title?: string;
-    /** The app, where it is the one whose data is taken. */
+    /** The app's name, if it is the operation's source of data and not its target. */
     source?: string | undefined;
     replicas?: boolean;
     answers?: boolean;
     names?: Extract<Action, { kind: 'survey' }>['names'];
-    /** What a release takes of the node. Errors: `refused` where it could not start there. */
+    /**
+     * A release's host requirements. The survey fails with `refused` if it could not start
+     * there.
+     */
     host?: HostNeeds | undefined;
-    first?: First;
-    /** Also which states of the volumes it has, or what another node lacks that has these. */
+    first?: NewAppOrigin;
+    /**
+     * `states` also reports the states of the volumes on the node. `lacks` also estimates the bytes
+     * that another node with these states is missing.
+     */
     states?: boolean;
     lacks?: Survey['states'];
   },
 ): Promise<Survey> {
-  const { operation, name, title = 'inspect the containers and volumes', source, host, first } = about;
-  const { replicas = false, answers = false, states, lacks } = about;
-  const volumes = [...about.volumes];
-  const { names = { volumes, containers: [] } } = about;
-  const wanted = { name, project: projectOf(name), volumes, replicas, answers, host, names, first };
-  const action = { kind: 'survey', ...wanted, states, lacks } as const;
+  const { operation, name, title = 'inspect the containers and volumes', source, host, first } = options;
+  const { replicas = false, answers = false, states, lacks } = options;
+  const volumes = [...options.volumes];
+  const { names = { volumes, containers: [] } } = options;
+  const query = { name, project: projectOf(name), volumes, replicas, answers, host, names, first };
+  const action = { kind: 'survey', ...query, states, lacks } as const;
   return surveyResult.parse(await operation.prepare(node, title, action, source));
 }
 
-/** The same of the other nodes of an app. One that does not answer follows by itself. */
-export async function lookAtFurther(about: {
+/**
+ * Surveys the old and new additional nodes of an app. An unreachable node is skipped, and catches
+ * up automatically later.
+ */
+export async function lookAtFurther(options: {
   operation: Pick<Operation, 'prepare' | 'signal'>;
   name: string;
   old: AppRecord | undefined;
   record: AppRecord;
   volumes: readonly string[];
   live: readonly string[];
-  /** What the release takes of a node; of the others only what their services do. */
+  /** The release's host requirements. Each node is checked only for its own services. */
   host: HostNeeds | undefined;
-  first?: First;
+  first?: NewAppOrigin;
 }): Promise<Record<string, Survey>> {
-  const { operation, name, old, record, volumes, live, host, first } = about;
+  const { operation, name, old, record, volumes, live, host, first } = options;
   const nodes = new Set([...furtherNodes(record), ...(old ? furtherNodes(old) : [])]);
-  const found: Record<string, Survey> = {};
+  const surveys: Record<string, Survey> = {};
   for (const node of nodes) {
     if (!live.includes(node)) continue;
     try {
       const services = servicesOn(node, record);
-      found[node] = await lookAt(node, {
+      surveys[node] = await lookAt(node, {
         operation,
         name,
         volumes,
@@ -72,5 +84,5 @@ export async function lookAtFurther(about: {
       if (asCoveyError(thrown).code !== 'unavailable') throw thrown;
     }
   }
-  return found;
+  return surveys;
 }

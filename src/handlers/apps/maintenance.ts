@@ -10,7 +10,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import type { Handler } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 
-/** Sets or removes an app's maintenance key. */
+/** Handles `Maintenance`, which sets or removes an app's maintenance key. */
 export function maintenance({
   kv,
   logger,
@@ -23,15 +23,15 @@ export function maintenance({
         hint: 'Run `covey apps` to list the apps.',
       });
     const key = `${MAINTENANCE_PREFIX}${app}`;
-    const was = (await kv.get(key, { signal, consistent: true })) !== undefined;
+    const wasOn = (await kv.get(key, { signal, consistent: true })) !== undefined;
     const value = on ? JSON.stringify({ by: caller.name, since: new Date().toISOString() }) : undefined;
     await setMaintained(kv, app, value, signal);
     logger.info({ app, by: caller.name }, `Maintenance mode was turned ${on ? 'on' : 'off'} for the app`);
-    if (was === on) return {};
-    const ended = { id: randomUUID(), coordinator: node, begun, ended: Date.now(), by: caller.name };
+    if (wasOn === on) return {};
+    const entry = { id: randomUUID(), coordinator: node, begun, ended: Date.now(), by: caller.name };
     await noteOperation({ kv, logger, app }, (history) =>
       withOperation(history, {
-        ...ended,
+        ...entry,
         operation: maintenanceOperation(on),
         outcome: 'done',
         pending: false,
@@ -42,8 +42,8 @@ export function maintenance({
 }
 
 /**
- * Puts an app into maintenance, or takes it out where no value is given, and notes that covey has
- * changed it: an older backup of Consul is known by that.
+ * Turns an app's maintenance mode on, or off if `value` is undefined. It also updates the
+ * maintenance mark, by which nodes detect that Consul was restored from an older backup.
  */
 export async function setMaintained(
   kv: Pick<Kv, 'get' | 'transaction'>,
@@ -55,9 +55,9 @@ export async function setMaintained(
   const change: KvOp = value === undefined ? { op: 'delete', key } : { op: 'set', key, value };
   for (;;) {
     const mark = await kv.get(MAINTENANCE_MARK, { signal, consistent: true });
-    const noted = { key: MAINTENANCE_MARK, value: markOfChange(mark, app, Date.now()) };
-    const ops: KvOp[] = [{ op: 'cas', ...noted, index: mark?.modifyIndex ?? 0 }, change];
+    const nextMark = { key: MAINTENANCE_MARK, value: markOfChange(mark, app, Date.now()) };
+    const ops: KvOp[] = [{ op: 'cas', ...nextMark, index: mark?.modifyIndex ?? 0 }, change];
     if ((await kv.transaction(ops, signal)).ok) return;
-    // Somebody else has changed another app at the same time.
+    // A concurrent change to another app has updated the mark, so retry.
   }
 }

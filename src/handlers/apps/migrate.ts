@@ -21,28 +21,31 @@ import { lookAt } from './look.ts';
 import { assertStoppable } from './on-master.ts';
 import { assertMasterAlive } from './targets.ts';
 
-interface Parties {
+interface MigrationApps {
   source: Existing;
   target: Existing;
 }
 
-/** Brings data of one app to another. */
+/** Handles `Migrate`, which copies the data of one app to another. */
 export function migrate(deps: Deps): StreamHandler<MigrateRequest__Output, Progress> {
   return (request, call) =>
     streamed(async (emit) => {
-      const asked = askedBy(call, request, emit);
-      const { source, target } = partiesOf(await loadRecords(deps.kv, call.signal), request);
+      const baseRequest = askedBy(call, request, emit);
+      const { source, target } = resolveApps(await loadRecords(deps.kv, call.signal), request);
       const names = { source: source.name, target: target.name };
       await operate(
         deps,
-        { ...asked, app: names.target, source: names.source, kind: 'migrate' },
-        (operation) => run(deps, request, names, operation),
+        { ...baseRequest, app: names.target, source: names.source, kind: 'migrate' },
+        (operation) => runMigration(deps, request, names, operation),
       );
     });
 }
 
-/** @throws CoveyError `invalid` where it is not said which two apps are meant, `not-found` */
-function partiesOf(records: Records, { source: from, target: to }: MigrateRequest__Output): Parties {
+/**
+ * Returns the source and the target app.
+ * @throws CoveyError `invalid` unless the request specifies two different apps, `not-found`
+ */
+function resolveApps(records: Records, { source: from, target: to }: MigrateRequest__Output): MigrationApps {
   if (!from?.name && !from?.repo && !from?.branch)
     throw new CoveyError('invalid', 'No source app was specified.', {
       hint: 'Specify the app to copy the data from.',
@@ -51,27 +54,27 @@ function partiesOf(records: Records, { source: from, target: to }: MigrateReques
     throw new CoveyError('invalid', 'No target app was specified.', {
       hint: 'Specify the app to copy the data to.',
     });
-  const source = find(records, from);
+  const source = findByRef(records, from);
   const { repo_url: repo, branch } = source.record;
-  const target = find(records, { ...to, repo: to.repo || repo, branch: to.branch || branch });
+  const target = findByRef(records, { ...to, repo: to.repo || repo, branch: to.branch || branch });
   if (source.name !== target.name) return { source, target };
   throw new CoveyError('invalid', `${source.name} is both the source and the target.`, {
     hint: 'Specify two different apps.',
   });
 }
 
-function find(records: Records, app: AppRef__Output): Existing {
+function findByRef(records: Records, app: AppRef__Output): Existing {
   return app.name === '' ? findAppOf(records, app) : findApp(records, app.name);
 }
 
-async function run(
+async function runMigration(
   deps: Deps,
   request: MigrateRequest__Output,
   names: { source: string; target: string },
   operation: Operation,
 ): Promise<void> {
   const { requestId, signal } = operation;
-  // Only what was read under the locks counts.
+  // Reload the records, because they may have changed before the locks were acquired.
   const records = await loadRecords(deps.kv, signal);
   const source = findApp(records, names.source);
   const target = findApp(records, names.target);
@@ -81,14 +84,14 @@ async function run(
     return operation.repeated(deployId, target.index);
   const live = liveNames(await deps.members());
   for (const each of [source, target]) assertMasterAlive(each, live);
-  const from = await look(deps, operation, source, source.name);
-  const to = await look(deps, operation, target);
+  const from = await inspectApp(deps, operation, source, source.name);
+  const to = await inspectApp(deps, operation, target);
   const common = commonVolumes(from.release, to.release);
-  if (common.pairs.length === 0) throw nothing(names);
-  const wanted = common.pairs.map((pair) => pair.source);
+  if (common.pairs.length === 0) throw noCommonVolumeError(names);
+  const copied = common.pairs.map((pair) => pair.source);
   const replaced = common.pairs.map((pair) => pair.target);
   assertAlone(target, replaced, records);
-  assertNoVolumeLost(source.record, wanted, from.survey.volumes);
+  assertNoVolumeLost(source.record, copied, from.survey.volumes);
   const plan = planMigrate({
     coordinator: deps.node,
     root: deps.deployRoot,
@@ -107,8 +110,8 @@ async function run(
   await operation.execute(plan, target, { record: { ...record, migrated } }, deployId);
 }
 
-/** What the app is, by the release that runs, and what its master holds of it. */
-async function look(deps: Deps, operation: Operation, { name, record }: Existing, source?: string) {
+/** Returns the app's running release and a survey of its master. */
+async function inspectApp(deps: Deps, operation: Operation, { name, record }: Existing, source?: string) {
   const { master, commit = '' } = record;
   const project = projectOf(name);
   const folder = deployFolder(deps.deployRoot, name, record);
@@ -116,11 +119,11 @@ async function look(deps: Deps, operation: Operation, { name, record }: Existing
   const title = `read the release of ${name}`;
   const release = releaseSchema.parse(await operation.prepare(master, title, inspect, source));
   const volumes = release.volumes.map((volume) => volume.full);
-  const about = { operation, name, volumes, title: `inspect the containers and volumes of ${name}`, source };
-  return { release, survey: await lookAt(master, about) };
+  const query = { operation, name, volumes, title: `inspect the containers and volumes of ${name}`, source };
+  return { release, survey: await lookAt(master, query) };
 }
 
-function nothing({ source, target }: { source: string; target: string }): CoveyError {
+function noCommonVolumeError({ source, target }: { source: string; target: string }): CoveyError {
   return new CoveyError('refused', `${source} has no volume that can be copied to ${target}.`, {
     hint: 'Declare a replicated volume with the same name in both compose files, without the `nonmigrable` label in the target. See docs/guides/migrate.md.',
   });

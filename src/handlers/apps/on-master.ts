@@ -17,7 +17,7 @@ import { assertMasterSpared } from '../status/services.ts';
 import { lookAt } from './look.ts';
 import { assertMasterAlive } from './targets.ts';
 
-/** What a plan is made of, all of it read under the app's lock. */
+/** The input for a plan on an app's master, all read under the app's lock. */
 export interface Found extends OnMaster {
   records: Records;
   /** Names of the live members. */
@@ -26,32 +26,32 @@ export interface Found extends OnMaster {
 }
 
 /**
- * An operation on what an app's master holds, which leaves the app's record as it is.
- * @param alsoHeld further volumes to look for on the master
- * @param plan throws a CoveyError where it can't be done
+ * Runs an operation on the data of an app's master, without changing the app's record.
+ * @param request `alsoHeld` lists additional volumes to survey on the master
+ * @param plan returns the plan, or throws a CoveyError if the request cannot be fulfilled
  */
 export function onMaster(
   deps: Deps,
   request: { app: string; kind: OperationName; wait: boolean; planOnly: boolean; alsoHeld?: string[] },
   call: CallContext,
-  plan: (found: Found) => Plan | Promise<Plan>,
+  plan: (input: Found) => Plan | Promise<Plan>,
 ): AsyncGenerator<Progress> {
   return streamed(async (emit) => {
     const { kind, alsoHeld } = request;
     const { name } = findApp(await loadRecords(deps.kv, call.signal), request.app);
-    const asked = askedBy(call, request, emit);
-    await operate(deps, { ...asked, app: name, kind }, (operation) =>
+    const baseRequest = askedBy(call, request, emit);
+    await operate(deps, { ...baseRequest, app: name, kind }, (operation) =>
       planOnMaster(deps, operation, plan, alsoHeld),
     );
   });
 }
 
-/** The same within an operation, whoever has begun it. */
+/** Like `operateOnMaster`, within an operation that the caller has already started. */
 export async function planOnMaster(
   deps: Deps,
   operation: Operation,
-  plan: (found: Found) => Plan | Promise<Plan>,
-  alsoHeld: readonly string[] = [],
+  plan: (input: Found) => Plan | Promise<Plan>,
+  extraVolumes: readonly string[] = [],
 ): Promise<void> {
   const { app: name, signal } = operation;
   const records = await loadRecords(deps.kv, signal);
@@ -60,17 +60,17 @@ export async function planOnMaster(
   const live = liveNames(await deps.members());
   assertMasterAlive(existing, live);
   const project = projectOf(name);
-  const volumes = [...snapshotted(record), ...alsoHeld];
-  const held = await lookAt(record.master, { operation, name, volumes });
+  const volumes = [...snapshotted(record), ...extraVolumes];
+  const survey = await lookAt(record.master, { operation, name, volumes });
   const inMaintenance = await isMaintained(deps.kv, name, signal);
   const { node: coordinator, deployRoot: root } = deps;
-  const about = { coordinator, root, project, existing, survey: held, inMaintenance };
-  const made = await plan({ ...about, records, live, signal });
-  assertStoppable(deps, existing, made);
-  await operation.execute(made, existing, 'unchanged', record.deploy_id ?? '');
+  const base = { coordinator, root, project, existing, survey, inMaintenance };
+  const planned = await plan({ ...base, records, live, signal });
+  assertStoppable(deps, existing, planned);
+  await operation.execute(planned, existing, 'unchanged', record.deploy_id ?? '');
 }
 
-/** @throws CoveyError `refused` where a plan stops a member on the master that can't be spared */
+/** @throws CoveyError `refused` if the plan stops a member on the master that the quorum needs */
 export function assertStoppable(deps: Pick<Deps, 'memory'>, app: Existing, { steps }: Plan): void {
   if (!app.record.balanced?.quorum || !steps.some(({ action }) => action.kind === 'stop')) return;
   const nodes = ifHeard(() => deps.memory.nodes());

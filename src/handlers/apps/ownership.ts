@@ -12,15 +12,18 @@ import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { Deps } from '../deps.ts';
 
-/** The tenant whose app it is. */
+/** The tenant who owns an app. */
 export interface Owner extends Tenant {
-  /** Why no new commit can be judged; what ran goes on. */
+  /**
+   * Set if no new commit can be validated for this owner. Commits that have run stay deployable.
+   */
   readonly fault?: CoveyError;
 }
 
 /**
- * Whose app it is: his who deployed it first, whoever deploys it now. Undefined: the operators'.
- * @param tenant who asks, if he is one
+ * Returns the app's owner: the tenant who first deployed it, regardless of who deploys it now.
+ * Returns undefined if the app belongs to the operators.
+ * @param tenant the caller, if they are a tenant
  */
 export async function ownerOf(
   deps: Pick<Deps, 'kv'>,
@@ -42,11 +45,11 @@ export async function ownerOf(
       hint: `To deploy a new commit, make ${name} a tenant again, with quotas. Commits that have already run can still be deployed and moved.`,
     },
   );
-  // It is refused when its commit is known.
+  // Allow the fetch from any repository: `fault` is thrown once the commit is known to be new.
   return { name, limits: { ...NO_LIMITS, repositories: ['**'] }, fault };
 }
 
-/** The commits of an app that have run while it was the owner's: they have been judged. */
+/** Returns the commits that have run while the app belonged to `owner`, and so were validated. */
 export function ranOf(
   owner: Tenant,
   existing: Existing | undefined,
@@ -58,21 +61,23 @@ export function ranOf(
   return [...new Set(own.flatMap(({ commit }) => commit ?? []))];
 }
 
-/** Names of containers by which other apps than the owner's are reached. */
+/** Returns the container names through which the apps of other owners are reached. */
 export function takenBy(others: readonly Existing[], owner: Tenant): string[] {
-  const strangers = others.filter(({ record }) => record.owner !== owner.name);
-  return [...new Set(strangers.flatMap(({ record }) => Object.values(record.ct)))];
+  const foreignApps = others.filter(({ record }) => record.owner !== owner.name);
+  return [...new Set(foreignApps.flatMap(({ record }) => Object.values(record.ct)))];
 }
 
 /**
- * Holds a release against its owner's limits. Gives what is to be said of one that has run.
- * @throws CoveyError `refused` where its node has not judged it, `denied` where it takes too much
+ * Checks a release against its owner's quotas. For a commit that has already run, an exceeded quota
+ * is returned as a warning.
+ * @throws CoveyError `refused` if the node has not checked the tenant policy, `denied` if the
+ * release exceeds a quota
  */
 export function assertJudged(
   owner: Tenant,
-  about: { takes: Release['takes']; others: readonly Existing[]; hasRun: boolean; master: string },
+  options: { takes: Release['takes']; others: readonly Existing[]; hasRun: boolean; master: string },
 ): Problem[] {
-  const { takes, others, hasRun, master } = about;
+  const { takes, others, hasRun, master } = options;
   if (!takes) {
     if (hasRun) return [];
     throw tooOld(master);
@@ -89,7 +94,9 @@ export function assertJudged(
     : [];
 }
 
-/** Its peer would have read a tenant's release without judging it. */
+/**
+ * Returns the error for a node whose peer would accept a tenant's release without validating it.
+ */
 export function tooOld(node: string): CoveyError {
   return new CoveyError(
     'refused',
@@ -101,7 +108,8 @@ export function tooOld(node: string): CoveyError {
 }
 
 /**
- * The app that is asked for. To a tenant another one's is a name that is taken, and no more.
+ * Returns the identity of the requested app. If another owner has it, a tenant learns only that the
+ * name is taken.
  * @throws CoveyError `conflict`, `invalid`
  */
 export function identityFor(
@@ -116,7 +124,7 @@ export function identityFor(
     identity = findIdentity(repo, branch, known(records));
   } catch (thrown) {
     if (asCoveyError(thrown).code !== 'conflict') throw thrown;
-    throw appNameTaken(name); // the error says whose it is
+    throw appNameTaken(name); // the original error would reveal the other app
   }
   const found = records.readable.find((each) => each.name === identity.name);
   if (found && found.record.owner !== tenant.name) throw appNameTaken(name);

@@ -5,16 +5,19 @@ import { CoveyError } from '../../lib/errors.ts';
 import type { CallContext, Handler, Handlers } from '../../rpc/handler.ts';
 
 /** The operations that have a plan. */
-type Planned = Pick<
+type PlannableHandlers = Pick<
   Handlers['Cluster'],
   'Deploy' | 'Destroy' | 'Snapshot' | 'Restore' | 'Clone' | 'Migrate' | 'Rollback'
 >;
 
-/** What an operation would do: it is asked itself, and so refuses what it refuses. */
-export function plan(operations: Planned): Handler<PlanRequest__Output, PlanReply> {
+/**
+ * Handles `Plan`. It calls the operation's own handler with `planOnly`, so it rejects the same
+ * requests as the operation.
+ */
+export function plan(operations: PlannableHandlers): Handler<PlanRequest__Output, PlanReply> {
   return async (request, call) => {
     const reply: PlanReply = { warnings: [], warningDetails: [] };
-    for await (const progress of asked(operations, request, call)) {
+    for await (const progress of startDryRun(operations, request, call)) {
       if (progress.plan) reply.plan = progress.plan;
       if (progress.warning) reply.warnings?.push(progress.warning);
       if (progress.warningDetail) reply.warningDetails?.push(progress.warningDetail);
@@ -23,8 +26,8 @@ export function plan(operations: Planned): Handler<PlanRequest__Output, PlanRepl
   };
 }
 
-function asked(
-  operations: Planned,
+function startDryRun(
+  operations: PlannableHandlers,
   request: PlanRequest__Output,
   call: CallContext,
 ): AsyncIterable<Progress> {

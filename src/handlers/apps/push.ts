@@ -17,40 +17,43 @@ import { liveMember, placesOf } from './targets.ts';
 
 type PushDeps = Pick<Deps, 'node' | 'kv' | 'members' | 'pushed' | 'logger'>;
 
-/** Until who pushes is told which nodes have not got it yet, in milliseconds. */
-const SPREAD = 60_000;
+/** How long a push waits for other nodes to fetch the commit before it reports them as lacking. */
+const DISTRIBUTION_TIMEOUT_MS = 60_000;
 
-/** Takes commits from whoever has made them; master and slave then take them from this node. */
+/**
+ * Handles `Push`, which receives commits from a client. The master and the slave then fetch them
+ * from this node.
+ */
 export function push(deps: PushDeps): Handlers['Cluster']['Push'] {
   const { node, kv, pushed, logger } = deps;
   return async function* (inputs, call) {
     const { signal, caller } = call;
     const { start, pack } = await readStart(inputs);
     const { commit, force } = start;
-    const { app, isNew, keepers, live } = await whereTo(deps, start, call);
+    const { app, isNew, keepers, live } = await resolvePushTarget(deps, start, call);
     const before = await loadPushed(kv, app, signal);
-    const known = before !== undefined && (await isObtained(deps, app, before, signal));
-    yield { there: { commit: before?.commit ?? '', known, most: pushed.most } };
+    const hasPrevious = before !== undefined && (await tryObtainPrevious(deps, app, before, signal));
+    yield { there: { commit: before?.commit ?? '', known: hasPrevious, most: pushed.most } };
 
-    const settle = async () => {
-      const also = isNew ? [formerOwnerWrite(app, { owner: caller.tenant?.name })] : [];
+    const recordPush = async () => {
+      const extraOps = isNew ? [formerOwnerWrite(app, { owner: caller.tenant?.name })] : [];
       const next = { commit, at: Date.now(), by: caller.name, wanted: keepers };
       await changePushed(
         kv,
         app,
         signal,
-        (now) => {
-          if (now?.commit !== before?.commit) throw overtaken(app);
-          const nodes = now?.commit === commit ? now.nodes : [];
+        (current) => {
+          if (current?.commit !== before?.commit) throw concurrentPushError(app);
+          const nodes = current?.commit === commit ? current.nodes : [];
           return { ...next, nodes: [...new Set([...nodes, node])] };
         },
-        also,
+        extraOps,
       );
     };
-    const coming = { commit, after: force ? undefined : before?.commit };
-    await pushed.add(app, pack, coming, settle, signal);
+    const incoming = { commit, after: force ? undefined : before?.commit };
+    await pushed.add(app, pack, incoming, recordPush, signal);
     logger.info({ app, commit, by: caller.name }, 'Commits were pushed');
-    const nodes = await spread(
+    const nodes = await waitForDistribution(
       kv,
       app,
       { commit, to: keepers.filter((each) => live.includes(each)) },
@@ -60,7 +63,7 @@ export function push(deps: PushDeps): Handlers['Cluster']['Push'] {
   };
 }
 
-/** Gives another node the commits that it lacks. */
+/** Handles the Peer call `Pushed`, which sends another node the commits that it is missing. */
 export function pushedHere({ pushed }: Pick<Deps, 'pushed'>): Handlers['Peer']['Pushed'] {
   return async function* ({ app, commit, known }, { signal }) {
     for await (const pack of pushed.give(app, commit, known, signal)) yield { pack };
@@ -80,7 +83,10 @@ const startSchema = z.object({
 
 type Start = z.output<typeof startSchema>;
 
-/** The first message, and the bytes of those after it. @throws CoveyError `invalid` */
+/**
+ * Returns the first message, and the pack data of the following messages.
+ * @throws CoveyError `invalid`
+ */
 async function readStart(
   inputs: AsyncIterable<PushInput__Output>,
 ): Promise<{ start: Start; pack: AsyncIterable<Uint8Array> }> {
@@ -101,8 +107,14 @@ async function readStart(
   return { start, pack: pack() };
 }
 
-/** The app that it is, or will be, and the nodes that are to have its commits: master and slave. */
-async function whereTo({ kv, members: list }: PushDeps, start: Start, { caller, signal }: CallContext) {
+/**
+ * Returns the app, which may be new, and the nodes that must store its commits: master and slave.
+ */
+async function resolvePushTarget(
+  { kv, members: list }: PushDeps,
+  start: Start,
+  { caller, signal }: CallContext,
+) {
   const records = await loadRecords(kv, signal);
   const { name: app } = identityFor(caller.tenant, start, records);
   assertReadable(records, app);
@@ -111,15 +123,16 @@ async function whereTo({ kv, members: list }: PushDeps, start: Start, { caller, 
     if (start[role] !== '') liveMember(role, start[role], members);
   const existing = records.readable.find(({ name }) => name === app);
   const { master, slave } = placesOf({ ...start, fromReplica: false }, existing);
-  if (caller.tenant && !existing) await assertRoomFor(kv, caller.tenant, { app, records }, signal);
-  // Where it runs until the next deploy has moved it: the new ones then take it from there.
+  if (caller.tenant && !existing) await assertAppLimit(kv, caller.tenant, { app, records }, signal);
+  // An existing app uses its current nodes. If the next deploy moves it, the new nodes fetch the
+  // commits from them.
   const keepers = existing ? [existing.record.master, existing.record.slave ?? ''] : [master, slave];
   const live = liveNames(members);
   return { app, isNew: existing === undefined, keepers: keepers.filter((each) => each !== ''), live };
 }
 
-/** What a tenant has pushed and not deployed counts as an app of his. */
-async function assertRoomFor(
+/** Checks the tenant's app limit. A branch that is pushed but not deployed counts as an app. */
+async function assertAppLimit(
   kv: Kv,
   tenant: Tenant,
   { app, records }: { app: string; records: Records },
@@ -131,17 +144,20 @@ async function assertRoomFor(
     const name = key.slice(PUSHED_PREFIX.length);
     return name !== app && !names.has(name);
   });
-  const left = await Promise.all(
+  const formerOwners = await Promise.all(
     others.map(({ key }) => {
-      const { key: whose } = formerOwnerWrite(key.slice(PUSHED_PREFIX.length));
-      return kv.get(whose, { signal });
+      const { key: ownerKey } = formerOwnerWrite(key.slice(PUSHED_PREFIX.length));
+      return kv.get(ownerKey, { signal });
     }),
   );
-  assertRoom(tenant, own.length + left.filter((entry) => entry?.value === tenant.name).length);
+  assertRoom(tenant, own.length + formerOwners.filter((entry) => entry?.value === tenant.name).length);
 }
 
-/** Whether this node has what was pushed before. If nobody gives it, all of it comes once more. */
-async function isObtained(
+/**
+ * Fetches the previously pushed commit onto this node. Returns false if no node can provide it, in
+ * which case the client sends the complete history again.
+ */
+async function tryObtainPrevious(
   { pushed, logger }: PushDeps,
   app: string,
   before: Pushed,
@@ -158,33 +174,36 @@ async function isObtained(
   }
 }
 
-/** Waits until these nodes have taken the commit. Those that have it then. */
-async function spread(
+/**
+ * Waits until the nodes in `to` have the commit, or until the timeout. Returns the nodes that have
+ * it.
+ */
+async function waitForDistribution(
   kv: Pick<Kv, 'watch'>,
   app: string,
   { commit, to }: { commit: string; to: readonly string[] },
   signal: AbortSignal,
 ): Promise<string[]> {
-  const until = AbortSignal.any([signal, AbortSignal.timeout(SPREAD)]);
+  const deadline = AbortSignal.any([signal, AbortSignal.timeout(DISTRIBUTION_TIMEOUT_MS)]);
   let nodes: string[] = [];
-  for await (const { entries } of kv.watch(`${PUSHED_PREFIX}${app}`, until)) {
+  for await (const { entries } of kv.watch(`${PUSHED_PREFIX}${app}`, deadline)) {
     const entry = entries.find(({ key }) => key === `${PUSHED_PREFIX}${app}`);
-    const now = entry && parsePushed(app, entry.value);
-    // Who has pushed a newer one waits for that.
-    if (now?.commit !== commit) break;
-    ({ nodes } = now);
+    const current = entry && parsePushed(app, entry.value);
+    // A newer commit was pushed, and that push does the waiting.
+    if (current?.commit !== commit) break;
+    ({ nodes } = current);
     if (to.every((each) => nodes.includes(each))) break;
   }
   signal.throwIfAborted();
   return nodes;
 }
 
-const overtaken = (app: string) =>
+const concurrentPushError = (app: string) =>
   new CoveyError('locked', `Another push to ${app} finished while this one was in progress.`, {
     hint: 'Push again. Your commit is then compared with the one that was just pushed.',
   });
 
-/** What Consul's leader has of a branch that was pushed; undefined: nothing. */
+/** Reads the state of a pushed branch from Consul's leader. Returns undefined if there is none. */
 export async function loadPushed(
   kv: Pick<Kv, 'get'>,
   app: string,
@@ -195,15 +214,16 @@ export async function loadPushed(
 }
 
 /**
- * Changes that by what it is at the moment. What no node has is removed.
- * @param also written together with it
+ * Updates the state of a pushed branch with compare-and-set. The key is deleted if no node has the
+ * branch.
+ * @param extraOps further writes for the same transaction
  */
 export async function changePushed(
   kv: Pick<Kv, 'get' | 'transaction'>,
   app: string,
   signal: AbortSignal,
   change: (before: Pushed | undefined) => Pushed | undefined,
-  also: readonly KvOp[] = [],
+  extraOps: readonly KvOp[] = [],
 ): Promise<void> {
   const key = `${PUSHED_PREFIX}${app}`;
   for (;;) {
@@ -216,7 +236,7 @@ export async function changePushed(
       value === undefined || next?.nodes.length === 0
         ? { op: 'delete-cas', key, index }
         : { op: 'cas', key, value, index };
-    if ((await kv.transaction([op, ...also], signal)).ok) return;
+    if ((await kv.transaction([op, ...extraOps], signal)).ok) return;
     signal.throwIfAborted();
   }
 }

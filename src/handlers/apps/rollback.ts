@@ -20,7 +20,7 @@ import { passOver } from './follow.ts';
 import { type Found, onMaster } from './on-master.ts';
 import { assertMasterAlive } from './targets.ts';
 
-/** Brings an app back to an earlier release: its code, its data, or both. */
+/** Handles `Rollback`, which returns an app to the code, the data or both of an earlier release. */
 export function rollback(deps: Deps): StreamHandler<RollbackRequest__Output, Progress> {
   return (request, call) => {
     const { app, codeOnly, dataOnly, wait, planOnly } = request;
@@ -29,28 +29,31 @@ export function rollback(deps: Deps): StreamHandler<RollbackRequest__Output, Pro
         hint: 'Use one of them, or omit both to roll back the code and the data.',
       });
     if (dataOnly) {
-      const asked = { app, kind: 'rollback', wait, planOnly } as const;
-      return onMaster(deps, asked, call, (found) => planData(deps, request, found));
+      const baseRequest = { app, kind: 'rollback', wait, planOnly } as const;
+      return onMaster(deps, baseRequest, call, (input) => planDataRollback(deps, request, input));
     }
     return streamed(async (emit) => {
       const { name } = findApp(await loadRecords(deps.kv, call.signal), app);
-      const asked = askedBy(call, request, emit);
-      await operate(deps, { ...asked, app: name, kind: 'rollback' }, (operation) =>
-        deployRelease(deps, operation, async (standing) => {
+      const baseRequest = askedBy(call, request, emit);
+      await operate(deps, { ...baseRequest, app: name, kind: 'rollback' }, (operation) =>
+        deployRelease(deps, operation, async (state) => {
           const { signal, dryRun } = operation;
-          const wanted = await wantPast(deps, request, { ...standing, app: name, signal });
-          const { commit } = findApp(standing.records, name).record;
-          if (!dryRun && commit !== undefined && commit !== wanted.commit)
+          const spec = await resolveRollbackSpec(deps, request, { ...state, app: name, signal });
+          const { commit } = findApp(state.records, name).record;
+          if (!dryRun && commit !== undefined && commit !== spec.commit)
             await passOver(deps.kv, name, commit, signal);
-          return wanted;
+          return spec;
         }),
       );
     });
   };
 }
 
-/** An earlier release where the app runs, with the images and the data that it had. */
-async function wantPast(
+/**
+ * Returns the spec that deploys an earlier release on the app's current nodes, with its images and
+ * data.
+ */
+async function resolveRollbackSpec(
   deps: Deps,
   request: RollbackRequest__Output,
   { app, records, live, signal }: AppState & { app: string; signal: AbortSignal },
@@ -74,9 +77,12 @@ async function wantPast(
   };
 }
 
-/** Only the data: a restore of just the snapshots that were kept with the release. */
-async function planData(deps: Deps, request: RollbackRequest__Output, found: Found): Promise<Plan> {
-  const { existing, live, signal } = found;
+/**
+ * Plans a rollback of the data only, which restores the snapshots that were retained with the
+ * release.
+ */
+async function planDataRollback(deps: Deps, request: RollbackRequest__Output, input: Found): Promise<Plan> {
+  const { existing, live, signal } = input;
   const { name, record } = existing;
   const target: PastRelease = findTarget(existing, await loadReleases(deps.kv, name, signal), request);
   const choices = choicesOf(target, record.volumes);
@@ -86,10 +92,10 @@ async function planData(deps: Deps, request: RollbackRequest__Output, found: Fou
     throw new CoveyError('refused', message, { hint });
   }
   const replaced = choices.map(({ volume }) => volume);
-  assertAlone(existing, replaced, found.records);
+  assertAlone(existing, replaced, input.records);
   const held = await deps.peer(record.master).Snapshots(heldOf(name, [target]), { signal });
   await assertHeld(deps, { existing, target, choices, held, live, signal });
-  const plan = planRestore({ ...found, choices, now: Date.now() });
+  const plan = planRestore({ ...input, choices, now: Date.now() });
   return {
     ...plan,
     operation: 'rollback',

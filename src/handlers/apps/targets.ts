@@ -5,8 +5,8 @@ import { volumeList } from '../../engine/planner/snapshot-choice.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
 /**
- * The node as a live member.
- * @throws CoveyError `invalid` for a name that nobody has, `refused` for a node that is not alive
+ * Returns the live member of that name.
+ * @throws CoveyError `invalid` for an unknown name, `refused` for a node that is not alive
  */
 export function liveMember(role: 'master' | 'slave', name: string, members: readonly Member[]): Member {
   const member = members.find((each) => each.name === name);
@@ -25,16 +25,21 @@ export function liveMember(role: 'master' | 'slave', name: string, members: read
 }
 
 /**
- * Where an app is to run: as it does, unless others are named. A takeover names its master.
- * @throws CoveyError `invalid` where that gives no master, or one node for both
+ * Returns the app's master and slave: the current ones, unless the request names others. A failover
+ * must name its master.
+ * @throws CoveyError `invalid` if there is no master, or if master and slave are the same node
  */
 export function placesOf(
-  { master: named, slave: other, fromReplica }: { master: string; slave: string; fromReplica: boolean },
+  {
+    master: requestedMaster,
+    slave: requestedSlave,
+    fromReplica,
+  }: { master: string; slave: string; fromReplica: boolean },
   existing: Existing | undefined,
 ): { master: string; slave: string } {
-  const stays = !named && !fromReplica ? existing?.record : undefined;
-  const master = stays?.master ?? named;
-  const slave = other || (stays?.slave ?? '');
+  const current = !requestedMaster && !fromReplica ? existing?.record : undefined;
+  const master = current?.master ?? requestedMaster;
+  const slave = requestedSlave || (current?.slave ?? '');
   if (!master)
     throw new CoveyError('invalid', 'No master was specified.', {
       hint: 'Choose the node that runs the app with `--master NODE`. Run `covey nodes` to list the nodes.',
@@ -46,7 +51,7 @@ export function placesOf(
   return { master, slave };
 }
 
-/** @throws CoveyError `refused` where nobody else can stand in for the app's master */
+/** @throws CoveyError `refused` if the app's master is down or unreachable */
 export function assertMasterAlive({ name, record }: Existing, live: readonly string[]): void {
   if (live.includes(record.master)) return;
   throw new CoveyError('refused', `${record.master}, the master of ${name}, is down or unreachable.`, {
@@ -54,7 +59,7 @@ export function assertMasterAlive({ name, record }: Existing, live: readonly str
   });
 }
 
-/** @throws CoveyError `refused` where the app's master can do its part by itself */
+/** @throws CoveyError `refused` if the app's master is alive */
 export function assertMasterLost({ name, record }: Existing, live: readonly string[]): void {
   if (!live.includes(record.master)) return;
   throw new CoveyError('refused', `${record.master}, the master of ${name}, is alive.`, {
@@ -63,8 +68,8 @@ export function assertMasterLost({ name, record }: Existing, live: readonly stri
 }
 
 /**
- * The old master has to be alive, or, for a takeover from the replica, not to be.
- * @throws CoveyError `refused`, or `not-found` for a takeover of an app that has no record
+ * Checks that the current master is alive or, for a failover, that it is not.
+ * @throws CoveyError `refused`, or `not-found` for a failover of an app that has no record
  */
 export function assertMaster(
   existing: Existing | undefined,
@@ -94,7 +99,8 @@ export function assertMaster(
 }
 
 /**
- * Without a replica of each volume that both releases have the app would start on nothing.
+ * Checks that the new master has a replica of each volume that both releases declare. Otherwise the
+ * app would start with empty volumes.
  * @throws CoveyError `refused`
  */
 export function assertReplicas(

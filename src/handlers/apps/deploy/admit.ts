@@ -63,8 +63,8 @@ export async function admitPlacement({ kv }: DeployDeps, deploy: SurveyedDeploy)
       ? spec.data.choices.filter(({ volume }) => record.volumes.includes(volume) && !ofBoth.includes(volume))
       : [];
   if (existing && course.isTakeover) {
-    const kept = existing.record.volumes.filter((volume) => record.volumes.includes(volume));
-    assertReplicas(existing, spec.master, kept, survey.replicas);
+    const retainedVolumes = existing.record.volumes.filter((volume) => record.volumes.includes(volume));
+    assertReplicas(existing, spec.master, retainedVolumes, survey.replicas);
   } else if (existing) {
     const used = volumes.filter((volume) => !choices.some((choice) => choice.volume === volume));
     assertNoVolumeLost(existing.record, used, (oldSurvey ?? survey).volumes);

@@ -15,8 +15,8 @@ export async function lookUpArchitecture(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   try {
-    const bounded = AbortSignal.any([signal, AbortSignal.timeout(LOOKUP_TIMEOUT_MS)]);
-    return (await peer(node).Hello({}, { signal: bounded })).architecture || undefined;
+    const deadline = AbortSignal.any([signal, AbortSignal.timeout(LOOKUP_TIMEOUT_MS)]);
+    return (await peer(node).Hello({}, { signal: deadline })).architecture || undefined;
   } catch {
     signal.throwIfAborted();
     return undefined;
@@ -46,23 +46,26 @@ export async function checkArchitectures(
   signal: AbortSignal,
 ): Promise<Problem[]> {
   const { master, slave } = record;
-  const further = furtherNodes(record);
-  const involved = new Set([master, slave, old?.master, ...further]);
-  const asked = live.filter((node) => involved.has(node));
-  if (asked.length < 2) return [];
+  const additional = furtherNodes(record);
+  const involved = new Set([master, slave, old?.master, ...additional]);
+  const liveInvolved = live.filter((node) => involved.has(node));
+  if (liveInvolved.length < 2) return [];
   // An unreachable slave does not block a deploy, and checks each image itself later.
   const lookUp = (node: string) => lookUpArchitecture(peer, node, signal);
-  const found = new Map(await Promise.all(asked.map(async (node) => [node, await lookUp(node)] as const)));
+  const architectures = new Map(
+    await Promise.all(liveInvolved.map(async (node) => [node, await lookUp(node)] as const)),
+  );
   const differs = (node: string) =>
-    Boolean(found.get(node) && found.get(master)) && found.get(node) !== found.get(master);
-  const named = (node: string) => `${node} (${found.get(node)})`;
+    Boolean(architectures.get(node) && architectures.get(master)) &&
+    architectures.get(node) !== architectures.get(master);
+  const describeNode = (node: string) => `${node} (${architectures.get(node)})`;
 
   const warnings: Problem[] = [];
   const warn = (fields: Pick<Problem, 'node' | 'subject' | 'message' | 'fix'>) =>
     warnings.push(createWarning('architecture-differs', fields));
   if (slave && differs(slave)) {
-    const message = `The slave ${named(slave)} cannot run the images of the master ${named(master)}.`;
-    const hint = `Choose a slave with the architecture ${found.get(master)}.`;
+    const message = `The slave ${describeNode(slave)} cannot run the images of the master ${describeNode(master)}.`;
+    const hint = `Choose a slave with the architecture ${architectures.get(master)}.`;
     const isExistingPair = [master, slave].every((node) => node === old?.master || node === old?.slave);
     if (!isExistingPair) throw new CoveyError('refused', message, { hint });
     warn({
@@ -76,14 +79,14 @@ export async function checkArchitectures(
     warn({
       node: master,
       subject: 'master',
-      message: `The app moves from ${named(old.master)} to ${named(master)}. Its images are built or pulled again, and may differ.`,
+      message: `The app moves from ${describeNode(old.master)} to ${describeNode(master)}. Its images are built or pulled again, and may differ.`,
       fix: 'Check that its data files are portable between these architectures.',
     });
   }
-  for (const node of further.filter(differs))
+  for (const node of additional.filter(differs))
     warn({
       node,
-      message: `${named(node)} cannot run the images of ${named(master)}, so it builds or pulls its own.`,
+      message: `${describeNode(node)} cannot run the images of ${describeNode(master)}, so it builds or pulls its own.`,
     });
   return warnings;
 }

@@ -38,7 +38,7 @@ export async function deployRelease(
   const { spec, fetch, viewer } = requested;
   const hint = sameCommitHint(existing?.record, spec);
   // Redact here, because errors are stored in the history, which outlives the other apps' records.
-  const sight = viewer && sightOf(viewer, [...records.readable, ...records.unreadable]);
+  const tenantView = viewer && sightOf(viewer, [...records.readable, ...records.unreadable]);
   let plan: Plan;
   let update: RecordUpdate;
   try {
@@ -49,11 +49,11 @@ export async function deployRelease(
     const placed = await admitPlacement(deps, await surveyMasters(admitted));
 
     const planned = await planRelease(deps, placed);
-    plan = sight ? redactWarnings(planned.plan, sight) : planned.plan;
+    plan = tenantView ? redactWarnings(planned.plan, tenantView) : planned.plan;
     update = recordUpdateFor(placed, planned);
   } catch (error) {
     await operation.forget(spec.master, 'fetch', fetch);
-    throw hint.explain(sight ? seenError(error, sight.text) : error);
+    throw hint.explain(tenantView ? seenError(error, tenantView.text) : error);
   }
 
   // Run the plan, which commits the update or is undone.

@@ -69,7 +69,8 @@ export async function inspectRelease(deps: DeployDeps, deploy: FetchedDeploy): P
     folder: fetch.folder,
     project: fetch.project,
     commit,
-    // A commit that has run is read by the rules of its time. Legacy records name no commit.
+    // A commit that has already run is validated by the rules of its time. Legacy records name no
+    // commit.
     isOld: spec.target !== undefined || (old !== undefined && (old.commit ?? commit) === commit),
     nodes: members.map(({ address }) => address),
     ...(old?.master === spec.master && { before: deployFolder(deps.deployRoot, app, old) }),
@@ -107,7 +108,7 @@ export async function surveyMasters(deploy: AdmittedDeploy): Promise<SurveyedDep
   const names = chosenNames(project, record);
   const survey = await lookAt(spec.master, {
     ...query,
-    // For the estimate of a move.
+    // The volume states are needed only to estimate the size of a move.
     states: oldSurvey !== undefined && operation.dryRun,
     names: { ...names, volumes: [...new Set([...names.volumes, ...volumes, ...(old?.volumes ?? [])])] },
     host: hostNeeds(deploy),

@@ -29,47 +29,60 @@ import { assertMaster, liveMember, placesOf } from '../targets.ts';
 import { deployRelease } from './deploy-release.ts';
 import { isNewest } from './newest.ts';
 
-/** Deploys an app: here or elsewhere, on its data or, where its master is lost, on replicas. */
+/**
+ * Handles `Deploy`, which deploys an app or moves it with its data. If the master is lost, it can
+ * fail over to the replicas instead.
+ */
 export function deploy(deps: Deps): StreamHandler<DeployRequest__Output, Progress> {
   return (request, call) =>
     streamed(async (emit) => {
-      const asked = askedBy(call, request, emit);
-      const live = await assertRequest(deps, request);
+      const baseRequest = askedBy(call, request, emit);
+      const live = await validateRequest(deps, request);
       const records = await loadRecords(deps.kv, call.signal);
       const identity = identityFor(call.caller.tenant, request, records);
       const { name: app } = identity;
       assertReadable(records, app);
       const assertNotRunning = createLostMasterCheck(deps, call.signal);
-      const wantFor = async (existing: Existing | undefined, alive: readonly string[]) => {
-        const places = placesOf(request, existing);
+      const resolveTarget = async (existing: Existing | undefined, alive: readonly string[]) => {
+        const placement = placesOf(request, existing);
         assertMaster(existing, alive, request);
         if (existing && request.fromReplica) await assertNotRunning(existing, alive);
         // A move or a drain also omits the slave, but only because the app has none.
         const declinesSlave = !request.slave && request.master === existing?.record.master;
-        return { ...places, declinesSlave, commit: request.sameCommit ? runningCommit(app, existing) : '' };
+        return {
+          ...placement,
+          declinesSlave,
+          commit: request.sameCommit ? runningCommit(app, existing) : '',
+        };
       };
-      // Looked at again under the lock; here it keeps a refused takeover from giving up anything.
-      await wantFor(
+      // This check is repeated under the lock. Running it here as well keeps a rejected failover
+      // from abandoning the undo of an earlier operation on the master.
+      await resolveTarget(
         records.readable.find(({ name }) => name === app),
         live,
       );
       const { update, fromReplica, newestImages: newest } = request;
-      // Who wants anything else besides gets it, also where no image is newer.
-      const isAlone = !request.master && !request.slave && !update && !fromReplica;
-      const isUpdate = newest && request.sameCommit && isAlone;
+      // A request for anything besides newer images is deployed even if no image is newer.
+      const hasNoOtherChange = !request.master && !request.slave && !update && !fromReplica;
+      const isUpdate = newest && request.sameCommit && hasNoOtherChange;
       const alongside = fromReplica ? ownersToo(app, records.readable) : [];
       const lost = { isMasterLost: fromReplica, isTakeover: fromReplica };
-      const about = { ...asked, app, kind: 'deploy', alongside, ...lost, isUpdate } as const;
-      await operate(deps, about, async (operation) => {
+      const operationRequest = { ...baseRequest, app, kind: 'deploy', alongside, ...lost, isUpdate } as const;
+      await operate(deps, operationRequest, async (operation) => {
         if (isUpdate && (await isNewest(deps, operation))) return;
-        await deployRelease(deps, operation, async ({ records: now, existing, live: alive }) => ({
+        await deployRelease(deps, operation, async ({ records: lockedRecords, existing, live: alive }) => ({
           identity,
           update,
           images: null,
           newest,
-          ...(await wantFor(existing, alive)),
+          ...(await resolveTarget(existing, alive)),
           trial: request.trial
-            ? trialFor(request.trial, { records: now, identity, existing, tenant: call.caller.tenant })
+            ? resolvePreview(request.trial, {
+                records: lockedRecords,
+                identity,
+                existing,
+                tenant: call.caller.tenant,
+              })
             : undefined,
           data: { from: fromReplica ? 'replicas' : 'volumes' },
         }));
@@ -77,27 +90,30 @@ export function deploy(deps: Deps): StreamHandler<DeployRequest__Output, Progres
     });
 }
 
-/** A tenant's app is a copy of none but his own. Errors: as `trialOf`, `not-found`. */
-function trialFor(
-  wanted: TrialRequest,
-  about: {
+/**
+ * Returns the settings of a preview. A tenant may only preview their own apps. Errors: `not-found`,
+ * and those of `describePreview`.
+ */
+function resolvePreview(
+  requested: TrialRequest,
+  options: {
     records: Records;
     identity: Identity;
     existing: Existing | undefined;
     tenant: Tenant | undefined;
   },
 ): Trial {
-  const { records, identity, existing, tenant } = about;
-  const source = findApp(records, wanted.of);
-  if (tenant && source.record.owner !== tenant.name) throw noApp(wanted.of);
+  const { records, identity, existing, tenant } = options;
+  const source = findApp(records, requested.of);
+  if (tenant && source.record.owner !== tenant.name) throw noApp(requested.of);
   const labels = records.readable.flatMap(({ record: { trial } }) =>
     trial?.of === source.name ? [trial.label] : [],
   );
-  return trialOf({ ...source, labels }, { ...identity, record: existing?.record }, wanted, Date.now());
+  return trialOf({ ...source, labels }, { ...identity, record: existing?.record }, requested, Date.now());
 }
 
-/** All that can be wrong before anybody is asked. Gives the names of the live nodes. */
-async function assertRequest(
+/** Validates the request before any node is contacted. Returns the names of the live nodes. */
+async function validateRequest(
   deps: Pick<Deps, 'members'>,
   { repo, branch, master, slave }: DeployRequest__Output,
 ): Promise<string[]> {
@@ -109,7 +125,10 @@ async function assertRequest(
   return liveNames(members);
 }
 
-/** @throws CoveyError `not-found` and `refused` where nobody knows which commit runs */
+/**
+ * Returns the commit that the app runs.
+ * @throws CoveyError `not-found` for a new app, `refused` if the record names no commit
+ */
 function runningCommit(app: string, existing: Existing | undefined): string {
   if (existing === undefined)
     throw new CoveyError('not-found', `There is no app ${app}, so it has no running commit.`, {
@@ -125,15 +144,15 @@ function runningCommit(app: string, existing: Existing | undefined): string {
   );
 }
 
-/** Who asked, in the history. */
-const BY = 'covey: automatic takeover';
+/** The caller that the history shows for an automatic failover. */
+const AUTOMATIC_FAILOVER_CALLER = 'covey: automatic takeover';
 
 /**
- * This node, the app's slave, takes over from its replicas, since the master is lost: a deploy from
- * the replica, of the release that it has in its folder. Before anything of the app starts here the
- * master's lease is taken from it, under the app's lock. There is no slave afterwards. The same
- * `requestId` again is the same takeover. Errors: `locked` while an operation works on the app,
- * `refused` where the master is not lost any more.
+ * Fails an app over to this node, its slave, after the master is lost. This is a deploy from the
+ * replicas, of the release that the slave already has. The master's lease is revoked under the
+ * app's lock before any container starts here. The app has no slave afterwards. Repeating a
+ * `requestId` repeats the same failover.
+ * Errors: `locked` during another operation on the app, `refused` if the master is no longer lost.
  */
 export async function takeOverByItself(
   deps: Deps,
@@ -147,12 +166,13 @@ export async function takeOverByItself(
   };
   const { readable } = await loadRecords(deps.kv, signal);
   const alongside = ownersToo(app, readable);
-  // On the master all is undone first: it may be back before its lease is taken, and run on it.
+  // `isMasterLost` is not set, so an earlier operation must first be fully undone on the master.
+  // The master may come back before its lease is revoked, and would then run on that state.
   const request = {
     app,
     requestId,
     kind: 'deploy',
-    by: BY,
+    by: AUTOMATIC_FAILOVER_CALLER,
     alongside,
     isTakeover: true,
     signal,

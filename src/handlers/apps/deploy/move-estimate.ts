@@ -7,7 +7,7 @@ import type { Expected } from '../../../engine/plan.ts';
 import type { Deps } from '../../deps.ts';
 import { lookAt } from '../look.ts';
 
-/** What a move would take, for who asks before it. */
+/** Estimates the bytes that a move sends and how long it holds requests, for a dry run. */
 export async function expectedOf(
   { kv }: Pick<Deps, 'kv'>,
   operation: Operation,
@@ -16,10 +16,11 @@ export async function expectedOf(
   const { app: name, signal } = operation;
   const volumes = old.volumes.filter((volume) => record.volumes.includes(volume));
   const { states = {} } = survey;
-  // A peer of an older version does not tell what it has, nor what is lacking.
+  // An older peer reports neither its volume states nor the number of missing bytes.
   const lacks = survey.states && Object.fromEntries(volumes.map((volume) => [volume, states[volume] ?? []]));
   const title = 'estimate the amount of data to send';
-  const found = lacks && (await lookAt(old.master, { operation, name, volumes, title, lacks }));
-  const history = await loadHistory(kv, name, signal).catch(() => undefined); // no plan fails for it
-  return { bytes: found?.lacking, hold: expectedHold(history ?? [], true) };
+  const sourceSurvey = lacks && (await lookAt(old.master, { operation, name, volumes, title, lacks }));
+  // The history only improves the estimate, so a failure to load it must not fail the plan.
+  const history = await loadHistory(kv, name, signal).catch(() => undefined);
+  return { bytes: sourceSurvey?.lacking, hold: expectedHold(history ?? [], true) };
 }

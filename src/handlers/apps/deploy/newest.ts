@@ -7,22 +7,23 @@ import { createWarning, warningProgress } from '../../../lib/warnings.ts';
 import type { Deps } from '../../deps.ts';
 import { queryImages } from '../../status/outdated.ts';
 
-/** For the registries of an app, in milliseconds: an update is about to pull from them. */
-const PATIENCE = 40_000;
+/** Timeout for querying an app's registries. It is long because the update needs them anyway. */
+const REGISTRY_TIMEOUT_MS = 40_000;
 
 /**
- * Whether an update would bring nothing: then it has said so, and is done. Errors: `unavailable`
- * where no registry says so, but some do not answer.
+ * Returns true if all of the app's images are up to date. In that case it has already reported this
+ * and the operation's outcome, so the caller has nothing left to do.
+ * Errors: `unavailable` if no registry has a newer image but some are unreachable.
  */
 export async function isNewest(
   { kv, peer }: Pick<Deps, 'kv' | 'peer'>,
   { app, requestId, emit, repeated, signal }: Operation,
 ): Promise<boolean> {
   const existing = await loadRecord(kv, app, signal);
-  // What it lacks is said where it is deployed.
+  // `deployRelease` handles a missing app and a repeated request.
   if (existing === undefined || existing.record.deploy_id === requestId) return false;
-  const asked = { app, now: true, withinMs: PATIENCE };
-  const images = await queryImages(peer, existing.record.master, asked, signal).catch((thrown: unknown) => {
+  const query = { app, now: true, withinMs: REGISTRY_TIMEOUT_MS };
+  const images = await queryImages(peer, existing.record.master, query, signal).catch((thrown: unknown) => {
     signal.throwIfAborted();
     const message = joinSentences([
       `Cannot check for newer images before pulling them: ${asCoveyError(thrown).message}`,
@@ -31,9 +32,9 @@ export async function isNewest(
     return [];
   });
   if (images.length === 0 || images.some(mayBeNewer)) return false;
-  const silent = images.filter(({ newest }) => newest === '');
-  if (silent.length > 0) {
-    const reasons = silent.map(({ image, error }) => `${image}: ${error}`);
+  const unchecked = images.filter(({ newest }) => newest === '');
+  if (unchecked.length > 0) {
+    const reasons = unchecked.map(({ image, error }) => `${image}: ${error}`);
     throw new CoveyError(
       'unavailable',
       joinSentences([`Cannot check whether ${app} has newer images.`, ...reasons]),
@@ -48,6 +49,6 @@ export async function isNewest(
   return true;
 }
 
-/** Also where it is not known what runs, or what that is built upon. */
+/** Also true if the running image, or the base image of a built one, is unknown. */
 const mayBeNewer = ({ outdated, image, newest, running }: AppImage): boolean =>
   outdated || image === '' || (newest !== '' && running === '');

@@ -7,17 +7,17 @@ import { takesOnAll } from '../../../app/tenant/takes.ts';
 import type { Existing } from '../../../cluster/records.ts';
 import type { Member } from '../../../consul/members.ts';
 
-/** What is to be known of the app from now on. Fields that we do not know are carried over. */
-export function nextRecord(about: {
+/** Returns the app's record after this deploy. Unknown fields of the old record are preserved. */
+export function nextRecord(input: {
   identity: Identity;
   master: Member;
-  /** Empty: none. */
+  /** Empty for no slave. */
   slave: string;
   release: Release;
   existing: Existing | undefined;
   deployId: string;
   members: readonly Member[];
-  /** The tenant whose app it is. */
+  /** The tenant who owns the app. */
   owner?: string | undefined;
   deployedBy?: AppRecord['deployed_by'];
   trial?: AppRecord['trial'];
@@ -25,16 +25,16 @@ export function nextRecord(about: {
   /** The operator has chosen to run the app without a slave. */
   declinesSlave?: boolean | undefined;
 }): AppRecord {
-  const { identity, master, slave, release, existing, deployId, members, owner, deployedBy, trial } = about;
+  const { identity, master, slave, release, existing, deployId, members, owner, deployedBy, trial } = input;
   const old = existing?.record;
-  const wasLost = Boolean(old?.slave_lost || (about.isTakeover && old?.slave));
+  const wasLost = Boolean(old?.slave_lost || (input.isTakeover && old?.slave));
   return {
     ...old,
     repo_url: identity.repoUrl,
     branch: identity.branch,
     master: master.name,
     slave: slave || null,
-    ...(wasLost && { slave_lost: !slave && !about.declinesSlave }),
+    ...(wasLost && { slave_lost: !slave && !input.declinesSlave }),
     ip: master.address,
     deploy_id: deployId,
     previous_deploy_id: existing?.record.deploy_id ?? null,
@@ -48,7 +48,7 @@ export function nextRecord(about: {
     schedules: schedulesOf(release.volumes),
     takeover: release.takeover ?? null,
     ...((release.cron || existing?.record.cron) && { cron: release.cron ?? null }),
-    ...byItself(release, existing?.record),
+    ...automationFields(release, existing?.record),
     ...(deployedBy && { deployed_by: deployedBy }),
     ...(trial && { trial }),
     ...((release.backup || existing?.record.backup) && { backup: release.backup ?? null }),
@@ -63,15 +63,17 @@ export function nextRecord(about: {
   };
 }
 
-/** Only where there is or was anything: most apps say nothing of it. */
-function byItself({ update, follow }: Release, before: AppRecord | undefined): Partial<AppRecord> {
+/**
+ * Returns the fields `update` and `follow`, each only if it is or was set. Most apps use neither.
+ */
+function automationFields({ update, follow }: Release, before: AppRecord | undefined): Partial<AppRecord> {
   return {
     ...((update || before?.update) && { update: update ?? null }),
     ...((follow || before?.follow) && { follow: follow ?? null }),
   };
 }
 
-/** With what those of its services take that run on further nodes too. */
+/** Returns the release with the resources of its services on additional nodes added to `takes`. */
 export function takingOnAll(release: Release, master: string, members: readonly Member[]): Release {
   const { takes, takesBeside, balanced } = release;
   if (!takes) return release;
@@ -79,8 +81,10 @@ export function takingOnAll(release: Release, master: string, members: readonly 
   return { ...release, takes: takesOnAll(takes, takesBeside, nodes - 1) };
 }
 
-/** Null where it asks for none. */
+/** Returns the secrets that the release requires, or null if there are none. */
 function secretsOf({ host }: Release): AppRecord['secrets'] {
-  const asked = (host?.external ?? []).flatMap(({ kind, ...secret }) => (kind === 'secret' ? [secret] : []));
-  return asked.length === 0 ? null : asked;
+  const required = (host?.external ?? []).flatMap(({ kind, ...secret }) =>
+    kind === 'secret' ? [secret] : [],
+  );
+  return required.length === 0 ? null : required;
 }

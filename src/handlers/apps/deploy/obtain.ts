@@ -21,85 +21,92 @@ export interface Obtain {
   peer: PeerClients;
   /** The node that needs the release. */
   master: string;
-  /** The other live nodes, as they are asked; doubles and the master are passed over. */
+  /** The other live nodes, in the order to try them. Duplicates and the master are skipped. */
   others: readonly string[];
-  /** From a release that ran, where `ran` is of the same commit, else from git. */
+  /**
+   * The fetch action. It copies the release in `ran` if that has the same commit, else uses git.
+   */
   fetch: Fetch;
-  /** The release that ran will do where nobody reaches git: a takeover must not depend on it. */
+  /** Use the release in `fetch.ran` if no node can reach git. A failover must not depend on git. */
   orRan: boolean;
 }
 
-/** `takenFrom`: the node that had the release; undefined: it is made anew. */
+/** `takenFrom` is the node that had the release, or undefined if it is a fresh checkout. */
 export type Obtained = z.output<typeof fetchResult>;
 
-/** A node that does not reach the repository, and why. */
-interface Refusal {
+/** A node that cannot reach the repository, with its error. */
+interface FetchFailure {
   node: string;
   error: CoveyError;
 }
 
 /**
- * Obtains the release on its master: from a node that has it, from git, or from the first other
- * node that reaches git, which keeps nothing. Errors: those of a fetch; `unavailable` with every
- * node and its reason if none reaches the repository.
+ * Fetches the release onto its master: from a node that has it, from git, or through the first
+ * other node that can reach git. That node deletes its copy afterwards.
+ * Errors: those of the `fetch` step; `unavailable`, with the reason of each node, if no node can
+ * reach the repository.
  */
 export async function obtain(input: Obtain): Promise<Obtained> {
   const { operation, peer, master, fetch } = input;
-  const refusals: Refusal[] = [];
+  const failures: FetchFailure[] = [];
   const title = `fetch ${fetch.commit === '' ? `branch ${fetch.branch}` : `commit ${short(fetch.commit)}`}`;
-  const fetched = async (node: string) => {
+  const tryFetch = async (node: string) => {
     try {
-      const found = fetchResult.parse(await operation.prepare(node, title, fetch));
-      if (fetch.bounds && !found.isBounded && !fetch.bounds.ran.includes(found.commit)) throw tooOld(node);
-      return found;
+      const result = fetchResult.parse(await operation.prepare(node, title, fetch));
+      if (fetch.bounds && !result.isBounded && !fetch.bounds.ran.includes(result.commit)) throw tooOld(node);
+      return result;
     } catch (thrown) {
       const error = asCoveyError(thrown);
-      // Anything else is the same from everywhere: no such branch, say.
+      // Any other error, such as a missing branch, would be the same on every node.
       if (error.code !== 'unavailable') throw error;
-      refusals.push({ node, error });
+      failures.push({ node, error });
       return undefined;
     }
   };
 
   const warnUnreachable = (effect: string) => {
-    const message = joinSentences([effect, refusals[0]?.error.message ?? '']);
+    const message = joinSentences([effect, failures[0]?.error.message ?? '']);
     const warning = createWarning('repository-unreachable', { node: master, message });
     operation.emit(warningProgress(operation.app, warning));
   };
 
-  const own = await fetched(master);
-  if (own !== undefined) return own;
-  // If it is the master's peer that does not answer, nobody can help it.
+  const masterResult = await tryFetch(master);
+  if (masterResult !== undefined) return masterResult;
+  // If the master's peer itself is unreachable, trying other nodes is pointless.
   await peer(master).Hello({}, { signal: operation.signal });
   for (const node of new Set(input.others)) {
     if (node === master) continue;
     try {
-      const found = await fetched(node);
-      if (found === undefined) continue;
+      const result = await tryFetch(node);
+      if (result === undefined) continue;
       warnUnreachable(`${master} cannot reach the repository, so it gets the release from ${node}.`);
-      const { commit } = found;
-      const taking = { ...fetch, commit, from: node };
-      await operation.prepare(master, `fetch commit ${short(commit)} from ${node}`, taking);
-      return found;
+      const { commit } = result;
+      const copyAction = { ...fetch, commit, from: node };
+      await operation.prepare(master, `fetch commit ${short(commit)} from ${node}`, copyAction);
+      return result;
     } finally {
-      // Also where it failed: a fetch that was cut off from us may have ended well there.
+      // Also clean up after a failure: the fetch may have succeeded there after the connection was
+      // lost.
       await operation.forget(node, title, fetch);
     }
   }
-  if (!input.orRan || !fetch.ran) throw unreached(refusals);
+  if (!input.orRan || !fetch.ran) throw repositoryUnreachableError(failures);
   warnUnreachable(
     `No live node can reach the repository, so ${master} runs the release that it already has.`,
   );
   const { commit, release } = fetch.ran;
-  const taking = { ...fetch, commit, from: master, release };
-  await operation.prepare(master, `use the local copy of commit ${short(commit)}`, taking);
+  const copyAction = { ...fetch, commit, from: master, release };
+  await operation.prepare(master, `use the local copy of commit ${short(commit)}`, copyAction);
   return { commit, takenFrom: master };
 }
 
-/** The last release of a commit, and the live nodes that may have it, the nearest first. */
+/**
+ * Returns the latest release of a commit and the live nodes that may have it, nearest first.
+ * Returns undefined if the app has no release of that commit.
+ */
 export function ranBefore(
   root: string,
-  about: {
+  options: {
     existing: Existing | undefined;
     releases: readonly PastRelease[];
     commit: string | undefined;
@@ -107,7 +114,7 @@ export function ranBefore(
     live: readonly string[];
   },
 ): Fetch['ran'] {
-  const { existing, releases, commit, master, live } = about;
+  const { existing, releases, commit, master, live } = options;
   if (!existing || !commit) return undefined;
   const { name, record } = existing;
   const found = [...releases.map((past) => past.record), record].findLast((each) => each.commit === commit);
@@ -117,7 +124,7 @@ export function ranBefore(
   return { commit, release, nodes: [...nodes].filter((node) => live.includes(node)) };
 }
 
-/** The live nodes, those first that are most likely to reach the repository. */
+/** Returns the live nodes, starting with those that are most likely to reach the repository. */
 export function askedInOrder(
   coordinator: string,
   existing: Existing | undefined,
@@ -128,12 +135,12 @@ export function askedInOrder(
   return [...new Set([...first, ...live])];
 }
 
-/** One error of all; what several nodes say in the same words stands there once. */
-function unreached(refusals: readonly Refusal[]): CoveyError {
-  const [first] = refusals;
-  if (first && refusals.length === 1) return first.error;
-  const nodesBy = Map.groupBy(refusals, ({ error }) => error.message);
-  const reasons = [...nodesBy].map(
+/** Combines the failures into one error. Nodes with the same message are listed together. */
+function repositoryUnreachableError(failures: readonly FetchFailure[]): CoveyError {
+  const [first] = failures;
+  if (first && failures.length === 1) return first.error;
+  const failuresByMessage = Map.groupBy(failures, ({ error }) => error.message);
+  const reasons = [...failuresByMessage].map(
     ([message, all]) => `${all.map(({ node }) => node).join(', ')}: ${message}`,
   );
   return new CoveyError('unavailable', `No live node can reach the repository. ${reasons.join('\n')}`, {

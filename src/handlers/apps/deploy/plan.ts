@@ -68,7 +68,7 @@ export async function planRelease(deps: DeployDeps, deploy: PlacedDeploy): Promi
 }
 
 /** Returns the plan with other owners' apps hidden in its warnings. */
-export function redactWarnings(plan: Plan, sight: Sight): Plan {
+export function redactWarnings(plan: Plan, tenantView: Sight): Plan {
   return {
     ...plan,
     // Kind, reason and severity are fixed values, even if another app has a volume of that name.
@@ -76,7 +76,7 @@ export function redactWarnings(plan: Plan, sight: Sight): Plan {
       kind,
       reason,
       severity,
-      ...withTexts(texts, sight.text),
+      ...withTexts(texts, tenantView.text),
     })),
   };
 }

@@ -41,7 +41,7 @@ it('a status that the git server rejects is not sent again, and the reason is st
   expect((await app.kept()).reportError).toBe('it answers 403');
 });
 
-/** Leaves a new commit pending, as a peer does that stops during the deploy. */
+/** Leaves a new commit pending, like a peer that stops during the deploy. */
 async function interruptedDeploy(): Promise<string> {
   const commit = await app.push('interrupted');
   const stopping = new AbortController();
@@ -53,11 +53,11 @@ async function interruptedDeploy(): Promise<string> {
 }
 
 it('a pending commit is canceled when a newer one is deployed', async () => {
-  const overtaken = await interruptedDeploy();
+  const superseded = await interruptedDeploy();
   const newer = await app.push('newer');
   await app.look();
   await app.look();
-  expect(statesOf(overtaken)).toEqual(['pending', 'canceled']);
+  expect(statesOf(superseded)).toEqual(['pending', 'canceled']);
   expect(statesOf(newer)).toEqual(['pending', 'success']);
 });
 

@@ -21,10 +21,10 @@ beforeEach(async () => {
   await app.deploy();
 });
 
-const isDeployed = async (commit: string) => expect((await app.record()).commit).toBe(commit);
+const expectDeployed = async (commit: string) => expect((await app.record()).commit).toBe(commit);
 
-it('a newer commit is deployed where the app is, and no other', async () => {
-  expect(await app.look()).toBeUndefined(); // it does not follow yet
+it("deploys only the newest commit, on the app's current nodes, until automatic deploys are disabled", async () => {
+  expect(await app.look()).toBeUndefined(); // automatic deploys are still off
   expect(await app.follow()).toMatchObject({ app: name, branch: 'master', url: '', secret: '' });
   expect(await app.look()).toBe('done');
   await app.push('second');
@@ -42,7 +42,7 @@ it('a newer commit is deployed where the app is, and no other', async () => {
   expect(await app.look()).toBeUndefined();
 });
 
-it('by the clock the master waits for who works on the app, then deploys the newest of several', async () => {
+it("the scheduled job waits for the app's lock, and then deploys the newest of several commits", async () => {
   const view = createWatched(await app.view());
   const stopping = new AbortController();
   const logger = createLogger({ level: 'silent' });
@@ -64,31 +64,31 @@ it('by the clock the master waits for who works on the app, then deploys the new
   expect(await app.history()).toEqual(['deploy by alice: done', 'deploy by alice (follow): done']);
 });
 
-it('a commit that does not come up is undone, told, and left until there is a newer one', async () => {
+it('a commit that fails to start is undone, reported and skipped until there is a newer one', async () => {
   const { commit: good = '' } = await app.record();
   await app.follow();
   const bad = await app.push('bad');
   app.app.world.fails = 'start@n1';
   expect(await app.look()).toBe('done');
-  await isDeployed(good);
+  await expectDeployed(good);
   const why = expect.stringContaining('web exited with 3');
   expect(await app.kept()).toMatchObject({ waiting: { commit: bad, failed: true, why }, passed: [bad] });
   expect(app.told.at(-1)).toEqual([bad, 'failure', why]);
-  const tried = await app.history();
-  expect(tried.at(-1)).toBe('deploy by alice (follow): failed');
+  const history = await app.history();
+  expect(history.at(-1)).toBe('deploy by alice (follow): failed');
   expect(await app.look()).toBe('done');
-  expect(await app.history()).toEqual(tried);
+  expect(await app.history()).toEqual(history);
   expect(await app.kept()).toMatchObject({ waiting: { commit: bad, failed: true } });
 
   app.app.world.fails = '';
-  const mended = await app.push('mended');
+  const fixed = await app.push('mended');
   expect(await app.look()).toBe('done');
-  await isDeployed(mended);
+  await expectDeployed(fixed);
   const now = await app.kept();
   expect([now.waiting, now.passed]).toEqual([undefined, []]);
 });
 
-it('a commit that somebody deploys by hand after it has failed is no problem any more', async () => {
+it('clears the failure of a commit once it is deployed manually', async () => {
   await app.follow();
   const commit = await app.push('second');
   app.app.world.fails = 'start@n1';
@@ -96,41 +96,41 @@ it('a commit that somebody deploys by hand after it has failed is no problem any
   app.app.world.fails = '';
   await app.deploy();
   await app.look();
-  await isDeployed(commit);
+  await expectDeployed(commit);
   expect((await app.kept()).waiting).toBeUndefined();
 });
 
-it('a commit that somebody has deployed in vain is not tried by itself', async () => {
+it('does not automatically retry a commit whose manual deploy has failed', async () => {
   await app.follow();
   const commit = await app.push('second');
   app.app.world.fails = 'start@n1';
   await expect(app.deploy()).rejects.toThrow('web exited with 3');
-  const tried = await app.history();
+  const history = await app.history();
   await app.look();
-  expect(await app.history()).toEqual(tried);
+  expect(await app.history()).toEqual(history);
   expect((await app.kept()).waiting).toMatchObject({ commit, failed: true });
 });
 
-it('a history that can not be read is in the way of no deploy', async () => {
+it('an unreadable history does not block an automatic deploy', async () => {
   await app.follow();
   const commit = await app.push('second');
   await kv.put(`covey/history/${name}`, 'x');
   await app.look();
-  await isDeployed(commit);
+  await expectDeployed(commit);
 });
 
-it('who goes back to an earlier release has it until there is a new commit', async () => {
+it('a rollback stays in place until there is a new commit', async () => {
   await app.follow();
   const { commit: first = '' } = await app.record();
   const second = await app.push('second');
   await app.look();
-  await isDeployed(second);
+  await expectDeployed(second);
   const request = { app: name, to: '', from: '', requestId: '', codeOnly: false, dataOnly: false };
-  const back = { ...request, wait: false, planOnly: false } as RollbackRequest__Output;
-  await Array.fromAsync(rollback(app.app.deps)(back, call));
-  await isDeployed(first);
+  const rollbackRequest = { ...request, wait: false, planOnly: false } as RollbackRequest__Output;
+  await Array.fromAsync(rollback(app.app.deps)(rollbackRequest, call));
+  await expectDeployed(first);
   await app.look();
-  await isDeployed(first);
+  await expectDeployed(first);
   expect((await app.kept()).waiting).toEqual({
     commit: second,
     failed: false,
@@ -138,15 +138,15 @@ it('who goes back to an earlier release has it until there is a new commit', asy
   });
   const third = await app.push('third');
   await app.look();
-  await isDeployed(third);
+  await expectDeployed(third);
 });
 
-/** From an hour ago to the next one. */
+/** A time range from one hour ago to one hour from now. */
 const now = [-1, 1]
   .map((hours) => new Date(Date.now() + hours * 3_600_000).toISOString().slice(11, 16))
   .join('-');
 
-describe('an app is left alone', () => {
+describe('an automatic deploy', () => {
   it.each([
     {
       why: 'the app is in maintenance',
@@ -163,34 +163,34 @@ describe('an app is left alone', () => {
       begin: () => app.follow({ notBetween: now }),
       end: () => app.follow({ notBetween: 'none' }),
     },
-  ])('as long as $why', async ({ why, begin, end }) => {
+  ])('waits as long as $why', async ({ why, begin, end }) => {
     await app.follow();
     const { commit: first = '' } = await app.record();
     const second = await app.push('second');
     await begin();
     await app.look();
-    await isDeployed(first);
+    await expectDeployed(first);
     expect((await app.kept()).waiting).toEqual({ commit: second, failed: false, why });
     await end();
     await app.look();
-    await isDeployed(second);
+    await expectDeployed(second);
     expect((await app.kept()).waiting).toBeUndefined();
   });
 });
 
-it('git that does not answer is told once it has not for a while, and not when it does again', async () => {
+it('reports a failing branch check after three attempts, and clears it on success', async () => {
   await app.follow();
   await app.git('branch', '-m', 'master', 'main');
-  for (const isTold of [false, false, true]) {
+  for (const isReported of [false, false, true]) {
     await expect(app.look()).rejects.toMatchObject({ code: 'not-found' });
-    expect((await app.kept()).waiting?.failed ?? false).toBe(isTold);
+    expect((await app.kept()).waiting?.failed ?? false).toBe(isReported);
   }
   await app.git('branch', '-m', 'main', 'master');
   await app.look();
   expect((await app.kept()).waiting).toBeUndefined();
 });
 
-it('what a tenant has followed is judged by the rights that he has by then', async () => {
+it("an automatic deploy for a tenant uses the tenant's current permissions", async () => {
   const first = await app.record();
   await kv.put(`app/${name}`, JSON.stringify({ ...first, owner: 'anna' }));
   await app.follow({}, { name: 'anna (token 1)', user: 'anna', role: 'tenant' });
@@ -203,5 +203,5 @@ it('what a tenant has followed is judged by the rights that he has by then', asy
   await app.look();
   const why = expect.stringContaining('anna may not deploy from');
   expect((await app.kept()).waiting).toEqual({ commit, failed: true, why });
-  await isDeployed(first.commit ?? '');
+  await expectDeployed(first.commit ?? '');
 });

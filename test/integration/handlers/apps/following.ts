@@ -28,12 +28,13 @@ import { call, cluster, name, REPO } from './rollback-cluster.ts';
 
 const tenant = { role: 'tenant', limits: { repositories: ['git.example.com/*'] } };
 
-/** A web server that Docker starts again when it ends. */
+/** A running web container that Docker restarts when it exits. */
 export const web = { state: 'running', exitCode: 0, oneOff: false, restartable: true, alwaysRestarted: true };
 
 /**
- * The app of `cluster` with a real repository, which its master n1 asks through git. `look` is what
- * is due there by the clock.
+ * Sets up the app of `cluster` with a real git repository, which its master n1 polls. In the
+ * result, `look` runs one scheduled poll, `kept` returns the stored follow state, and `told`
+ * collects the commit statuses sent to the git server.
  */
 export async function followedApp() {
   for (const key of ['app/', 'covey/', MAINTENANCE_PREFIX])
@@ -71,7 +72,7 @@ export async function followedApp() {
     logger,
     git: makeGit({ allowFile: true, env: { GIT_CONFIG_GLOBAL: config } }),
     engine: { containers: async () => containers as unknown as Container[] },
-    recognise: (shown) => recognise(readPeople({ users, tokens: {} }), shown, Date.now()),
+    recognise: (credentials) => recognise(readPeople({ users, tokens: {} }), credentials, Date.now()),
     deploy: Cluster.Deploy,
     tellServer: async (_, { commit, state, text }) => {
       told.push([commit, state, text]);
@@ -100,7 +101,7 @@ export async function followedApp() {
     record,
     kept,
     follows,
-    /** A new commit, which a node that fetches gets from then on. */
+    /** Creates a commit, which nodes get from then on when they fetch the branch. */
     push: async (text: string) => {
       await appendFile(path.join(folder, 'file'), `${text}\n`);
       await git('add', '--all');
@@ -110,7 +111,7 @@ export async function followedApp() {
     },
     deploy: (caller = call.caller as Parameters<Handlers['Cluster']['Deploy']>[1]['caller']) => {
       const request = { repo: REPO, branch: 'master', master: 'n1', slave: 'n2', requestId: '' };
-      const how = {
+      const flags = {
         update: false,
         wait: false,
         planOnly: false,
@@ -119,9 +120,9 @@ export async function followedApp() {
         newestImages: false,
         trial: null,
       };
-      return Array.fromAsync(Cluster.Deploy({ ...request, ...how }, { ...call, caller }));
+      return Array.fromAsync(Cluster.Deploy({ ...request, ...flags }, { ...call, caller }));
     },
-    follow: async (more: Partial<FollowRequest__Output> = {}, caller = call.caller as object) => {
+    follow: async (overrides: Partial<FollowRequest__Output> = {}, caller = call.caller as object) => {
       const request = {
         app: name,
         off: false,
@@ -132,10 +133,10 @@ export async function followedApp() {
         trials: '',
         report: '',
         reportOtherHost: false,
-        ...more,
+        ...overrides,
       };
-      const asked = { ...call, caller: caller as typeof call.caller };
-      const reply = await follow({ ...app.deps, port: 7700 })(request, asked);
+      const context = { ...call, caller: caller as typeof call.caller };
+      const reply = await follow({ ...app.deps, port: 7700 })(request, context);
       const { asked: since = 0 } = request.off ? {} : await kept();
       for await (const all of follows.changes(call.signal)) if ((all.get(name)?.asked ?? 0) === since) break;
       return reply;
@@ -144,7 +145,7 @@ export async function followedApp() {
       const [job] = await kind.jobs(await view());
       return await job?.run(call.signal);
     },
-    /** What was done to the app, and how it ended. */
+    /** Returns the app's operations with their outcomes. */
     history: async () => {
       const key = `${OPERATIONS_PREFIX}${name}`;
       const all = parseOperations(key, (await kv.get(key))?.value ?? '');

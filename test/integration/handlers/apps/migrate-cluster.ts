@@ -32,17 +32,22 @@ export const row = (store: Store, volume: string) =>
 export const kept = (store: Store, name: string) =>
   readFile(path.join(store.snapshotPath(name), 'row'), 'utf8');
 
-/** An app by its name, as a request has it. */
+/** Returns a request's reference to an app by name. */
 export const name = (app: string) => ({ name: app, repo: '', branch: '' });
 
-const ended = { foreign: [], maintenance: undefined, journal: undefined, locks: [undefined, undefined] };
-/** What both apps have, with nothing left of an operation. */
-export const before = { ...ended, prod: ['prod', 'prod'], qualif: ['qualif', 'qualif'] };
+const noLeftovers = {
+  foreign: [],
+  maintenance: undefined,
+  journal: undefined,
+  locks: [undefined, undefined],
+};
+/** The data of both apps before a migration, with no leftovers of an operation. */
+export const before = { ...noLeftovers, prod: ['prod', 'prod'], qualif: ['qualif', 'qualif'] };
 export const after = { ...before, qualif: ['prod', 'qualif'] };
 
 /**
- * Stores of n1 (master of prod), n2 (master of qualif) and n4 (slave of qualif); each volume says
- * whose it is.
+ * Creates the volume stores of n1 (master of prod), n2 (master of qualif) and n4 (slave of qualif).
+ * Each volume contains the name of its app. `said` returns the arguments that the scripts received.
  */
 export async function stage(kv: Kv, disk: string, folder: string) {
   const root = path.join(disk, folder);
@@ -80,27 +85,27 @@ export async function stage(kv: Kv, disk: string, folder: string) {
 type Stage = Awaited<ReturnType<typeof stage>>;
 
 interface Options {
-  /** The point at which the coordinator dies. */
+  /** The fault point at which the coordinator dies. */
   dies?: string;
-  /** Step that fails when it has been done. */
+  /** The step that fails after it has run. */
   fails?: string;
   dead?: string[];
-  /** Done at each point. */
+  /** Called at each fault point. */
   meanwhile?: (point: string) => Promise<void>;
 }
 
-/** What `docker compose config` says of both apps; only qualif keeps its config to itself. */
+/** Returns the output of `docker compose config`. Only qualif marks `config` as nonmigrable. */
 function composeConfig(project: string) {
   if (!project.startsWith('shop')) return { services: { web: {} } };
   const driver = 'ours';
   const label = { 'com.github.mlfmonde.cluster.nonmigrable': 'TRUE' };
   const labels = project.includes('qualif') ? label : {};
-  // What runs may be older than the rule that refuses this.
+  // Current rules reject this URL, but a running release may predate them.
   const web = { environment: { CONSUL_CHECK_URLS: 'http://127.0.0.1:8500/' } };
   return { services: { web }, volumes: { data: { driver }, config: { driver, labels } } };
 }
 
-/** A cluster over real stores and a real Consul, of which n3 coordinates, and dies where told. */
+/** Creates a cluster with real volume stores and a real Consul. n3 is the coordinator. */
 export function cluster(consul: TestConsul, kv: Kv, { of, deployRoot }: Stage, options: Options = {}) {
   const { dies = '', fails = '', dead = [], meanwhile = async () => {} } = options;
   const states = new Map([
@@ -148,7 +153,7 @@ export function cluster(consul: TestConsul, kv: Kv, { of, deployRoot }: Stage, o
       return { snapshot: name, bytes: 1 };
     };
     const isPinned = () => false;
-    const given = {
+    const fakes = {
       engine,
       compose,
       store: of(node),
@@ -157,14 +162,14 @@ export function cluster(consul: TestConsul, kv: Kv, { of, deployRoot }: Stage, o
       health: { timeout: 1_000, steady: 2_000 },
     };
     return actionsWith({
-      ...given,
+      ...fakes,
       cutover: { hold: 30_000 },
       driver: 'ours',
       dockerConfig: '',
     } as unknown as StepFakes);
   };
   const performer = ({ app, fence }: { app: string; fence: number }): Performer => {
-    const how = (signal: AbortSignal) => ({
+    const actionOptions = (signal: AbortSignal) => ({
       signal,
       report: () => undefined,
       mandate: { app, fence, operation: 'o' },
@@ -172,7 +177,7 @@ export function cluster(consul: TestConsul, kv: Kv, { of, deployRoot }: Stage, o
     return {
       run: async ({ id, node, action }, { signal }) => {
         did.push(`${id} under ${app}`);
-        const result = await actionsOf(node).run(action, how(signal));
+        const result = await actionsOf(node).run(action, actionOptions(signal));
         if (id === fails) throw new CoveyError('failed', 'web exited with 3');
         return result;
       },
@@ -180,7 +185,7 @@ export function cluster(consul: TestConsul, kv: Kv, { of, deployRoot }: Stage, o
         coordinator.assertAlive();
         if (dead.includes(node)) throw new CoveyError('unavailable', `${node} is dead`);
         did.push(`undo ${id}`);
-        await actionsOf(node).undo(action, result, how(signal));
+        await actionsOf(node).undo(action, result, actionOptions(signal));
       },
     };
   };
@@ -203,18 +208,24 @@ export function cluster(consul: TestConsul, kv: Kv, { of, deployRoot }: Stage, o
       },
     },
   } as unknown as Deps;
-  const asked = { source: name(PROD), target: name(QUALIF), noUpdate: false, wait: false, planOnly: false };
+  const defaults = {
+    source: name(PROD),
+    target: name(QUALIF),
+    noUpdate: false,
+    wait: false,
+    planOnly: false,
+  };
   return {
     did,
     states,
-    migrate: (more: Partial<MigrateRequest__Output> = {}) =>
-      Array.fromAsync(migrate(deps)({ ...asked, requestId: '', ...more }, call)),
-    /** Another peer ends what was left; or a takeover does so before it begins. */
+    migrate: (overrides: Partial<MigrateRequest__Output> = {}) =>
+      Array.fromAsync(migrate(deps)({ ...defaults, requestId: '', ...overrides }, call)),
+    /** Recovers the interrupted operation, as another peer or the start of a failover would. */
     recover: async ({ isMasterLost = false } = {}) => {
       coordinator.life.dead = false;
       const kind = isMasterLost ? 'deploy' : 'recover';
-      const quietly = { by: 'n3', emit: () => undefined, signal: call.signal };
-      const request = { app: QUALIF, kind, requestId: 'next', isMasterLost, ...quietly } as const;
+      const background = { by: 'n3', emit: () => undefined, signal: call.signal };
+      const request = { app: QUALIF, kind, requestId: 'next', isMasterLost, ...background } as const;
       await operate(deps, request, async () => undefined);
     },
   };

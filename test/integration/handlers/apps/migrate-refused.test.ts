@@ -7,73 +7,77 @@ import { cluster, data, MAINTENANCE, name, PROD, QUALIF, row, stage } from './mi
 
 useConsul();
 useDisk();
-let on: Awaited<ReturnType<typeof stage>>;
+let staged: Awaited<ReturnType<typeof stage>>;
 let count = 0;
 beforeEach(async () => {
-  on = await stage(kv, disk.path, `stage${++count}`);
+  staged = await stage(kv, disk.path, `stage${++count}`);
 });
 
-const made = (options?: Parameters<typeof cluster>[3]) => cluster(consul, kv, on, options);
+const createCluster = (options?: Parameters<typeof cluster>[3]) => cluster(consul, kv, staged, options);
 
-/** Both apps have what they had, and nobody is in maintenance. */
+/** Asserts that the data of both apps is unchanged and that the target is not in maintenance. */
 async function expectUntouched(): Promise<void> {
-  expect(await row(on.of('n1'), data.prod)).toBe('prod');
-  expect(await row(on.of('n2'), data.qualif)).toBe('qualif');
+  expect(await row(staged.of('n1'), data.prod)).toBe('prod');
+  expect(await row(staged.of('n2'), data.qualif)).toBe('qualif');
   expect(await kv.get(MAINTENANCE)).toBeUndefined();
 }
 
-describe('a migrate is refused', () => {
-  const nobody = name('');
+describe('a migration is rejected', () => {
+  const emptyRef = name('');
 
   it.each<[string, Partial<MigrateRequest__Output>, object]>([
-    ['without a source', { source: nobody }, { code: 'invalid', message: 'No source app was specified.' }],
+    ['without a source', { source: emptyRef }, { code: 'invalid', message: 'No source app was specified.' }],
     ['without a target', { target: null }, { code: 'invalid', message: 'No target app was specified.' }],
     [
-      'to itself',
-      { target: { ...nobody, branch: 'prod' } },
+      'if the source is the target',
+      { target: { ...emptyRef, branch: 'prod' } },
       { code: 'invalid', message: `${PROD} is both the source and the target.` },
     ],
-    ['from none', { source: name('none') }, { code: 'not-found', message: 'There is no app none.' }],
-    ['to none', { target: { ...nobody, branch: 'x' } }, { code: 'not-found' }],
+    [
+      'from an unknown app',
+      { source: name('none') },
+      { code: 'not-found', message: 'There is no app none.' },
+    ],
+    ['to an unknown app', { target: { ...emptyRef, branch: 'x' } }, { code: 'not-found' }],
   ])('%s', async (_, request, error) => {
-    await expect(made().migrate(request)).rejects.toMatchObject(error);
+    await expect(createCluster().migrate(request)).rejects.toMatchObject(error);
     await expectUntouched();
   });
 
   it.each([
     ['n1', PROD],
     ['n2', QUALIF],
-  ])('while %s is dead, the master of %s', async (node, app) => {
-    await expect(made({ dead: [node] }).migrate()).rejects.toMatchObject({
+  ])('while %s, the master of %s, is dead', async (node, app) => {
+    await expect(createCluster({ dead: [node] }).migrate()).rejects.toMatchObject({
       code: 'refused',
       message: `${node}, the master of ${app}, is down or unreachable.`,
     });
   });
 
-  it('where there is nothing to take, or what is there is lost', async () => {
-    await on.of('n1').remove(data.prod);
-    await expect(made().migrate()).rejects.toMatchObject({
+  it('if the source has lost its volume or has no volume in common with the target', async () => {
+    await staged.of('n1').remove(data.prod);
+    await expect(createCluster().migrate()).rejects.toMatchObject({
       code: 'refused',
       message: `The master n1 has lost volume ${data.prod}.`,
     });
-    const given = { source: name(QUALIF), target: name(PROD) };
+    const reversed = { source: name(QUALIF), target: name(PROD) };
     await kv.put(`app/other_x.1`, JSON.stringify({ repo_url: 'https://h/other', branch: 'x', master: 'n4' }));
-    await expect(made().migrate({ ...given, source: name('other_x.1') })).rejects.toMatchObject({
+    await expect(createCluster().migrate({ ...reversed, source: name('other_x.1') })).rejects.toMatchObject({
       code: 'refused',
       message: `other_x.1 has no volume that can be copied to ${PROD}.`,
     });
     await kv.remove('app/other_x.1');
   });
 
-  it('while an operation works on either of the two', async () => {
+  it('while another operation holds the lock of either app', async () => {
     for (const app of [PROD, QUALIF]) {
-      const holds = { node: 'n9', operation: 'deploy', requestId: 'r', since: 'then' };
+      const holder = { node: 'n9', operation: 'deploy', requestId: 'r', since: 'then' };
       const { signal } = new AbortController();
-      const lock = await createLocks(consul.client).acquire(`lock/app/${app}`, holds, {
+      const lock = await createLocks(consul.client).acquire(`lock/app/${app}`, holder, {
         wait: false,
         signal,
       });
-      await expect(made().migrate()).rejects.toMatchObject({ code: 'locked' });
+      await expect(createCluster().migrate()).rejects.toMatchObject({ code: 'locked' });
       await lock.release();
     }
     await expectUntouched();

@@ -10,18 +10,30 @@ useStore();
 
 it.each([
   ['a move to a newer commit names --same-commit', { master: 'n3', isPushed: true, sameCommit: false }, true],
-  ['a move without a newer commit does not', { master: 'n3', isPushed: false, sameCommit: false }, false],
-  ['a move with --same-commit does not', { master: 'n3', isPushed: true, sameCommit: true }, false],
-  ['a deploy on the same master does not', { master: 'n1', isPushed: true, sameCommit: false }, false],
+  [
+    'a move without a newer commit does not name --same-commit',
+    { master: 'n3', isPushed: false, sameCommit: false },
+    false,
+  ],
+  [
+    'a move with --same-commit does not name that flag',
+    { master: 'n3', isPushed: true, sameCommit: true },
+    false,
+  ],
+  [
+    'a deploy on the same master does not name --same-commit',
+    { master: 'n1', isPushed: true, sameCommit: false },
+    false,
+  ],
 ])('the error of %s', async (_, { master, isPushed, sameCommit }, isNamed) => {
   const followed = await followedApp();
   await followed.push('first');
   await followed.deploy();
   if (isPushed) await followed.push('broken');
   followed.app.world.fails = `start@${master}`;
-  const place = { repo: REPO, branch: 'master', master, slave: 'n2', requestId: '', trial: null };
+  const request = { repo: REPO, branch: 'master', master, slave: 'n2', requestId: '', trial: null };
   const flags = { update: false, wait: false, planOnly: false, fromReplica: false, newestImages: false };
-  const progress = deploy(followed.app.deps)({ ...place, ...flags, sameCommit }, call);
+  const progress = deploy(followed.app.deps)({ ...request, ...flags, sameCommit }, call);
   const error = await Array.fromAsync(progress).catch((thrown) => thrown);
   expect(error).toMatchObject({ code: 'failed', message: expect.stringContaining('web exited with 3') });
   expect(`${error.hint}`.includes('add `--same-commit`')).toBe(isNamed);

@@ -24,41 +24,41 @@ export interface App {
   volume: string;
 }
 
-/** A step that a coordinator asks a node for. */
+/** A coordinator's request to run or undo a step on a node. */
 export interface Asked {
   action: Action;
-  /** Absent: it is to be run. */
+  /** Set to undo the step instead of running it. */
   undo?: { result: unknown };
   by: string;
   fence: number;
   signal: AbortSignal;
 }
 
-/** A node with a real store, the real steps, and a Docker that is made up. */
+/** A node with a real volume store, the real steps and a fake Docker. */
 export interface Machine {
   store: Store;
   isOff: boolean;
-  /** Of the app's container; '' if there is none. */
+  /** The state of the app's container, or '' if there is none. */
   state: '' | 'created' | 'running' | 'exited';
   engine: Engine;
-  /** What commands do in the app's container, and their exit status. */
+  /** Simulates a command in the app's container, and returns its exit status. */
   exec(argv: readonly string[]): Promise<number>;
   compose: { config(): Promise<unknown> };
-  /** The deployments' folder, in the place of the one that all plans name. */
+  /** This node's deploy root. It replaces the common path in the actions of a plan. */
   root: string;
-  perform(asked: Asked): Promise<unknown>;
+  perform(filter: Asked): Promise<unknown>;
 }
 
-/** What proxies, git and healthchecks would do. */
-const MADE_UP = ['check', 'register', 'health', 'certificates', 'drain', 'build', 'prune', 'retain'];
+/** Steps that are skipped, because they need the proxies, git or health checks. */
+const FAKED_STEPS = ['check', 'register', 'health', 'certificates', 'drain', 'build', 'prune', 'retain'];
 
 export async function openMachine(
   node: string,
   disk: string,
   app: App,
   others: (node: string) => Pick<Machine, 'store' | 'isOff'>,
-  /** How all plans call the folder of deployments. */
-  common: string,
+  /** The deploy root that all plans use. */
+  commonRoot: string,
 ): Promise<Machine> {
   const { name, project, volume } = app;
   const home = path.join(disk, node);
@@ -75,14 +75,14 @@ export async function openMachine(
     if (state === '') return [];
     const source = store.volumePath(volume);
     const mounts = [{ name: volume, source, target: '/data', writable: true, volume: true }];
-    const about = { id: 'c', name: 'web', project, service: 'web', workingDir: folder, state, mounts };
+    const base = { id: 'c', name: 'web', project, service: 'web', workingDir: folder, state, mounts };
     const image = { image: 'shop-web', imageId: 'sha256:a', health: 'none', startedAt: new Date(0) };
-    const alone = { dependsOn: [], aliases: {}, networks: {}, links: [] };
-    return [{ ...about, ...image, ...alone } as unknown as Container];
+    const unconnected = { dependsOn: [], aliases: {}, networks: {}, links: [] };
+    return [{ ...base, ...image, ...unconnected } as unknown as Container];
   };
   const engine = {
-    containers: async (asked: { volume?: string } = {}) =>
-      asked.volume === undefined || asked.volume === volume ? containers() : [],
+    containers: async (filter: { volume?: string } = {}) =>
+      filter.volume === undefined || filter.volume === volume ? containers() : [],
     container: async () => undefined,
     volumes: async () => store.list(),
     localVolume: async () => undefined,
@@ -114,7 +114,7 @@ export async function openMachine(
   const mount = async (release: string) => {
     assertOn();
     if (!(await store.exists(volume))) {
-      // As the driver does.
+      // Like the volume driver, do not create an empty volume if snapshots of it exist.
       if ((await store.snapshots(volume)).length > 0)
         throw new CoveyError('failed', `${volume} is lost on ${node}`);
       await store.create(volume);
@@ -171,12 +171,12 @@ export async function openMachine(
         return { commit: 'a' };
       }
       if (action.kind === 'inspect') return release(app);
-      return MADE_UP.includes(action.kind) ? undefined : real.run(action, options);
+      return FAKED_STEPS.includes(action.kind) ? undefined : real.run(action, options);
     },
     undo: async (action, result, options) => {
       assertOn();
-      const isMadeUp = action.kind === 'fetch' || MADE_UP.includes(action.kind);
-      return isMadeUp ? undefined : real.undo(action, result, options);
+      const isFaked = action.kind === 'fetch' || FAKED_STEPS.includes(action.kind);
+      return isFaked ? undefined : real.undo(action, result, options);
     },
   };
   const state = path.join(home, 'state');
@@ -199,7 +199,7 @@ export async function openMachine(
     root,
     perform: async ({ action, undo, by, fence, signal }) => {
       assertOn();
-      const text = JSON.stringify(action).replaceAll(common, root);
+      const text = JSON.stringify(action).replaceAll(commonRoot, root);
       const result = undo?.result === undefined ? '' : JSON.stringify(undo.result);
       const request = { app: name, fence, operationId: 'o', action: text, result };
       const call = { signal, caller: { name: by, role: 'peer' } } as const;

@@ -34,28 +34,28 @@ export type Node = (typeof NODES)[number];
 const { signal } = new AbortController();
 const call = { signal, caller: { name: 'alice', role: 'operator' } } as const;
 
-/** Something that goes wrong once, at the `at`-th thing that any node or coordinator does. */
+/** A fault that occurs once, at the `at`-th event on any node or coordinator. */
 export interface Mishap {
   at: number;
   what:
     | {
         /**
-         * The coordinator. What it has just asked a node for was not heard, is given up there, or
-         * goes on for a while.
+         * The coordinator dies. Its latest step never arrives, is aborted on the node, or keeps
+         * running there.
          */
         dies: 'unheard' | 'given up' | 'goes on';
       }
-    /** A node's machine, until `for` more things were done or tried. */
+    /** A node is powered off for the next `for` events. */
     | { off: Node; for: number }
-    /** A step, before it has done anything, or when it is done and nobody hears of it. */
+    /** A step fails before it runs, or it runs and its response is lost. */
     | { fails: 'before' | 'after' }
-    /** Consul does what it is asked next, and its answer is lost. */
+    /** Consul applies the next transaction, but its response is lost. */
     | { silent: true };
 }
 
 /**
- * One app on three nodes, by the real handlers, steps and stores. Consul, Docker, git and the
- * proxies are made up. A visitor writes a row whenever something is done and the app answers.
+ * Simulates one app on three nodes with the real handlers, steps and volume stores. Consul, Docker,
+ * git and the proxies are fakes. At each event, a client writes a row if the app is reachable.
  */
 export async function movingWorld(disk: string, random: Random, trace: (line: string) => void) {
   const common = path.join(disk, 'deploy');
@@ -64,17 +64,17 @@ export async function movingWorld(disk: string, random: Random, trace: (line: st
   const of = (node: string) => machines.get(node) as Machine;
   const app = { name, project, volume: VOLUME };
   for (const node of NODES) machines.set(node, await openMachine(node, disk, app, of, common));
-  const any = <T>(all: readonly T[]): T => all[Math.floor(random() * all.length)] as T;
+  const pick = <T>(all: readonly T[]): T => all[Math.floor(random() * all.length)] as T;
   let acknowledged: string[] = [];
   let written = 0;
   let twice: string[] = [];
-  let mishaps: Mishap[] = [];
+  let faults: Mishap[] = [];
   let count = 0;
   let coordinator = mortal(kv);
   let fence = 0;
-  let isSilent = false;
-  /** Steps that nobody waits for any more. */
-  const strays = new Set<Promise<unknown>>();
+  let losesResponse = false;
+  /** Steps that are still running after their coordinator has died. */
+  const orphanedSteps = new Set<Promise<unknown>>();
 
   const record = () => {
     const value = kv.entries.get(`app/${name}`)?.value;
@@ -84,8 +84,8 @@ export async function movingWorld(disk: string, random: Random, trace: (line: st
   const rowsIn = async (folder: string) =>
     ((await readIfThere(path.join(folder, 'rows'))) ?? '').split('\n').filter(Boolean);
 
-  /** Visitors come to the record's master, unless they are held. */
-  async function visit(): Promise<void> {
+  /** Writes a row on the record's master, unless the app is stopped or requests are held. */
+  async function writeRow(): Promise<void> {
     const running = NODES.filter((node) => of(node).state === 'running');
     if (running.length > 1) twice.push(`${running} at ${count}`);
     const master = record()?.master;
@@ -103,37 +103,37 @@ export async function movingWorld(disk: string, random: Random, trace: (line: st
     if (of(node).state === 'running') of(node).state = 'exited';
   }
 
-  /** All that is done or tried comes by here, and goes wrong where it is to. */
-  async function pass(what: string): Promise<'given up' | 'goes on' | 'unheard' | undefined> {
+  /** Called for every event. Counts it and injects the faults that are due. */
+  async function onEvent(what: string): Promise<'given up' | 'goes on' | 'unheard' | undefined> {
     count += 1;
-    await visit();
+    await writeRow();
     let end: 'given up' | 'goes on' | 'unheard' | undefined;
-    for (const { what: mishap } of mishaps.filter(({ at }) => at === count)) {
-      trace(`${count} ${what}: ${JSON.stringify(mishap)}`);
-      if ('off' in mishap) {
-        turnOff(mishap.off);
-        if (mishap.for > 0) mishaps.push({ at: count + mishap.for, what: { ...mishap, for: 0 } });
-        else of(mishap.off).isOff = false;
-      } else if ('silent' in mishap) isSilent = true;
-      else if ('fails' in mishap) {
-        if (mishap.fails === 'before') throw new CoveyError('failed', 'it went wrong');
+    for (const { what: fault } of faults.filter(({ at }) => at === count)) {
+      trace(`${count} ${what}: ${JSON.stringify(fault)}`);
+      if ('off' in fault) {
+        turnOff(fault.off);
+        if (fault.for > 0) faults.push({ at: count + fault.for, what: { ...fault, for: 0 } });
+        else of(fault.off).isOff = false;
+      } else if ('silent' in fault) losesResponse = true;
+      else if ('fails' in fault) {
+        if (fault.fails === 'before') throw new CoveyError('failed', 'it went wrong');
         end = 'unheard';
-      } else if (mishap.dies === 'unheard') coordinator.life.dead = true;
-      else end = mishap.dies;
+      } else if (fault.dies === 'unheard') coordinator.life.dead = true;
+      else end = fault.dies;
     }
     coordinator.assertAlive();
     return end;
   }
 
-  async function ask(node: string, what: string, asked: Omit<Asked, 'signal'>, until: AbortSignal) {
+  async function callNode(node: string, what: string, request: Omit<Asked, 'signal'>, until: AbortSignal) {
     const { life } = coordinator;
-    const end = await pass(what);
+    const end = await onEvent(what);
     const gone = new AbortController();
-    const done = of(node).perform({ ...asked, signal: AbortSignal.any([until, gone.signal]) });
+    const done = of(node).perform({ ...request, signal: AbortSignal.any([until, gone.signal]) });
     if (end === 'given up' || end === 'goes on') {
       life.dead = true;
       const stray = done.catch((thrown) => trace(`${what} goes on: ${asCoveyError(thrown).message}`));
-      strays.add(stray);
+      orphanedSteps.add(stray);
       if (end === 'given up') gone.abort(new CoveyError('cancelled', 'the coordinator is gone'));
       throw new CoveyError('unavailable', 'the coordinator is dead');
     }
@@ -142,8 +142,8 @@ export async function movingWorld(disk: string, random: Random, trace: (line: st
     return result;
   }
 
-  /** What a peer has that coordinates from now on. */
-  function comeToLife(node: Node): Deps {
+  /** Creates the dependencies of a peer that becomes the current coordinator. */
+  function newCoordinator(node: Node): Deps {
     const own = mortal(kv);
     coordinator = own;
     const acquire: AcquireLock = async (key) => {
@@ -153,15 +153,15 @@ export async function movingWorld(disk: string, random: Random, trace: (line: st
     };
     const transaction: Kv['transaction'] = async (ops, until) => {
       const done = await own.kv.transaction(ops, until);
-      if (!isSilent) return done;
-      isSilent = false;
+      if (!losesResponse) return done;
+      losesResponse = false;
       throw new CoveyError('unavailable', 'Consul did not answer');
     };
     const performer = ({ fence }: { fence: number }): Performer => ({
       run: ({ id, node: on, action }, { signal: until }) =>
-        ask(on, `run ${id}`, { action, by: node, fence }, until),
+        callNode(on, `run ${id}`, { action, by: node, fence }, until),
       undo: ({ id, node: on, action }, result, { signal: until }) =>
-        ask(on, `undo ${id}`, { action, undo: { result }, by: node, fence }, until),
+        callNode(on, `undo ${id}`, { action, undo: { result }, by: node, fence }, until),
     });
     return {
       node,
@@ -179,33 +179,36 @@ export async function movingWorld(disk: string, random: Random, trace: (line: st
       peer: fakePeers({
         Observe: (on: string) => Promise.reject(new CoveyError('unavailable', `${on} is off`)),
         Hello: async () => ({ architecture: 'amd64' }),
-        Snapshots: async (on, about) =>
-          snapshotsHere(of(on))({ project, volumes: [], images: [], origins: false, ...about }, call),
+        Snapshots: async (on, request) =>
+          snapshotsHere(of(on))({ project, volumes: [], images: [], origins: false, ...request }, call),
       }),
       deployRoot: common,
       vault: { list: async () => new Map() },
       bounds: { undo: 10_000, acknowledge: 1_000, observe: 1_000, hold: 100, examine: 1_000 },
       observer: { operation: () => undefined },
-      faults: { reach: async (point: string) => void (await pass(point)) },
+      faults: { reach: async (point: string) => void (await onEvent(point)) },
     } as unknown as Deps;
   }
 
-  /** Undefined: it is done. What failed is part of the game, since others end what is left. */
+  /**
+   * Returns the error message, or undefined on success. Failures are expected, and recovery handles
+   * their leftovers.
+   */
   const attempt = (work: Promise<unknown>): Promise<string | undefined> =>
     work.then(
       () => undefined,
       (thrown) => asCoveyError(thrown).message,
     );
 
-  /** Each node starts the app as its loop does, if it is to. */
-  async function startOwn(): Promise<void> {
+  /** Starts the app on its master if the node's reconcile loop would. */
+  async function startOnMaster(): Promise<void> {
     const now = record();
     if (now === undefined || of(now.master).isOff || of(now.master).state === 'running') return;
     const { store, compose, root } = of(now.master);
     const locks = { holder: async () => undefined };
     const deps = { node: now.master, deployRoot: root, locks, kv, lease: { covers: () => false } };
-    const given = { ...deps, store, compose } as unknown as Parameters<typeof askBeforeStart>[0];
-    const { isToBeUndone, lost } = await askBeforeStart(given, { name, record: now }, signal);
+    const fakes = { ...deps, store, compose } as unknown as Parameters<typeof askBeforeStart>[0];
+    const { isToBeUndone, lost } = await askBeforeStart(fakes, { name, record: now }, signal);
     if (lost !== undefined) trace(`does not start: ${lost}`);
     if (!isToBeUndone && lost === undefined) of(now.master).state = 'running';
   }
@@ -214,11 +217,11 @@ export async function movingWorld(disk: string, random: Random, trace: (line: st
     steps: () => count,
     written: () => written,
     record,
-    place: (meanwhile: readonly Mishap[]) => {
-      mishaps = meanwhile.map((each) => ({ ...each, at: each.at + count }));
+    place: (planned: readonly Mishap[]) => {
+      faults = planned.map((each) => ({ ...each, at: each.at + count }));
     },
     turnOff,
-    /** The slave gets what the master has now. */
+    /** Replicates the master's current data to the slave. */
     replicate: async () => {
       const now = record();
       if (!now?.slave) return;
@@ -227,67 +230,69 @@ export async function movingWorld(disk: string, random: Random, trace: (line: st
     },
     deploy: (master: Node, slave: Node, fromReplica = false) => {
       const request = { repo: REPO, branch: 'master', master, slave, requestId: '', fromReplica };
-      const how = { update: false, wait: true, planOnly: false, sameCommit: false };
-      const asked = { ...request, ...how } as DeployRequest__Output;
-      return attempt(Array.fromAsync(deploy(comeToLife(any(NODES)))(asked, call)));
+      const flags = { update: false, wait: true, planOnly: false, sameCommit: false };
+      const fullRequest = { ...request, ...flags } as DeployRequest__Output;
+      return attempt(Array.fromAsync(deploy(newCoordinator(pick(NODES)))(fullRequest, call)));
     },
     restore: () => {
-      const which = { volumes: [], at: '', snapshots: [], to: '', fromBackup: false, master: '' };
-      const asked = { app: name, ...which, wait: true, planOnly: false };
-      return attempt(Array.fromAsync(restore(comeToLife(any(NODES)))(asked, call)));
+      const selection = { volumes: [], at: '', snapshots: [], to: '', fromBackup: false, master: '' };
+      const fullRequest = { app: name, ...selection, wait: true, planOnly: false };
+      return attempt(Array.fromAsync(restore(newCoordinator(pick(NODES)))(fullRequest, call)));
     },
-    /** Peers end what is left, machines come back, and each node does what its loop does. */
+    /**
+     * Recovers interrupted operations, powers all nodes on, and runs each node's reconciliation.
+     */
     recover: async () => {
-      const told: (string | undefined)[] = [];
-      const quietly = { by: 'n3', wait: true, emit: () => undefined, signal };
-      const about = { app: name, kind: 'recover' } as const;
+      const errors: (string | undefined)[] = [];
+      const background = { by: 'n3', wait: true, emit: () => undefined, signal };
+      const base = { app: name, kind: 'recover' } as const;
       for (let tries = 0; journal() !== undefined; tries += 1) {
-        if (tries === 60) throw new Error(`it never ends: ${told.slice(-3).join('\n')}`);
-        const asked = { ...about, ...quietly, requestId: `r${tries}` };
-        told.push(await attempt(operate(comeToLife(any(NODES)), asked, async () => undefined)));
-        await attempt(pass('time')); // it goes on though nothing could be done
-        await startOwn();
+        if (tries === 60) throw new Error(`it never ends: ${errors.slice(-3).join('\n')}`);
+        const fullRequest = { ...base, ...background, requestId: `r${tries}` };
+        errors.push(await attempt(operate(newCoordinator(pick(NODES)), fullRequest, async () => undefined)));
+        await attempt(onEvent('time')); // time passes even if recovery made no progress
+        await startOnMaster();
       }
-      mishaps = [];
-      await Promise.all(strays);
-      strays.clear();
+      faults = [];
+      await Promise.all(orphanedSteps);
+      orphanedSteps.clear();
       for (const node of NODES) of(node).isOff = false;
       for (const node of NODES) {
         const problem =
-          node === record()?.master ? undefined : await attempt(leave(comeToLife(node), name, signal));
+          node === record()?.master ? undefined : await attempt(leave(newCoordinator(node), name, signal));
         if (problem !== undefined) throw new Error(`${node} does not leave the app: ${problem}`);
       }
-      await startOwn();
+      await startOnMaster();
     },
     /**
-     * What was acknowledged and is not in the app now; of that, what no snapshot has either. From
-     * here on what the app has counts.
+     * Checks the invariants. `missing` lists acknowledged rows that the app no longer has, and
+     * `lost` those that are in no snapshot either. The app's current rows become the new baseline.
      */
     judge: async () => {
       const { master } = record() ?? { master: 'n1' };
-      const kept = new Set(await rowsIn(of(master).store.volumePath(VOLUME)));
-      const missing = acknowledged.filter((row) => !kept.has(row));
-      const aside = new Set<string>();
+      const liveRows = new Set(await rowsIn(of(master).store.volumePath(VOLUME)));
+      const missing = acknowledged.filter((row) => !liveRows.has(row));
+      const snapshotRows = new Set<string>();
       if (missing.length > 0)
         for (const node of NODES) {
           const folder = path.join(disk, node, 'snapshots');
           for (const each of await readdir(folder))
-            for (const row of await rowsIn(path.join(folder, each))) aside.add(row);
+            for (const row of await rowsIn(path.join(folder, each))) snapshotRows.add(row);
         }
-      acknowledged = acknowledged.filter((row) => kept.has(row));
+      acknowledged = acknowledged.filter((row) => liveRows.has(row));
       const wrong = NODES.filter((node) => (of(node).state === 'running') !== (node === master));
       const past = parseOperations('key', kv.entries.get(`${OPERATIONS_PREFIX}${name}`)?.value ?? '');
       const ran = twice;
       twice = [];
       return {
         missing,
-        lost: missing.filter((row) => !aside.has(row)),
+        lost: missing.filter((row) => !snapshotRows.has(row)),
         twice: ran,
         wrong,
         last: past.at(-1),
       };
     },
-    /** So that a disk is enough for long. */
+    /** Removes old snapshots, so that a long run fits on the disk. */
     purge: async () => {
       for (const node of NODES) {
         const all = await of(node).store.snapshots(VOLUME);

@@ -5,26 +5,26 @@ import { seeded } from '../../../support/gossip-simulation.ts';
 import { disk, useDisk } from '../../../support/one-disk.ts';
 import { type Mishap, movingWorld, NODES } from './moving-world.ts';
 
-/** `npm test` has time for some only. */
+/** `npm test` has time for only a few rounds. Set `COVEY_MOVES` for a longer run. */
 const ROUNDS = Number(process.env.COVEY_MOVES ?? 10);
 const SEED = Number(process.env.COVEY_SEED ?? 1);
 
 useDisk();
 
-it('an app loses no row, and runs once, whatever goes wrong around it', {
+it('an app loses no row and never runs twice under random faults during moves, restores and failovers', {
   timeout: ROUNDS * 60_000,
 }, async () => {
   const folder = path.join(disk.path, 'world');
   await mkdir(folder);
   let random = seeded(SEED);
-  let told: string[] = [];
+  let trace: string[] = [];
   const world = await movingWorld(
     folder,
     () => random(),
-    (line) => void told.push(line),
+    (line) => void trace.push(line),
   );
   const pick = <T>(all: readonly T[]): T => all[Math.floor(random() * all.length)] as T;
-  const mishap = (): Mishap => {
+  const randomFault = (): Mishap => {
     const at = 1 + Math.floor(random() * 60);
     const kind = random();
     if (kind < 0.4) return { at, what: { dies: pick(['unheard', 'given up', 'goes on'] as const) } };
@@ -36,30 +36,33 @@ it('an app loses no row, and runs once, whatever goes wrong around it', {
   let done = 0;
   for (let round = 1; round <= ROUNDS; round += 1) {
     random = seeded(SEED * 1_000_003 + round);
-    told = [];
+    trace = [];
     const { master: old, slave } = world.record() ?? {};
     const master = pick(NODES);
     const next = pick(NODES.filter((node) => node !== master));
-    const mishaps = Array.from({ length: pick([0, 1, 1, 2]) }, mishap);
+    const faults = Array.from({ length: pick([0, 1, 1, 2]) }, randomFault);
     const kind = random();
     const what = kind < 0.7 ? 'deploy' : kind < 0.85 || !slave ? 'restore' : 'takeover';
     if (what === 'takeover' || random() < 0.5) await world.replicate();
-    world.place(mishaps);
+    world.place(faults);
     let problem: string | undefined;
     if (what === 'deploy') problem = await world.deploy(master, next);
     else if (what === 'restore') problem = await world.restore();
     else {
-      const heir = NODES.find((node) => node === slave) ?? 'n1';
-      const free = NODES.find((node) => node !== old && node !== heir) ?? 'n1';
+      const newMaster = NODES.find((node) => node === slave) ?? 'n1';
+      const free = NODES.find((node) => node !== old && node !== newMaster) ?? 'n1';
       for (const node of NODES) if (node === old) world.turnOff(node);
-      problem = await world.deploy(heir, free, true);
+      problem = await world.deploy(newMaster, free, true);
     }
     await world.recover();
-    const { missing, last, ...found } = await world.judge();
-    const isAside = what !== 'deploy' && last?.outcome === 'done';
-    const about = { round, what, from: [old, slave], to: [master, next], told, problem };
-    const well = { lost: [], twice: [], wrong: [], gone: [] };
-    expect({ ...about, ...found, gone: isAside ? [] : missing }).toEqual({ ...about, ...well });
+    const { missing, last, ...violations } = await world.judge();
+    const replacesData = what !== 'deploy' && last?.outcome === 'done';
+    const context = { round, what, from: [old, slave], to: [master, next], told: trace, problem };
+    const healthy = { lost: [], twice: [], wrong: [], gone: [] };
+    expect({ ...context, ...violations, gone: replacesData ? [] : missing }).toEqual({
+      ...context,
+      ...healthy,
+    });
     if (problem === undefined) done += 1;
     if (round % 20 === 0) await world.purge();
   }

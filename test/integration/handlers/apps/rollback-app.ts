@@ -28,7 +28,7 @@ export const redeploy = (head: string, requestId: string) => {
   );
 };
 
-export const back = (more: Partial<RollbackRequest__Output> = {}) => {
+export const back = (overrides: Partial<RollbackRequest__Output> = {}) => {
   const request = {
     app: name,
     to: '',
@@ -39,7 +39,7 @@ export const back = (more: Partial<RollbackRequest__Output> = {}) => {
     from: '',
     requestId: '',
   };
-  return Array.fromAsync(rollback(app.deps)({ ...request, ...more }, call));
+  return Array.fromAsync(rollback(app.deps)({ ...request, ...overrides }, call));
 };
 
 export const warningsOf = (messages: Progress[]) => messages.flatMap(({ plan }) => plan?.warnings ?? []);
@@ -51,12 +51,14 @@ export const releasesOf = async (): Promise<PastRelease[]> =>
 const commit = async () => JSON.parse((await kv.get(`app/${name}`))?.value ?? '{}').commit;
 export const journal = () => kv.get(`covey/journal/${name}`);
 
-/** What visitors meet: commit, image, and data. */
+/**
+ * Returns what clients get: the commit of the record, the commit of the running image, and the
+ * data.
+ */
 export const met = async () => [await commit(), app.world.running.slice(0, 1), await read('db')];
 
 /**
- * For a file of tests: an app before each that has had the releases of the commits `a` and `b`,
- * each with its data.
+ * Before each test, sets up an app that has run commit `a` and then `b`, each with its own data.
  */
 export function useReleases(): void {
   useConsul();

@@ -34,14 +34,14 @@ export const call = {
 } as const;
 
 /**
- * Master n1 with a real store; n3 coordinates, and fails or dies where told. What Docker and git do
- * is made up.
+ * Creates a cluster whose master n1 has a real volume store. n3 is the coordinator, and tests can
+ * make it fail or die. Docker and git are fakes.
  */
 export function cluster() {
   const coordinator = mortal(kv);
   const world = {
     head: 'a',
-    /** By the names that they have. */
+    /** Maps image names to IDs. */
     images: new Map<string, string>(),
     running: '',
     fails: '',
@@ -51,7 +51,7 @@ export function cluster() {
   };
   const volumesOf: Record<string, string[]> = { a: ['db', 'old'], b: ['db', 'new'] };
   const full = (short: string) => `${project}_${short}`;
-  const released = (commit: string): Release => ({
+  const releaseOf = (commit: string): Release => ({
     commit,
     containers: {},
     volumes: (volumesOf[commit] ?? []).map((short) => {
@@ -104,9 +104,11 @@ export function cluster() {
     loggingDriver: async () => 'journald',
   };
   const isHere = (id: string) => [...world.images.values(), `sha256:${world.running}`].includes(id);
-  /** The name of the image that a release is started with; undefined: it is not sealed. */
-  const sealedAs = (dir: string) => readIfThere(path.join(dir, SEALED_FILE));
-  /** Of the release that runs. */
+  /**
+   * Returns the image name with which a release starts, or undefined if the release is not pinned.
+   */
+  const pinnedImageOf = (dir: string) => readIfThere(path.join(dir, SEALED_FILE));
+  /** The directory of the running release. */
   let folder = '';
   let builds = 0;
   let inspected = '';
@@ -116,7 +118,7 @@ export function cluster() {
       config: async () => ({ services: {} }),
       pull: async () => undefined,
       images: async (dir: string) => ({
-        web: { name: 'shop-web', isBuilt: true, sealed: await sealedAs(dir) },
+        web: { name: 'shop-web', isBuilt: true, sealed: await pinnedImageOf(dir) },
       }),
       build: async (_dir: string, _project: string, { alias }: { alias: (service: string) => string }) => {
         world.images.set(alias('web'), `sha256:${inspected}-built-${++builds}`);
@@ -125,11 +127,11 @@ export function cluster() {
       seal: async (dir: string, _project: string, { images }: Seal) =>
         writeFile(path.join(dir, SEALED_FILE), images.web ?? ''),
       up: async (dir: string) => {
-        const image = world.images.get((await sealedAs(dir)) ?? '');
+        const image = world.images.get((await pinnedImageOf(dir)) ?? '');
         if (image === undefined) throw new CoveyError('failed', `${dir} has no image to start`);
         folder = dir;
         world.running = image.replace('sha256:', '');
-        for (const { full: volume } of released(world.running.slice(0, 1)).volumes)
+        for (const { full: volume } of releaseOf(world.running.slice(0, 1)).volumes)
           await store.create(volume);
       },
     },
@@ -146,15 +148,15 @@ export function cluster() {
     report: () => undefined,
     mandate: { app: name, fence: 1, operation: 'o' },
   };
-  /** As the real one, on folders in which nothing is but git's. */
+  /** Behaves like the real `fetch` step, but the directories contain only `.git`. */
   const fetch = async ({ folder, commit, from, release, ran }: Extract<Action, { kind: 'fetch' }>) => {
-    const wanted = commit || world.head;
-    const there = [...(await deploymentsOf(store.root, name)), ...(await putAwayOf(store.root, name))];
-    const has = (given: string) => there.some((each) => path.basename(each) === given);
-    const isHere = ran?.commit === wanted && ran.nodes.includes('n1') && has(ran.release);
+    const requested = commit || world.head;
+    const directories = [...(await deploymentsOf(store.root, name)), ...(await putAwayOf(store.root, name))];
+    const has = (directory: string) => directories.some((each) => path.basename(each) === directory);
+    const isHere = ran?.commit === requested && ran.nodes.includes('n1') && has(ran.release);
     if (world.isGitAway && from === '' && !isHere) throw new CoveyError('unavailable', 'git is away');
     if (release !== undefined && !has(release)) throw new CoveyError('not-found', `no ${release}`);
-    if (await exists(folder)) return { commit: wanted };
+    if (await exists(folder)) return { commit: requested };
     const git = async (...args: string[]) => (await run('git', args, { cwd: folder })).stdout;
     await mkdir(folder);
     await git('init', '-q');
@@ -165,25 +167,25 @@ export function cluster() {
       'user.email=a@example.com',
       'commit',
       '-qm',
-      wanted,
+      requested,
       '--allow-empty',
     );
     await writeFile(path.join(folder, '.git', 'shallow'), await git('rev-parse', 'HEAD'));
-    return { commit: wanted };
+    return { commit: requested };
   };
-  const done = async (action: Action): Promise<unknown> => {
+  const runAction = async (action: Action): Promise<unknown> => {
     if (action.kind === 'fetch') return fetch(action);
     if (action.kind === 'inspect') {
       inspected = action.commit;
-      return released(action.commit);
+      return releaseOf(action.commit);
     }
     if (action.kind === 'check' || action.kind === 'register') return undefined;
     return actions.run(action, options);
   };
   const performer: Performer = {
     run: async ({ id, node, action }) => {
-      // What the slave clears is on another disk.
-      const result = node === 'n2' && action.kind === 'clear' ? undefined : await done(action);
+      // The slave's `clear` is skipped, because it would act on another disk.
+      const result = node === 'n2' && action.kind === 'clear' ? undefined : await runAction(action);
       if (id === world.fails) throw new CoveyError('failed', 'web exited with 3');
       return result;
     },
@@ -203,9 +205,11 @@ export function cluster() {
     performerFor: () => performer,
     peer: fakePeers({
       Hello: async () => ({ architecture: NODE_ARCHITECTURE }),
-      Snapshots: async (node, about) => {
-        const asked = { images: [], ...about } as unknown as Parameters<ReturnType<typeof snapshotsHere>>[0];
-        const held = await snapshotsHere({ store, engine })(asked, call);
+      Snapshots: async (node, request) => {
+        const fullRequest = { images: [], ...request } as unknown as Parameters<
+          ReturnType<typeof snapshotsHere>
+        >[0];
+        const held = await snapshotsHere({ store, engine })(fullRequest, call);
         const lacks = (name: string) => node === 'n1' && world.lacks !== '' && name.startsWith(world.lacks);
         return { ...held, snapshots: (held.snapshots ?? []).filter((name) => !lacks(name)) };
       },

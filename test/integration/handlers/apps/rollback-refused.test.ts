@@ -8,10 +8,10 @@ import { call, name, REPO } from './rollback-cluster.ts';
 
 useReleases();
 
-describe('is refused, with all as it was:', () => {
+describe('a rollback is rejected and changes nothing', () => {
   const refusals: [string, () => unknown, Partial<RollbackRequest__Output>, object][] = [
-    ['no such release', () => 0, { to: 'zzz' }, { code: 'not-found' }],
-    ['another one runs than was shown', () => 0, { from: 'first' }, { code: 'conflict' }],
+    ['the release does not exist', () => 0, { to: 'zzz' }, { code: 'not-found' }],
+    ['the plan was shown for another release', () => 0, { from: 'first' }, { code: 'conflict' }],
     [
       'the master lacks a snapshot',
       () => (app.world.lacks = app.full('db')),
@@ -24,19 +24,19 @@ describe('is refused, with all as it was:', () => {
       },
     ],
     [
-      'releases that cannot be read',
+      'the list of releases is unreadable',
       () => kv.put(`${RELEASES_PREFIX}${name}`, '{'),
       {},
       { code: 'invalid', message: expect.stringContaining('Cannot parse the list of releases') },
     ],
   ];
-  it.each(refusals)('%s', async (_, given, request, error) => {
-    await given();
+  it.each(refusals)('if %s', async (_, setUp, request, error) => {
+    await setUp();
     await expect(back(request)).rejects.toMatchObject(error);
     expect([await met(), await journal()]).toEqual([['b', 'b', 'b'], undefined]);
   });
 
-  it('data of a release that kept none of what the app has', async () => {
+  it('for the data of a release that has no snapshot of any current volume', async () => {
     const [first, ...rest] = await releasesOf();
     const without = { ...first, ended: { at: 1, snapshots: {} } };
     await kv.put(`${RELEASES_PREFIX}${name}`, JSON.stringify({ releases: [without, ...rest] }));
@@ -46,10 +46,10 @@ describe('is refused, with all as it was:', () => {
   });
 });
 
-it('releases that cannot be read begin anew with a deploy, and go with the app and its images', async () => {
+it('a deploy replaces an unreadable list of releases, and a destroy removes the list and the images', async () => {
   await kv.put(`${RELEASES_PREFIX}${name}`, '{');
-  const told = await redeploy('a', 'third');
-  expect(told.map(({ warningDetail }) => warningDetail?.reason)).toContain('releases-unreadable');
+  const progress = await redeploy('a', 'third');
+  expect(progress.map(({ warningDetail }) => warningDetail?.reason)).toContain('releases-unreadable');
   expect((await releasesOf()).map(({ record }) => record.deploy_id)).toEqual(['second', 'third']);
   const request = { repo: REPO, branch: 'master', wait: false, planOnly: false, requestId: '', lost: false };
   app.world.running = '';

@@ -26,7 +26,7 @@ import { call, name } from './rollback-cluster.ts';
 useReleases();
 
 describe('a rollback', () => {
-  it('and one more bring code, images and data back and forth', async () => {
+  it('restores code, images and data, and a second one reverses the first', async () => {
     const before = await releasesOf();
     expect(before.map(({ record, ended }) => [record.deploy_id, ended === null])).toEqual([
       ['first', false],
@@ -40,7 +40,7 @@ describe('a rollback', () => {
     ]);
     expect(app.world.running).toBe(before[0]?.images.ids['shop-web']?.replace('sha256:', ''));
     expect((await releasesOf()).map(({ record: { commit: id } }) => id)).toEqual(['a', 'b', 'a']);
-    // A takeover would start from it too.
+    // The newest snapshot has the restored data too, because a failover would start from it.
     const newest = await store.newest(app.full('db'));
     expect(await readFile(path.join(store.snapshotPath(newest?.name ?? ''), 'row'), 'utf8')).toBe('a');
     await back();
@@ -52,7 +52,7 @@ describe('a rollback', () => {
     expect(await journal()).toBeUndefined();
   });
 
-  it('asked for by the same id again is the same one, and does not go forth', async () => {
+  it('does nothing if its request ID is repeated', async () => {
     await back({ requestId: 'third' });
     const generation = (await kv.get(`app/${name}`))?.modifyIndex;
     expect(await back({ requestId: 'third' })).toEqual([
@@ -61,7 +61,7 @@ describe('a rollback', () => {
     expect([await met(), (await releasesOf()).length]).toEqual([['a', 'a', 'a'], 3]);
   });
 
-  it('that is only planned changes nothing, and the list has what there is', async () => {
+  it('changes nothing in a dry run, and the list of releases shows their snapshots and images', async () => {
     const messages = await back({ planOnly: true });
     expect(messages.at(-1)?.plan).toMatchObject({ operation: 'rollback', target: 'first', from: 'second' });
     expect(warningsOf(messages).join('\n')).toContain('The app loses the writes since');
@@ -73,7 +73,7 @@ describe('a rollback', () => {
     ]);
   });
 
-  it('after a move goes on to the release before it, of which there is none here', async () => {
+  it('skips the release that a move replaced, and fails if there is no earlier one', async () => {
     const [first, second] = await releasesOf();
     if (first === undefined || second === undefined) throw new Error('no releases');
     const moved = {
@@ -86,7 +86,7 @@ describe('a rollback', () => {
     await expect(back({ planOnly: true })).rejects.toMatchObject({ code: 'not-found' });
   });
 
-  it('of the code leaves the data; of the data, the code', async () => {
+  it('of the code only preserves the data, and one of the data only preserves the code', async () => {
     await back({ codeOnly: true });
     expect(await met()).toEqual(['a', 'a', 'b']);
     await back({ dataOnly: true, to: 'first' });
@@ -94,7 +94,7 @@ describe('a rollback', () => {
     expect(await releasesOf()).toHaveLength(3);
   });
 
-  it('needs no git, back and forth and to any release that is kept', async () => {
+  it('to any retained release works without the git server', async () => {
     await redeploy('c', 'third');
     app.world.isGitAway = true;
     await back({ to: 'first' });
@@ -102,21 +102,21 @@ describe('a rollback', () => {
     await back({ to: 'third', codeOnly: true });
     await back({ to: 'second' });
     expect(await met()).toEqual(['b', 'b', 'b']);
-    // Of each other commit what git keeps stays, and no more.
+    // Only the git data of the other commits is retained.
     expect(await deploymentsOf(store.root, name)).toHaveLength(1);
     expect(await putAwayOf(store.root, name)).toHaveLength(2);
   });
 
-  it('says where that is now which the release has written beside its files', async () => {
+  it('reports where the files that the release wrote into its directory are now', async () => {
     const [ran = ''] = await deploymentsOf(store.root, name);
     await writeFile(path.join(ran, 'photo'), 'p');
-    const place = path.join(store.root, '.written', path.basename(ran));
-    const said = (await back()).flatMap(({ warning = '' }) => warning);
-    expect(said.join('\n')).toContain(`are now in ${place}.`);
-    expect(await readdir(place)).toEqual(['photo']);
+    const savedPath = path.join(store.root, '.written', path.basename(ran));
+    const warnings = (await back()).flatMap(({ warning = '' }) => warning);
+    expect(warnings.join('\n')).toContain(`are now in ${savedPath}.`);
+    expect(await readdir(savedPath)).toEqual(['photo']);
   });
 
-  it('builds the images where they are gone', async () => {
+  it('rebuilds images that no longer exist', async () => {
     app.world.images.clear();
     expect(warningsOf(await back()).join()).toContain('built again');
     expect(await met()).toEqual(['a', 'a', 'a']);
@@ -135,17 +135,17 @@ describe('a rollback', () => {
     ['begin:commit@n3', 'b'],
     ['end:commit@n3', 'a'],
     ['end:promote@n1', 'a'],
-  ])('whose coordinator dies at %s is ended by the next: %s runs', async (dies, runs) => {
+  ])('whose coordinator dies at %s is recovered by the next one, and commit %s runs', async (dies, runs) => {
     app.life.dies = dies;
-    await back().catch(() => undefined); // what comes after the commit is a warning
+    await back().catch(() => undefined); // a failure after the commit is only a warning
     app.life.dead = false;
     const request = { app: name, kind: 'recover', requestId: 'next', wait: true } as const;
-    const quiet = { by: 'n3', signal: call.signal, emit: () => undefined };
-    await operate(app.deps, { ...request, ...quiet }, async () => undefined);
+    const background = { by: 'n3', signal: call.signal, emit: () => undefined };
+    await operate(app.deps, { ...request, ...background }, async () => undefined);
     expect([await met(), await journal()]).toEqual([[runs, runs, runs], undefined]);
     expect((await releasesOf()).at(-1)).toMatchObject({ record: { commit: runs }, ended: null });
-    const told = await kv.get(`${OPERATIONS_PREFIX}${name}`);
-    expect(parseOperations('', told?.value ?? '').at(-1)).toMatchObject({
+    const history = await kv.get(`${OPERATIONS_PREFIX}${name}`);
+    expect(parseOperations('', history?.value ?? '').at(-1)).toMatchObject({
       operation: 'rollback',
       by: 'alice',
       coordinator: 'n3',

@@ -29,7 +29,7 @@ import type { StepFakes } from '../../../support/steps.ts';
 import { actionsWith } from '../../../support/steps.ts';
 
 useStore();
-// Images are built, and containers start and stop, on a busy machine of two cores.
+// The test builds images and starts and stops containers, possibly on a busy two-core machine.
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
 
 const suffix = crypto.randomUUID().slice(0, 5);
@@ -39,8 +39,8 @@ const anna: Tenant = { name: `anna-${suffix}`, limits };
 const REPO = `https://git.example.com/shop${suffix}`;
 const { name, project } = identify(REPO, 'master');
 const { signal } = new AbortController();
-// The machine's may be older than those that build for tenants: strict-build.test.ts has a newer
-// one.
+// The local Docker may be too old for tenant builds, so fake its version. strict-build.test.ts uses
+// a newer one.
 const engine = { ...makeEngine(), version: async () => ({ version: '26.1.5', api: '1.45' }) };
 const stack = new AsyncDisposableStack();
 let dockerConfig: string;
@@ -62,7 +62,10 @@ beforeAll(async () => {
 });
 afterAll(() => stack.disposeAsync());
 
-/** A repository of git at the URL `REPO`, whose only file system is that of the tiny image. */
+/**
+ * Creates a git repository for the URL `REPO`, which contains the tiny image's file system as
+ * `root.tar`.
+ */
 async function openRepository(folder: string) {
   await mkdir(folder);
   const git = (...args: string[]) =>
@@ -82,7 +85,7 @@ async function openRepository(folder: string) {
   };
 }
 
-/** One node with the real steps, Docker and git; Consul and the proxies are made up. */
+/** Creates one node with the real steps, Docker and git. Consul and the proxies are fakes. */
 function openNode(gitConfig: string) {
   const kv = plainKv();
   kv.write(`covey/users/${anna.name}`, JSON.stringify({ role: 'tenant', limits }));
@@ -118,7 +121,7 @@ function openNode(gitConfig: string) {
     caddyRequests: async () => [],
     proxiesIdle: async () => undefined,
   } as unknown as StepFakes);
-  const how = (until: AbortSignal) => ({
+  const actionOptions = (until: AbortSignal) => ({
     signal: until,
     report: () => undefined,
     mandate: { app: name, fence: 1, operation: 'o' },
@@ -126,9 +129,9 @@ function openNode(gitConfig: string) {
   const performer: Performer = {
     run: async ({ action }, options) => {
       done.push(action.kind);
-      return actions.run(action, how(options.signal));
+      return actions.run(action, actionOptions(options.signal));
     },
-    undo: async ({ action }, result, options) => actions.undo(action, result, how(options.signal)),
+    undo: async ({ action }, result, options) => actions.undo(action, result, actionOptions(options.signal)),
   };
   const deps = {
     node: 'n1',
@@ -149,7 +152,7 @@ function openNode(gitConfig: string) {
   } as unknown as Deps;
   return {
     record: async () => (await loadRecords(kv, signal)).readable[0]?.record,
-    /** The kinds of steps that were done. */
+    /** Deploys the app, and returns the kinds of the steps that ran. */
     deploy: async (tenant: Tenant | undefined, update: boolean): Promise<string[]> => {
       done.length = 0;
       const request = {
@@ -186,12 +189,13 @@ services:
 ${more}networks: {cluster_default: {external: true}, back: {}}
 `;
 
-it('an app of a tenant is deployed, and again by him and by an operator, and stays within bounds', async () => {
+it("a tenant's app stays within its limits when the tenant or an operator redeploys it", async () => {
   const repository = await openRepository(beside('repository'));
   stack.defer(() => rm(beside('repository'), { recursive: true, force: true }));
   const node = openNode(repository.config);
-  const made = async () => (await run('docker', ['exec', `${project}-web-1`, 'cat', '/made'])).stdout;
-  const expectBounds = async () => {
+  const readScriptOutput = async () =>
+    (await run('docker', ['exec', `${project}-web-1`, 'cat', '/made'])).stdout;
+  const expectWithinLimits = async () => {
     const containers = await engine.containers({ project });
     expect(containers.map(({ service: of, state }) => `${of} ${state}`).toSorted()).toEqual([
       'web running',
@@ -217,20 +221,20 @@ it('an app of a tenant is deployed, and again by him and by an operator, and sta
     commit: first,
     takes: { cpus: 2, memory: 2 ** 30 },
   });
-  expect(await made()).toBe(`update.sh of ${REPO}`);
-  await expectBounds();
+  expect(await readScriptOutput()).toBe(`update.sh of ${REPO}`);
+  await expectWithinLimits();
 
   for (const [tenant, update, kinds] of [
-    // Nothing of it has to stop before: the release starts beside the one that runs.
+    // No container has to stop first, so this is a start-first deploy.
     [anna, false, ['admit', 'beside', 'retire']],
     [undefined, true, ['admit', 'stop', 'start', 'inside']],
   ] as const) {
     const commit = await repository.commit({ version: `${update}` });
     expect(await node.deploy(tenant, update)).toEqual(expect.arrayContaining([...kinds]));
     expect(await node.record()).toMatchObject({ owner: anna.name, commit });
-    await expectBounds();
+    await expectWithinLimits();
   }
-  expect(await made()).toBe(`update.sh of ${REPO}`);
+  expect(await readScriptOutput()).toBe(`update.sh of ${REPO}`);
 
   const before = await engine.containers({ project });
   await repository.commit({ 'compose.yaml': composeFile('  bad: {image: "nginx:1", privileged: true}\n') });

@@ -5,27 +5,27 @@ import type { Deps } from '../../../../src/handlers/deps.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 
 const takeover = { after: '10s', max_age: '1h' };
-const record = (more: object) => ({
+const record = (overrides: object) => ({
   repo_url: 'https://h/a',
   branch: 'm',
   master: 'node1',
   slave: 'node2',
   takeover,
-  ...more,
+  ...overrides,
 });
 
-/** What is under the lock may be other than what the slave went by. */
-const notAnyMore =
+/** The record that is read under the lock may differ from the one on which the slave decided. */
+const NO_LONGER_APPLIES =
   "The automatic failover of a from node1 to node2 no longer applies, because the app's record has changed.";
 it.each<[string, object, string]>([
-  ['has another master', { master: 'node3' }, notAnyMore],
-  ['has another slave', { slave: 'node3' }, notAnyMore],
-  ['is not to be taken over any more', { takeover: null }, notAnyMore],
-  ['has its master back', {}, 'node1, the master of a, is alive.'],
-])('an app that meanwhile %s is left alone', async (_what, more, message) => {
-  const entry = { key: 'app/a', value: JSON.stringify(record(more)), modifyIndex: 1, createIndex: 1 };
+  ['has another master', { master: 'node3' }, NO_LONGER_APPLIES],
+  ['has another slave', { slave: 'node3' }, NO_LONGER_APPLIES],
+  ['no longer enables automatic failover', { takeover: null }, NO_LONGER_APPLIES],
+  ['has a live master again', {}, 'node1, the master of a, is alive.'],
+])('an automatic failover is rejected if the app meanwhile %s', async (_what, overrides, message) => {
+  const entry = { key: 'app/a', value: JSON.stringify(record(overrides)), modifyIndex: 1, createIndex: 1 };
   let released = 0;
-  const told: string[] = [];
+  const events: string[] = [];
   const lock = {
     key: 'lock/app/a',
     fence: 1,
@@ -47,7 +47,7 @@ it.each<[string, object, string]>([
       cas: async () => 1,
       transaction: async () => ({ ok: true, indexes: new Map() }),
     },
-    observer: { operation: ({ kind, phase }: OperationEvent) => told.push(`${kind} ${phase}`) },
+    observer: { operation: ({ kind, phase }: OperationEvent) => events.push(`${kind} ${phase}`) },
     bounds: { undo: 1_000 },
   } as unknown as Deps;
   const fence = { kind: 'fence', holder: 'node1', incarnation: 'x', counter: 1, notBefore: 0 } as const;
@@ -58,5 +58,5 @@ it.each<[string, object, string]>([
     message,
   });
   expect(released).toBe(1);
-  expect(told).toEqual(['takeover started', 'takeover failed']);
+  expect(events).toEqual(['takeover started', 'takeover failed']);
 });

@@ -2,18 +2,18 @@ import { expect, it } from 'vitest';
 import { followRelease, releaseArchitecture, standBy } from '../../../../src/handlers/apps/follow-release.ts';
 import { loneNode, releasesOf } from './lone-node.ts';
 
-function node(...about: Parameters<typeof loneNode>) {
-  const { deps, ...seen } = loneNode(...about);
+function node(...args: Parameters<typeof loneNode>) {
+  const { deps, ...recorded } = loneNode(...args);
   const { signal } = new AbortController();
   return {
-    ...seen,
+    ...recorded,
     follow: () => followRelease(deps, 'shop', signal),
     architecture: () => releaseArchitecture(deps, 'shop', signal),
     standBy: () => standBy(deps, 'shop', signal),
   };
 }
 
-it('brings the services of a node to the release that is recorded, while the others answer', async () => {
+it("updates a node's services to the recorded release while the other nodes serve its requests", async () => {
   const { done, written, follow } = node({});
   await follow();
   const here = { folder: '/deploy/shop-id', project: 'shop' };
@@ -26,11 +26,11 @@ it('brings the services of a node to the release that is recorded, while the oth
     { kind: 'clear', ...here, everything: false, volumes: [] },
     { kind: 'balance', name: 'shop', in: true, record: '' },
   ]);
-  // who undoes that after a crash would remove the folder of what runs
+  // A journal entry would let crash recovery remove the directory of the running release.
   expect(written.filter((write) => write.includes('covey/journal/'))).toEqual([]);
 });
 
-it('on a slave it gets the release ready under the lock, and leaves nothing that would be undone', async () => {
+it('prepares the release under the lock on a slave, and writes no journal', async () => {
   const { done, written, follow } = node({ slave: 'n2' });
   await follow();
   expect(done.map(({ kind }) => kind)).toEqual([
@@ -42,7 +42,7 @@ it('on a slave it gets the release ready under the lock, and leaves nothing that
   expect(failing.done.map(({ kind }) => kind)).toEqual(['fetch', 'build', 'balance']);
 });
 
-it('waits for no member of a database while too few are there, since these wait for the others', async () => {
+it('skips the health check while too few quorum members are running', async () => {
   const quorum = { balanced: { nodes: ['n1', 'n2', 'n3'], services: ['web'], hosts: [], quorum: ['web'] } };
   const member = { service: 'web', role: 'replica', lagBytes: 0 };
   const web = { app: 'shop', service: 'web', state: 'running', health: 'healthy', member };
@@ -58,10 +58,10 @@ it('waits for no member of a database while too few are there, since these wait 
 
 it.each<[string, object]>([
   ['is the master', { master: 'n2' }],
-  ['has no part in it', { balanced: null }],
-  ['knows no commit', { commit: undefined }],
-])('does nothing where the node %s', async (_why, more) => {
-  const { done, follow } = node(more);
+  ['runs no service of the app', { balanced: null }],
+  ['has a record without a commit', { commit: undefined }],
+])('catching up does nothing if the node %s', async (_why, overrides) => {
+  const { done, follow } = node(overrides);
   await follow();
   expect(done).toEqual([]);
 });
@@ -70,20 +70,20 @@ it.each([
   ['fetch', ['fetch', 'balance']],
   ['build', ['fetch', 'build', 'balance']],
   ['health', ['fetch', 'build', 'balance', 'start', 'health']],
-])('is out, and no longer than that is in question, where %s fails', async (failsAt, kinds) => {
+])('routes requests to the other nodes and stops if the step %s fails', async (failsAt, kinds) => {
   const { done, follow } = node({}, { failsAt });
   await expect(follow()).rejects.toThrow(`no ${failsAt}`);
   expect(done.map(({ kind }) => kind)).toEqual(kinds);
   expect(done.find(({ kind }) => kind === 'balance')).toMatchObject({ in: false });
 });
 
-it('stays in where it gives way before anything has changed', async () => {
+it('continues to serve requests if it yields to another operation before any change', async () => {
   const { done, follow } = node({}, { failsAt: 'build', isWanted: true });
   await expect(follow()).rejects.toMatchObject({ code: 'cancelled' });
   expect(done.map(({ kind }) => kind)).toEqual(['fetch', 'build']);
 });
 
-it('takes the images of the release from the master, and lets go of those before', async () => {
+it("fetches the release's images from the master, and retains only those of stored releases", async () => {
   const past = (id: string, ids: object, services?: object) => ({
     record: { repo_url: 'u', branch: 'b', master: 'n1', deploy_id: id },
     images: { node: 'n1', ids, services },
@@ -121,25 +121,25 @@ it.each([
   expect(await slave.architecture()).toBe(expected);
 });
 
-it('lets go of none where it is not known which are needed', async () => {
+it('removes no images if the list of releases is unreadable', async () => {
   const { done, follow } = node({}, { releases: 'no JSON' });
   await follow();
   expect(done.map(({ kind }) => kind)).not.toContain('prune');
   expect(done.find(({ kind }) => kind === 'clear')).toMatchObject({ past: null });
 });
 
-it('keeps what git has of the releases that one may go back to', async () => {
+it('retains the git data of the releases that a rollback can return to', async () => {
   const { done, follow } = node({}, { releases: releasesOf({ a: 'c1', b: 'c2', again: 'c1', id: 'c' }) });
   await follow();
   expect(done.find(({ kind }) => kind === 'clear')).toMatchObject({ past: ['shop-again', 'shop-b'] });
 });
 
-it('a slave takes the images that run on the master, or none, and runs nothing', async () => {
+it('a slave fetches exactly the images that run on the master, and starts nothing', async () => {
   const image = { node: 'n1', ids: { 'shop-web': 'sha256:2' }, services: { web: 'sha256:2' } };
   const record = { repo_url: 'u', branch: 'b', master: 'n1', deploy_id: 'id' };
   const releases = JSON.stringify({ releases: [{ record, images: image, ended: null }] });
-  const { done, written, standBy: stand } = node({ slave: 'n2' }, { releases });
-  await stand();
+  const { done, written, standBy: sync } = node({ slave: 'n2' }, { releases });
+  await sync();
   const here = { folder: '/deploy/shop-id', project: 'shop' };
   expect(done).toEqual([
     {
@@ -160,18 +160,18 @@ it('a slave takes the images that run on the master, or none, and runs nothing',
       reuse: image.ids,
       ids: image.services,
     },
-    // an image that was pulled by its digest is in no list
+    // An image that was pulled by digest is not listed in any stored release.
     { kind: 'prune', project: 'shop', keep: ['sha256:2', 'sha256:9'] },
   ]);
   expect(written).toEqual([]);
 });
 
 it.each<[string, object]>([
-  ['the slave is another node', { slave: 'n3' }],
-  ['it is the master by now', { master: 'n2', slave: 'n2' }],
-  ['the original deployed the app', { slave: 'n2', commit: undefined }],
-])('a node takes nothing where %s', async (_why, more) => {
-  const { done, standBy: stand } = node(more);
-  await stand();
+  ['another node is the slave', { slave: 'n3' }],
+  ['it has become the master', { master: 'n2', slave: 'n2' }],
+  ['the record names no commit', { slave: 'n2', commit: undefined }],
+])('a node fetches no release as a slave if %s', async (_why, overrides) => {
+  const { done, standBy: sync } = node(overrides);
+  await sync();
   expect(done).toEqual([]);
 });

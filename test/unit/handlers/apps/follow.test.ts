@@ -34,7 +34,7 @@ function cluster() {
   const keys = { of: async () => key, make: async () => key, spread: async () => [] };
   const vault = createVault({ node: 'n1', kv, keys });
   const deps = { node: 'n1', port: 7700, kv, vault, logger } as unknown as Deps;
-  const asked = {
+  const defaults = {
     app: 'shop',
     off: false,
     notBetween: '',
@@ -48,13 +48,13 @@ function cluster() {
   return {
     kv,
     vault,
-    ask: (more: Partial<FollowRequest__Output> = {}, caller = call.caller) =>
-      follow(deps)({ ...asked, ...more }, { ...call, caller }),
+    ask: (overrides: Partial<FollowRequest__Output> = {}, caller = call.caller) =>
+      follow(deps)({ ...defaults, ...overrides }, { ...call, caller }),
     kept: () => parseFollow('shop', kv.entries.get('covey/follow/shop')?.value ?? ''),
   };
 }
 
-it('keeps for whom an app follows, and its hours until others are named', async () => {
+it('stores who enabled automatic deploys, and retains the blocked hours until they are changed', async () => {
   const { ask, kept, kv } = cluster();
   const first = await ask({ notBetween: '08:00-18:00', zone: 'Europe/Berlin' });
   expect(first).toMatchObject({ app: 'shop', branch: 'main', notBetween: '08:00-18:00 Europe/Berlin' });
@@ -79,7 +79,7 @@ it('warns that the command overrides x-covey.follow, if the compose file has tha
   expect((await ask({ asDeclared: true })).warningDetails).toBeUndefined();
 });
 
-it('refuses what makes no sense, and changes nothing', async () => {
+it('rejects invalid requests without changing anything', async () => {
   const { ask, kv } = cluster();
   await expect(ask({ app: 'shopp' })).rejects.toThrow('There is no app shopp.');
   await expect(ask({ notBetween: 'nights' })).rejects.toThrow('"nights" is not a valid time range.');
@@ -89,7 +89,7 @@ it('refuses what makes no sense, and changes nothing', async () => {
   expect([...kv.entries.keys()]).toEqual(['app/shop']);
 });
 
-it('tells the API of its own git server alone how deploys go, and only with a token', async () => {
+it("reports commit statuses only to the API of the app's git server, and only with a token", async () => {
   const { ask, kept, vault } = cluster();
   const report = 'https://git.example.com/api/v4';
   for (const other of [
@@ -107,7 +107,7 @@ it('tells the API of its own git server alone how deploys go, and only with a to
   expect(kept().report).toBeUndefined();
 });
 
-it('accepts an API on another host only from an operator who asks for it', async () => {
+it('accepts an API on another host only if an operator explicitly allows it', async () => {
   const { ask, vault } = cluster();
   await vault.set({ app: 'shop', name: 'git-server-token' }, Buffer.from('t'), 'alice', call.signal);
   const request = { report: 'https://code.example.org/api/v4', reportOtherHost: true };
@@ -116,7 +116,7 @@ it('accepts an API on another host only from an operator who asks for it', async
   expect(await ask(request)).toMatchObject({ report: request.report });
 });
 
-it('has merge requests tried out for as long as is said, but not those of a try-out', async () => {
+it('stores the lifetime of merge request previews, and rejects previews of a preview', async () => {
   const { ask, kept, kv } = cluster();
   expect(await ask({ trials: '7d' })).toMatchObject({ trials: '7d' });
   expect(await ask()).toMatchObject({ trials: '7d' });
@@ -134,16 +134,16 @@ it('has merge requests tried out for as long as is said, but not those of a try-
   );
 });
 
-it('an app that does not follow is not made to by a push or a rollback', async () => {
+it('a webhook or a rollback does not enable automatic deploys', async () => {
   const { kv } = cluster();
-  const told = { number: 1, branch: 'cart', isOpen: true, commit: 'a', changed: 1 };
-  await hearOf(kv, 'shop', [told], call.signal);
+  const reported = { number: 1, branch: 'cart', isOpen: true, commit: 'a', changed: 1 };
+  await hearOf(kv, 'shop', [reported], call.signal);
   await askToLook(kv, 'shop', call.signal);
   await passOver(kv, 'shop', 'a', call.signal);
   expect([...kv.entries.keys()]).toEqual(['app/shop']);
 });
 
-it('what can not be read is written anew by who has the app followed', async () => {
+it('an unreadable follow state is replaced only by the follow command', async () => {
   const { kv, ask, kept } = cluster();
   kv.write('covey/follow/shop', 'x');
   await passOver(kv, 'shop', 'a', call.signal);
@@ -152,12 +152,12 @@ it('what can not be read is written anew by who has the app followed', async () 
   expect(kept().by).toBe('alice');
 });
 
-it('the status and the list of apps tell what waits, and what has failed', async () => {
+it('the status and the app list report waiting and failed commits', async () => {
   const commit = 'd75f3884f7aa';
-  const of = (waiting?: object) =>
+  const followWith = (waiting?: object) =>
     parseFollow('shop', JSON.stringify({ by: 'alice', role: 'admin', waiting }));
-  const told = async (waiting?: object) => {
-    const memory = memoryOf({ records: { shop: record }, follows: { shop: of(waiting) } });
+  const statusWith = async (waiting?: object) => {
+    const memory = memoryOf({ records: { shop: record }, follows: { shop: followWith(waiting) } });
     const { details = [] } = await statusFrom(memory);
     const [app] = (await apps({ memory })({}, call)).apps ?? [];
     const messages = (severity: string) =>
@@ -167,23 +167,23 @@ it('the status and the list of apps tell what waits, and what has failed', async
     return { problems: messages('error'), notices: messages('notice'), following: app?.following };
   };
   const none = { problems: [], notices: [] };
-  expect(await told()).toEqual({ ...none, following: { by: 'alice', notBetween: '', trials: '' } });
+  expect(await statusWith()).toEqual({ ...none, following: { by: 'alice', notBetween: '', trials: '' } });
   const waits = { commit, why: 'the app is in maintenance' };
-  expect(await told(waits)).toEqual({
+  expect(await statusWith(waits)).toEqual({
     problems: [],
     notices: ['Commit d75f3884f7 of branch main is not deployed to shop yet: the app is in maintenance.'],
     following: { by: 'alice', notBetween: '', trials: '', failed: false, ...waits },
   });
-  expect(await told({ commit, why: 'web exited with 3', failed: true })).toMatchObject({
+  expect(await statusWith({ commit, why: 'web exited with 3', failed: true })).toMatchObject({
     problems: ['Commit d75f3884f7 of branch main was not deployed to shop: web exited with 3.'],
     notices: [],
   });
-  expect((await told({ commit: '', why: 'no answer', failed: true })).problems).toEqual([
+  expect((await statusWith({ commit: '', why: 'no answer', failed: true })).problems).toEqual([
     'Cannot check branch main of shop for new commits: no answer.',
   ]);
 });
 
-it('the status tells of open merge requests whose try-out has failed', async () => {
+it('the status reports open merge requests whose preview has failed', async () => {
   const one = { number: 7, branch: 'cart', isOpen: true, commit: 'a', changed: 1 };
   const requests = [{ ...one, why: 'web exited with 3' }, one, { ...one, isOpen: false, why: 'gone' }];
   const follow = parseFollow('shop', JSON.stringify({ by: 'alice', role: 'admin', requests }));
@@ -199,37 +199,37 @@ it('the status tells of open merge requests whose try-out has failed', async () 
   ]);
 });
 
-it('follows as the compose file says, until somebody says otherwise, and again when asked to', async () => {
+it("uses the compose file's settings until the command overrides them, and again with --as-declared", async () => {
   const { ask, kept, kv } = cluster();
   const { signal } = call;
   await expect(ask({ asDeclared: true })).rejects.toThrow(
     'The compose file of shop does not enable automatic deploys.',
   );
-  const about = {
+  const fields = {
     repo_url: REPO,
     branch: 'main',
     master: 'n1',
     deployed_by: { name: 'bob', role: 'operator' },
   };
-  const declared = recordSchema.parse({ ...about, follow: { not_between: '', zone: '', report: '' } });
+  const declared = recordSchema.parse({ ...fields, follow: { not_between: '', zone: '', report: '' } });
   kv.write('app/shop', formatRecord(declared));
   await followAsDeclared(kv, { name: 'shop', record: declared }, signal);
   expect(kept()).toMatchObject({ by: 'bob', declared: true });
-  // What the command says stays through deploys, also that it does not follow.
-  for (const more of [{}, { off: true }]) {
-    await ask(more);
-    const said = kv.entries.get('covey/follow/shop')?.value;
+  // The command's settings survive deploys, including `--off`.
+  for (const overrides of [{}, { off: true }]) {
+    await ask(overrides);
+    const stored = kv.entries.get('covey/follow/shop')?.value;
     await followAsDeclared(kv, { name: 'shop', record: declared }, signal);
-    expect(kv.entries.get('covey/follow/shop')?.value).toBe(said);
-    expect(said).not.toContain('declared');
+    expect(kv.entries.get('covey/follow/shop')?.value).toBe(stored);
+    expect(stored).not.toContain('declared');
   }
   expect(() => kept()).toThrow();
   await ask();
-  const told = { number: 1, branch: 'cart', isOpen: true, commit: 'a', changed: 1 };
-  await hearOf(kv, 'shop', [told], signal);
+  const reported = { number: 1, branch: 'cart', isOpen: true, commit: 'a', changed: 1 };
+  await hearOf(kv, 'shop', [reported], signal);
   await ask({ asDeclared: true });
-  expect(kept()).toMatchObject({ by: 'bob', declared: true, requests: [told] });
-  const plain = recordSchema.parse(about);
+  expect(kept()).toMatchObject({ by: 'bob', declared: true, requests: [reported] });
+  const plain = recordSchema.parse(fields);
   await followAsDeclared(kv, { name: 'shop', record: plain }, signal);
   expect(kv.entries.has('covey/follow/shop')).toBe(false);
 });

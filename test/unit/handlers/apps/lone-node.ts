@@ -6,7 +6,7 @@ import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
-const NOTHING = {
+const EMPTY_SURVEY = {
   images: {},
   running: false,
   replicas: {},
@@ -15,9 +15,13 @@ const NOTHING = {
   creates: false,
 };
 
-/** Node n2 with this record of the app `shop` in Consul; what it does by itself, in order. */
+/**
+ * Fakes node n2 with a record of the app `shop` in Consul. `done` collects the actions that the
+ * node runs, and `written` its writes to Consul. With `isWanted`, another operation requests the
+ * lock at the step `failsAt`.
+ */
 export function loneNode(
-  more: object,
+  overrides: object,
   {
     failsAt = '',
     isWanted = false,
@@ -29,11 +33,11 @@ export function loneNode(
     failsAt?: string;
     isWanted?: boolean;
     releases?: string;
-    /** Records of other apps, by their names. */
+    /** The records of other apps, by name. */
     others?: Readonly<Record<string, object>>;
-    /** Of `shop`, since Consul has another record. */
+    /** The last known state of `shop`, which is stored if Consul has a different record. */
     known?: string;
-    /** What the nodes tell of themselves. */
+    /** The status that each node reports. */
     told?: readonly NodeStatus[];
   } = {},
 ) {
@@ -47,15 +51,15 @@ export function loneNode(
     commit: 'c',
     deploy_id: 'id',
     balanced: { nodes: ['n1', 'n2'], services: ['web'], hosts: [] },
-    ...more,
+    ...overrides,
   };
   const entry = { key: 'app/shop', value: JSON.stringify(record), modifyIndex: 7, createIndex: 1 };
   const all = [
     entry,
-    ...Object.entries(others).map(([name, more]) => ({
+    ...Object.entries(others).map(([name, overrides]) => ({
       ...entry,
       key: `app/${name}`,
-      value: JSON.stringify({ ...record, ...more }),
+      value: JSON.stringify({ ...record, ...overrides }),
     })),
   ];
   const entries: Record<string, object | undefined> = {
@@ -63,8 +67,8 @@ export function loneNode(
     'covey/releases/shop': releases === undefined ? undefined : { value: releases, modifyIndex: 3 },
     'covey/known/shop': known === undefined ? undefined : { value: known, modifyIndex: 4 },
   };
-  const wanted = new AbortController();
-  const { signal } = wanted;
+  const preemption = new AbortController();
+  const { signal } = preemption;
   const deps = {
     node: 'n2',
     logger,
@@ -88,12 +92,12 @@ export function loneNode(
     performerFor: () => ({
       run: async ({ action }: { action: Action }) => {
         done.push(action);
-        if (action.kind === 'survey') return { ...NOTHING, volumes: action.volumes };
+        if (action.kind === 'survey') return { ...EMPTY_SURVEY, volumes: action.volumes };
         if (action.kind !== failsAt)
           return action.kind === 'build'
             ? { images: {}, services: { db: 'sha256:9' }, added: [] }
             : undefined;
-        if (isWanted) wanted.abort(new CoveyError('cancelled', 'shop is wanted by somebody else'));
+        if (isWanted) preemption.abort(new CoveyError('cancelled', 'shop is wanted by somebody else'));
         signal.throwIfAborted();
         throw new CoveyError('unavailable', `no ${failsAt}`);
       },
@@ -109,7 +113,7 @@ export function loneNode(
   return { deps, done, written };
 }
 
-/** What Consul keeps of releases with these commits, by their deploy ids. */
+/** Returns a stored list of releases, given a map from deploy ID to commit. */
 export const releasesOf = (commits: Readonly<Record<string, string>>): string =>
   JSON.stringify({
     releases: Object.entries(commits).map(([id, commit]) => ({

@@ -13,7 +13,7 @@ const record = (master: string, nodes: string[]) =>
       balanced: { nodes, services: ['web'], hosts: [] },
     }),
   );
-const found = {
+const survey = {
   volumes: [],
   images: {},
   running: true,
@@ -23,17 +23,17 @@ const found = {
   creates: false,
 };
 
-/** The nodes that were looked at; these do not answer, or fail otherwise. */
-async function look({ silent = [], failing = [] }: { silent?: string[]; failing?: string[] } = {}) {
+/** Returns the surveyed nodes. Nodes in `silent` are unreachable, and those in `failing` fail. */
+async function surveyedNodes({ silent = [], failing = [] }: { silent?: string[]; failing?: string[] } = {}) {
   const needed: Record<string, unknown> = {};
-  const looked = await lookAtFurther({
+  const surveys = await lookAtFurther({
     operation: {
       signal: new AbortController().signal,
       prepare: async (node, _title, action) => {
         if (action.kind === 'survey') needed[node] = action.host;
         if (silent.includes(node)) throw new CoveyError('unavailable', `${node} does not answer`);
         if (failing.includes(node)) throw new CoveyError('failed', `${node} fails`);
-        return found;
+        return survey;
       },
     },
     name: 'shop',
@@ -43,14 +43,15 @@ async function look({ silent = [], failing = [] }: { silent?: string[]; failing?
     live: ['n1', 'n2', 'n3', 'n5'],
     host: { ports: [port('web'), port('db')], networks: [], external: [office('web'), office('db')] },
   });
-  // Only where some of its services are to run has there to be room for them, and for these alone.
-  for (const node of Object.keys(looked))
+  // Host requirements are checked only on nodes that will run services, and only for those
+  // services.
+  for (const node of Object.keys(surveys))
     expect(needed[node]).toEqual(
       ['n1', 'n3'].includes(node)
         ? { ports: [port('web')], networks: [], external: [office('web')] }
         : undefined,
     );
-  return Object.keys(looked).toSorted();
+  return Object.keys(surveys).toSorted();
 }
 const office = (service: string) => ({
   kind: 'network' as const,
@@ -59,11 +60,11 @@ const office = (service: string) => ({
 });
 const port = (service: string) => ({ service, from: 81, to: 81, protocol: 'tcp', address: '' });
 
-it('looks at all that have services of an app besides its master, or are to have them, and live', async () => {
-  expect(await look()).toEqual(['n1', 'n2', 'n3', 'n5']);
+it('surveys every live node that is or will be an additional node of the app', async () => {
+  expect(await surveyedNodes()).toEqual(['n1', 'n2', 'n3', 'n5']);
 });
 
-it('passes over a node that does not answer, and no other failure', async () => {
-  expect(await look({ silent: ['n3'] })).toEqual(['n1', 'n2', 'n5']);
-  await expect(look({ failing: ['n3'] })).rejects.toThrow('n3 fails');
+it('skips an unreachable node, but throws on any other failure', async () => {
+  expect(await surveyedNodes({ silent: ['n3'] })).toEqual(['n1', 'n2', 'n5']);
+  await expect(surveyedNodes({ failing: ['n3'] })).rejects.toThrow('n3 fails');
 });

@@ -23,38 +23,41 @@ const anna: Tenant = { name: 'anna', limits };
 const repoOf = (app: string) => `https://git.example.com/${app}`;
 const nameOf = (app: string) => identify(repoOf(app), 'master').name;
 
-interface World {
+interface Scenario {
   /** The release's only service. */
   web?: object;
-  /** Who asks; undefined: an operator. */
+  /** The caller. Undefined for an operator. */
   tenant?: Tenant;
-  /** Records by the last part of their repository. */
+  /** Records by the last path segment of their repository. */
   records?: Readonly<Record<string, object>>;
-  /** `covey/users/anna`; undefined: she is not there. */
+  /** The value of `covey/users/anna`. Undefined if the user does not exist. */
   user?: object | undefined;
   takes?: { cpus: number; memory: number } | undefined;
-  /** Of that, what runs on n2 too. */
+  /** The part of `takes` that also runs on n2. */
   takesBeside?: { cpus: number; memory: number };
-  /** What a peer of an older version does not say. */
+  /** False for an older peer, which does not confirm that it checked the allowed repositories. */
   isBounded?: boolean;
   request?: Partial<DeployRequest__Output>;
-  /** Records that others write while this deploy waits for the lock. */
+  /** Records that other operations write while this deploy waits for the lock. */
   meanwhile?: Readonly<Record<string, object>>;
-  /** The same while it goes on, and just as it is committed. */
+  /** Records written during the deploy (`during`) and just before its commit (`atLast`). */
   during?: Readonly<Record<string, object>>;
   atLast?: Readonly<Record<string, object>>;
-  /** What destroyed apps have left, by compose project. */
+  /** The former owners of destroyed apps, by app. */
   left?: Readonly<Record<string, string>>;
-  /** What the node says when it is asked what runs. */
+  /** The error with which the node's survey fails. */
   refused?: CoveyError;
 }
 
-/** A deploy of `bakery`, commit `new`, on n1: what was asked of the node, written and said. */
-async function deployed(world: World) {
-  const { tenant, records = {}, isBounded = true, takesBeside } = world;
+/**
+ * Deploys commit `new` of `bakery` on n1. Returns the node's actions, the written record, the
+ * warnings and the error, if any.
+ */
+async function runDeploy(scenario: Scenario) {
+  const { tenant, records = {}, isBounded = true, takesBeside } = scenario;
   const balanced = takesBeside && { nodes: ['n2'], services: ['web'], hosts: [] };
-  const takes = 'takes' in world ? world.takes : { cpus: 1, memory: 1024 ** 3 };
-  const user = 'user' in world ? world.user : { role: 'tenant', limits };
+  const takes = 'takes' in scenario ? scenario.takes : { cpus: 1, memory: 1024 ** 3 };
+  const user = 'user' in scenario ? scenario.user : { role: 'tenant', limits };
   const kv = plainKv();
   const write = (all: Readonly<Record<string, object>>) => {
     const common = { branch: 'master', master: 'n1', commit: 'old' };
@@ -65,15 +68,15 @@ async function deployed(world: World) {
   };
   write(records);
   if (user) kv.write('covey/users/anna', JSON.stringify(user));
-  for (const [app, value] of Object.entries(world.left ?? {}))
+  for (const [app, value] of Object.entries(scenario.left ?? {}))
     kv.write(`covey/left/${projectOf(nameOf(app))}`, value);
   const { transaction } = kv;
   let isLast = true;
   kv.transaction = async (ops) => {
     if (isLast && ops.some(({ key }) => key === `app/${nameOf('bakery')}`)) {
       isLast = false;
-      write(world.atLast ?? {});
-      if (world.atLast) kv.write('covey/tenants/anna', 'another release');
+      write(scenario.atLast ?? {});
+      if (scenario.atLast) kv.write('covey/tenants/anna', 'another release');
     }
     return await transaction(ops);
   };
@@ -82,7 +85,7 @@ async function deployed(world: World) {
   const warnings: string[] = [];
   const logger = createLogger({ level: 'silent' });
   const release = describeRelease({
-    config: { services: { web: world.web ?? {} } },
+    config: { services: { web: scenario.web ?? {} } },
     project: projectOf(nameOf('bakery')),
     commit: 'new',
     driver: 'ours',
@@ -101,7 +104,7 @@ async function deployed(world: World) {
     vault: { list: async () => new Map() },
     kv,
     acquire: async () => {
-      write(world.meanwhile ?? {});
+      write(scenario.meanwhile ?? {});
       const guard = { op: 'check-not-exists', key: 'x' };
       return { ...call, fence: 1, guard, release: async () => undefined };
     },
@@ -110,8 +113,8 @@ async function deployed(world: World) {
     performerFor: () => ({
       run: async ({ action }: { action: Action }) => {
         actions.push(action);
-        if (action.kind === 'inspect') write(world.during ?? {});
-        if (action.kind === 'survey' && world.refused) throw world.refused;
+        if (action.kind === 'inspect') write(scenario.during ?? {});
+        if (action.kind === 'survey' && scenario.refused) throw scenario.refused;
         if (action.kind === 'fetch')
           return { commit: action.commit || 'new', ...(action.bounds && isBounded && { isBounded }) };
         if (action.kind === 'inspect')
@@ -139,7 +142,7 @@ async function deployed(world: World) {
     sameCommit: false,
     wait: false,
     planOnly: false,
-    ...world.request,
+    ...scenario.request,
   } as DeployRequest__Output;
   const progress: Progress[] = [];
   const error = await (async () => {
@@ -151,31 +154,39 @@ async function deployed(world: World) {
   warnings.push(...progress.flatMap(({ warning, plan }) => [warning ?? [], plan?.warnings ?? []].flat()));
   const after = kv.entries.get(`app/${nameOf('bakery')}`);
   const record = after && after !== before ? JSON.parse(after.value) : undefined;
-  const of = <K extends Action['kind']>(kind: K) =>
+  const actionOf = <K extends Action['kind']>(kind: K) =>
     actions.find((action): action is Extract<Action, { kind: K }> => action.kind === kind);
   const plan = progress.find((each) => each.plan)?.plan;
-  return { error, warnings, plan, record, fetch: of('fetch'), inspect: of('inspect'), survey: of('survey') };
+  return {
+    error,
+    warnings,
+    plan,
+    record,
+    fetch: actionOf('fetch'),
+    inspect: actionOf('inspect'),
+    survey: actionOf('survey'),
+  };
 }
 
 const own = { bakery: { owner: 'anna' } };
 
-describe('an app is of the tenant who deployed it first', () => {
-  it('and is judged by the limits, on its node', async () => {
-    const { error, record, fetch, inspect } = await deployed({ tenant: anna });
+describe('app ownership', () => {
+  it("the first tenant to deploy an app owns it, and its node checks the tenant's limits", async () => {
+    const { error, record, fetch, inspect } = await runDeploy({ tenant: anna });
     expect(error).toBeUndefined();
     expect(record).toMatchObject({ owner: 'anna', takes: { cpus: 1, memory: 1024 ** 3 } });
     expect(fetch?.bounds).toEqual({ repositories: ['git.example.com/*'], ran: [] });
     expect(inspect?.owned).toMatchObject({ name: 'anna', limits, ran: false });
   });
 
-  it('also when an operator deploys a new commit', async () => {
-    const { record, inspect } = await deployed({ records: own });
+  it("the owner's limits also apply if an operator deploys a new commit", async () => {
+    const { record, inspect } = await runDeploy({ records: own });
     expect(record).toMatchObject({ owner: 'anna', commit: 'new' });
     expect(inspect?.owned).toMatchObject({ name: 'anna', limits, ran: false });
   });
 
-  it("while an operators' app stays theirs, and is not judged", async () => {
-    const { record, fetch, inspect } = await deployed({ records: { bakery: {} } });
+  it('an app of the operators gets no owner and no policy check', async () => {
+    const { record, fetch, inspect } = await runDeploy({ records: { bakery: {} } });
     expect(record).not.toHaveProperty('owner');
     expect(record).not.toHaveProperty('takes');
     expect([fetch, inspect]).toEqual([
@@ -187,7 +198,7 @@ describe('an app is of the tenant who deployed it first', () => {
 
 it("no field of a tenant's warning names another app, and its reason is never redacted", async () => {
   const outside = { volumes: [], external: [], networks: [], folders: ['/srv/inbox'] };
-  const { plan } = await deployed({
+  const { plan } = await runDeploy({
     tenant: anna,
     records: { bank: { outside, volumes: ['directory', 'volume'] } },
     web: { volumes: [{ type: 'bind', source: '/srv/inbox', target: '/inbox' }] },
@@ -198,61 +209,66 @@ it("no field of a tenant's warning names another app, and its reason is never re
   expect(JSON.stringify(plan)).not.toContain('bank');
 });
 
-describe('what a tenant may not have is refused before anything is written', () => {
-  it.each<[string, World, string, RegExp]>([
+describe('a deploy is rejected before anything is written', () => {
+  it.each<[string, Scenario, string, RegExp]>([
     [
-      "an operators' app",
+      'if a tenant deploys an app of the operators',
       { tenant: anna, records: { bakery: {} } },
       'conflict',
       /^The app name \S+ is already taken\.$/,
     ],
     [
-      "another tenant's app",
+      "if a tenant deploys another tenant's app",
       { tenant: anna, records: { bakery: { owner: 'ben' } } },
       'conflict',
       /^The app name \S+ is already taken\.$/,
     ],
     [
-      'more than is left by other apps of the tenant',
+      "if the tenant's other apps leave too little quota",
       { tenant: anna, records: { shop: { owner: 'anna', takes: { cpus: 3.5, memory: 0 } } } },
       'denied',
       /4.5 CPUs \(limit: 4\)/,
     ],
     [
-      'more than the limit on all nodes of an app together',
+      "if the app's services on all nodes together exceed the quota",
       { tenant: anna, takes: { cpus: 3, memory: 0 }, takesBeside: { cpus: 2, memory: 0 } },
       'denied',
       /5 CPUs \(limit: 4\)/,
     ],
     [
-      'a peer that does not keep to bounds',
+      'if the peer does not check the allowed repositories',
       { tenant: anna, isBounded: false },
       'refused',
       /n1 runs an older version/,
     ],
-    ['a peer that does not judge', { tenant: anna, takes: undefined }, 'refused', /n1 runs an older version/],
     [
-      'a new commit of nobody',
+      'if the peer does not check the tenant policy',
+      { tenant: anna, takes: undefined },
+      'refused',
+      /n1 runs an older version/,
+    ],
+    [
+      'for a new commit if the owner no longer exists',
       { records: own, user: undefined },
       'refused',
       /anna, who is no longer a tenant/,
     ],
     [
-      'a new commit of who is none',
+      'for a new commit if the owner is no longer a tenant',
       { records: own, user: { role: 'viewer' } },
       'refused',
       /no longer a tenant/,
     ],
-  ])('%s', async (_, world, code, message) => {
-    const { error, record } = await deployed(world);
+  ])('%s', async (_, scenario, code, message) => {
+    const { error, record } = await runDeploy(scenario);
     expect(error).toBeInstanceOf(CoveyError);
     expect(error).toMatchObject({ code, message: expect.stringMatching(message) });
     expect(record).toBeUndefined();
   });
 });
 
-it("an app that becomes the operators' while a tenant waits for its lock stays theirs", async () => {
-  const { error, inspect } = await deployed({ tenant: anna, meanwhile: { bakery: {} } });
+it("rejects a tenant's deploy if an operator creates the app while it waits for the lock", async () => {
+  const { error, inspect } = await runDeploy({ tenant: anna, meanwhile: { bakery: {} } });
   expect(error).toMatchObject({
     code: 'conflict',
     message: expect.stringMatching(/^The app name \S+ is already taken/),
@@ -260,78 +276,79 @@ it("an app that becomes the operators' while a tenant waits for its lock stays t
   expect(inspect).toBeUndefined();
 });
 
-describe('what an app has left stays whose it was', () => {
+describe('the name of a destroyed app', () => {
   it.each([
-    ['his own', 'anna', undefined],
-    ["another tenant's", 'ben', 'conflict'],
-    ["the operators'", '', 'conflict'],
+    ['is available to the tenant who owned it', 'anna', undefined],
+    ['is taken if another tenant owned it', 'ben', 'conflict'],
+    ['is taken for a tenant if the operators owned it', '', 'conflict'],
   ])('%s', async (_, value, code) => {
-    const { error, record } = await deployed({ tenant: anna, left: { bakery: value } });
+    const { error, record } = await runDeploy({ tenant: anna, left: { bakery: value } });
     expect([error?.code, record?.owner]).toEqual([code, code === undefined ? 'anna' : undefined]);
   });
 
-  it('and operators may have it', async () => {
-    expect((await deployed({ left: { bakery: 'ben' } })).error).toBeUndefined();
+  it('is always available to operators', async () => {
+    expect((await runDeploy({ left: { bakery: 'ben' } })).error).toBeUndefined();
   });
 });
 
-describe.each(['during', 'atLast'] as const)('of two deploys that go on together (%s)', (when) => {
+describe.each(['during', 'atLast'] as const)('two concurrent deploys of a tenant (%s)', (when) => {
   const one = { ...anna, limits: { ...limits, apps: 1 } };
   const shop = { owner: 'anna', takes: { cpus: 3.5, memory: 0 } };
-  it.each<[string, World, string]>([
-    ['no one more than there may be is committed', { tenant: one }, 'app limit: 1 of 1 in use'],
-    ['none that takes too much', { tenant: anna }, '4.5 CPUs (limit: 4)'],
-  ])('%s', async (_, world, message) => {
-    const { error, record } = await deployed({ ...world, [when]: { shop } });
+  it.each<[string, Scenario, string]>([
+    ['the second is rejected if it exceeds the app limit', { tenant: one }, 'app limit: 1 of 1 in use'],
+    ['the second is rejected if it exceeds the CPU quota', { tenant: anna }, '4.5 CPUs (limit: 4)'],
+  ])('%s', async (_, scenario, message) => {
+    const { error, record } = await runDeploy({ ...scenario, [when]: { shop } });
     expect(error).toMatchObject({ code: 'denied', message: expect.stringContaining(message) });
     expect(record).toBeUndefined();
   });
 
-  it('both are committed where there is room', async () => {
-    const { error, record } = await deployed({ tenant: anna, [when]: { shop: { owner: 'anna' } } });
+  it('both are committed if the quotas allow it', async () => {
+    const { error, record } = await runDeploy({ tenant: anna, [when]: { shop: { owner: 'anna' } } });
     expect(error).toBeUndefined();
     expect(record).toMatchObject({ owner: 'anna' });
   });
 });
 
-describe('what ran goes on', () => {
+describe('a commit that has already run can be redeployed', () => {
   const again = { request: { sameCommit: true }, records: own };
 
-  it('with lower limits, and that is told', async () => {
-    const { error, warnings, inspect, fetch } = await deployed({ ...again, takes: { cpus: 9, memory: 0 } });
+  it('with a warning if it now exceeds the quota', async () => {
+    const { error, warnings, inspect, fetch } = await runDeploy({ ...again, takes: { cpus: 9, memory: 0 } });
     expect(error).toBeUndefined();
     expect(inspect?.owned?.ran).toBe(true);
     expect(fetch?.bounds?.ran).toEqual(['old']);
     expect(warnings).toContainEqual(expect.stringMatching(/9 CPUs \(limit: 4\)/));
   });
 
-  it.each<[string, World]>([
-    ['without its tenant', { ...again, user: undefined }],
-    ['on a peer of an older version', { ...again, isBounded: false, takes: undefined }],
-  ])('%s', async (_, world) => {
-    const { error, record } = await deployed(world);
+  it.each<[string, Scenario]>([
+    ['after its owner was removed', { ...again, user: undefined }],
+    ['on an older peer', { ...again, isBounded: false, takes: undefined }],
+  ])('%s', async (_, scenario) => {
+    const { error, record } = await runDeploy(scenario);
     expect(error).toBeUndefined();
     expect(record).toMatchObject({ owner: 'anna', commit: 'old' });
   });
 });
 
-it('the node of a new app learns where it comes from, and whose its secrets are', async () => {
+it('the survey includes the repository and the owner only for a new app', async () => {
   const first = { repo: repoOf('bakery'), branch: 'master', owner: 'anna' };
-  expect((await deployed({ tenant: anna })).survey).toMatchObject({ first });
-  expect((await deployed({ tenant: anna, records: own })).survey).not.toHaveProperty('first.repo');
+  expect((await runDeploy({ tenant: anna })).survey).toMatchObject({ first });
+  expect((await runDeploy({ tenant: anna, records: own })).survey).not.toHaveProperty('first.repo');
 });
 
-it('a tenant does not read whose names are taken, and an operator does', async () => {
+it('a name conflict shows the other app to an operator but not to a tenant', async () => {
   const shop = { ct: { web: `${projectOf(nameOf('bakery'))}-web-1` } };
-  const told = (tenant?: Tenant) => deployed({ ...(tenant && { tenant }), records: { shop } });
-  const [toAnna, toOperator] = [await told(anna), await told()];
+  const deployAs = (tenant?: Tenant) => runDeploy({ ...(tenant && { tenant }), records: { shop } });
+  const [toAnna, toOperator] = [await deployAs(anna), await deployAs()];
   expect(toOperator.error?.message).toContain(nameOf('shop'));
   expect(toAnna.error).toMatchObject({ code: 'conflict', message: expect.stringContaining('another app') });
   expect(`${toAnna.error?.message} ${toAnna.error?.hint}`).not.toContain(nameOf('shop'));
-  // As in every answer: not the name of somebody's volume either, and his own stay.
+  // As in every response, other apps' volume names are hidden too, and the tenant's own names are
+  // not.
   const [theirs, hers] = ['vault', `${projectOf(nameOf('bakery'))}-web-1`];
   const both = { shop: { ...shop, volumes: [theirs] }, bakery: { owner: 'anna' } };
   const refused = new CoveyError('refused', `${hers} writes to ${theirs}`);
-  const hidden = await deployed({ tenant: anna, records: both, refused });
+  const hidden = await runDeploy({ tenant: anna, records: both, refused });
   expect(hidden.error?.message).toBe(`${hers} writes to another app`);
 });

@@ -10,9 +10,13 @@ const call: CallContext = {
   signal: new AbortController().signal,
   caller: { name: 'alice', role: 'operator' },
 };
-const made = { app: 'shop', operation: 'deploy', steps: [{ id: 'build@n1', node: 'n1', title: 'build' }] };
+const expectedPlan = {
+  app: 'shop',
+  operation: 'deploy',
+  steps: [{ id: 'build@n1', node: 'n1', title: 'build' }],
+};
 
-/** Operations that put down what they are asked for. */
+/** Creates the handler with fake operations that record their requests. */
 function setUp(error?: CoveyError) {
   const asked: { method: string; request: unknown; by: string }[] = [];
   const operation = (method: string) =>
@@ -21,7 +25,7 @@ function setUp(error?: CoveyError) {
       yield { step: { id: 'fetch@n1', state: 'RUNNING' } };
       yield warningProgress('shop', createWarning('repository-unreachable', { message: 'No route.' }));
       if (error) throw error;
-      yield { plan: made };
+      yield { plan: expectedPlan };
     };
   const names = ['Deploy', 'Destroy', 'Snapshot', 'Restore', 'Clone', 'Migrate', 'Rollback'] as const;
   const operations = Object.fromEntries(names.map((name) => [name, operation(name)]));
@@ -29,14 +33,14 @@ function setUp(error?: CoveyError) {
   return { asked, ask: (request: object) => handler(request as PlanRequest__Output, call) };
 }
 
-describe('a plan', () => {
+describe('the Plan call', () => {
   it.each(['Deploy', 'Destroy', 'Snapshot', 'Restore', 'Clone', 'Migrate', 'Rollback'])(
-    'of a request for %s is what that operation says where it only plans',
+    'returns the plan and the warnings of a dry run of %s',
     async (method) => {
       const { asked, ask } = setUp();
       const request = { app: 'shop', wait: true, planOnly: false };
       expect(await ask({ [method.toLowerCase()]: request })).toEqual({
-        plan: made,
+        plan: expectedPlan,
         warnings: ['No route.'],
         warningDetails: [expect.objectContaining({ app: 'shop', reason: 'repository-unreachable' })],
       });
@@ -44,12 +48,12 @@ describe('a plan', () => {
     },
   );
 
-  it('is refused as the operation is', async () => {
+  it("fails with the operation's own error", async () => {
     const { ask } = setUp(new CoveyError('locked', 'shop is being deployed by n2'));
     await expect(ask({ destroy: {} })).rejects.toMatchObject({ code: 'locked' });
   });
 
-  it('of nothing is refused', async () => {
+  it('rejects a request without an operation', async () => {
     const { asked, ask } = setUp();
     await expect(ask({})).rejects.toMatchObject({
       code: 'invalid',

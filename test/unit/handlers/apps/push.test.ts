@@ -17,8 +17,8 @@ const start = { repo: 'covey:shop', branch: 'master', commit: tip, master: 'n1',
 const before = { commit: old, at: 1, by: 'bob', nodes: ['n1'], wanted: ['n1'] };
 const alice: Caller = { name: 'alice', role: 'operator' };
 
-/** The node n1 of two, of which n2 is dead. */
-function node(more: Partial<PushedHere> = {}) {
+/** Fakes node n1 in a cluster of two, in which n2 is dead. */
+function node(overrides: Partial<PushedHere> = {}) {
   const kv = Object.assign(plainKv(), {
     watch: async function* () {
       yield { index: 1, entries: await kv.list('covey/pushed/') };
@@ -28,12 +28,12 @@ function node(more: Partial<PushedHere> = {}) {
   const pushed: PushedHere = {
     most: 100,
     obtain: async () => undefined,
-    add: async (...[app, pack, coming, settle]) => {
-      added.push([app, Buffer.concat(await Array.fromAsync(pack)).toString(), coming]);
+    add: async (...[app, pack, incoming, settle]) => {
+      added.push([app, Buffer.concat(await Array.fromAsync(pack)).toString(), incoming]);
       await settle();
     },
     give: async function* () {},
-    ...more,
+    ...overrides,
   };
   const members = async () => [
     { name: 'n1', address: '', state: 'alive', server: true },
@@ -60,7 +60,7 @@ function node(more: Partial<PushedHere> = {}) {
   return { kv, added, say, send };
 }
 
-it('says what is there, takes what comes, and notes who has it', async () => {
+it('reports the stored commit, receives the pack, and records which nodes have it', async () => {
   const { kv, added, send } = node();
   kv.write(`covey/pushed/${APP}`, formatPushed(before));
   expect(await send()).toEqual([
@@ -72,12 +72,12 @@ it('says what is there, takes what comes, and notes who has it', async () => {
     [APP, 'PACK', { commit: tip, after: old }],
     [APP, 'PACK', { commit: tip, after: undefined }],
   ]);
-  const kept = parsePushed(APP, kv.entries.get(`covey/pushed/${APP}`)?.value ?? '');
-  expect(kept).toMatchObject({ commit: tip, by: 'alice', nodes: ['n1'], wanted: ['n1'] });
+  const stored = parsePushed(APP, kv.entries.get(`covey/pushed/${APP}`)?.value ?? '');
+  expect(stored).toMatchObject({ commit: tip, by: 'alice', nodes: ['n1'], wanted: ['n1'] });
   expect(kv.entries.get(`covey/left/${project}`)?.value).toBe('');
 });
 
-it('names those that have not got it yet, and goes by where the app runs', async () => {
+it("uses an existing app's master and slave, and lists the nodes that lack the commit", async () => {
   const { kv, send } = node();
   const record = { repo_url: 'covey:shop', branch: 'master', master: 'n1', slave: 'n2' };
   kv.write(`app/${APP}`, formatRecord(recordSchema.parse(record)));
@@ -85,25 +85,25 @@ it('names those that have not got it yet, and goes by where the app runs', async
 });
 
 it.each([
-  ['a repository elsewhere', { repo: 'https://git.example.com/shop' }, 'Invalid push request: repo must be'],
-  ['a wrong branch', { branch: '--all' }, 'it starts with a dash'],
-  ['a short commit', { commit: 'abc' }, '"abc" is not a full commit hash'],
-  ['nobody to run it', { master: '' }, 'No master was specified.'],
+  ['an external repository', { repo: 'https://git.example.com/shop' }, 'Invalid push request: repo must be'],
+  ['an invalid branch name', { branch: '--all' }, 'it starts with a dash'],
+  ['an abbreviated commit', { commit: 'abc' }, '"abc" is not a full commit hash'],
+  ['a new app without a master', { master: '' }, 'No master was specified.'],
   ['a dead master', { master: 'n2' }, 'Cannot use n2 as the master: Consul reports the node as'],
-  ['a slave that there is not', { slave: 'n9' }, 'Cannot use n9 as the slave: there is no such node.'],
-])('refuses %s before anything comes', async (_what, changed, message) => {
+  ['an unknown slave', { slave: 'n9' }, 'Cannot use n9 as the slave: there is no such node.'],
+])('rejects %s before it receives any data', async (_what, changed, message) => {
   const { kv, added, send } = node();
   await expect(send(changed)).rejects.toThrow(message);
   expect([added, kv.entries.size]).toEqual([[], 0]);
 });
 
-it('refuses what begins with anything else', async () => {
+it('rejects a push whose first message has no start field', async () => {
   const message = 'The first message of a push must contain the `start` field.';
   await expect(node().say([{ pack: Buffer.from('PACK') }])).rejects.toThrow(message);
   await expect(node().say([])).rejects.toThrow(message);
 });
 
-it('of two that push at the same time one has to look again', async () => {
+it('fails with `locked` if another push finishes first', async () => {
   const { kv, send } = node({
     add: async (...[, , , settle]) => {
       kv.write(`covey/pushed/${APP}`, formatPushed(before));
@@ -117,7 +117,7 @@ it('of two that push at the same time one has to look again', async () => {
   expect(parsePushed(APP, kv.entries.get(`covey/pushed/${APP}`)?.value ?? '')).toEqual(before);
 });
 
-it('what a tenant has pushed is his, and counts as an app of his', async () => {
+it('a tenant owns a pushed branch, which counts toward their app limit', async () => {
   const tenant = (name: string): Caller => {
     const limits = { repositories: ['**'], domains: [], nodes: [], apps: 1 };
     return { name, role: 'tenant', tenant: { name, limits } as Tenant };

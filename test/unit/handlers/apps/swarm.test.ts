@@ -13,7 +13,7 @@ const app = (hosts: string[], port?: number): Claimant => ({
   hosts,
   haproxy: port === undefined ? {} : readHaproxy(tcp(port)),
 });
-/** The claims of keys as they lie in Consul. */
+/** Loads the claims of swarm keys with these raw Consul values. */
 const load = (keys: Record<string, string>) => {
   const entries = Object.entries(keys).map(([key, value]) => ({ key: `swarm/${key}`, value }));
   return loadSwarm({ list: async () => entries } as unknown as Kv, new AbortController().signal);
@@ -26,14 +26,14 @@ const keys = () =>
     ssh: JSON.stringify({ haproxy: tcp(2222) }),
   });
 
-it('refuses what a swarm key has, naming all of it and each key', async () => {
+it('rejects ports and domains of swarm keys, and names each conflict with its key', async () => {
   const swarm = await keys();
   expect(() => refuseSwarmClashes(app(['a.example.com', 'c.example.com'], 2222), undefined, swarm)).toThrow(
     'foo conflicts with a swarm key: bind 2222 belongs to swarm/ssh; domain a.example.com belongs to swarm/site.',
   );
 });
 
-it('lets pass what no key has, and what the app has already', async () => {
+it('accepts ports and domains that no swarm key has, or that the app already has', async () => {
   const swarm = await keys();
   refuseSwarmClashes(app(['c.example.com'], 2223), undefined, swarm);
   refuseSwarmClashes(app(['a.example.com'], 2222), app(['a.example.com'], 2222), swarm);

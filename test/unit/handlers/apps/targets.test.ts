@@ -11,25 +11,25 @@ const existing = (slave: string | null): Existing => ({
 
 describe('assertMaster', () => {
   it.each<[string, Existing | undefined, string[], boolean, RegExp | undefined]>([
-    ['a new app', undefined, ['n2'], false, undefined],
-    ['a new app from a replica', undefined, ['n2'], true, /The app does not exist/],
-    ['a live master', existing('n2'), ['n1', 'n2'], false, undefined],
+    ['accepts a new app', undefined, ['n2'], false, undefined],
+    ['rejects a failover of a new app', undefined, ['n2'], true, /The app does not exist/],
+    ['accepts a live master', existing('n2'), ['n1', 'n2'], false, undefined],
     [
-      'a live master, from a replica',
+      'rejects a failover from a live master',
       existing('n2'),
       ['n1', 'n2'],
       true,
       /^n1, the master of \S+, is alive\.$/,
     ],
-    ['a dead master', existing('n2'), ['n2'], false, /n1.*is down or unreachable/],
-    ['a dead master, from a replica', existing('n2'), ['n2'], true, undefined],
+    ['rejects a dead master', existing('n2'), ['n2'], false, /n1.*is down or unreachable/],
+    ['accepts a failover from a dead master', existing('n2'), ['n2'], true, undefined],
   ])('%s', (_, app, live, fromReplica, problem) => {
     const check = () => assertMaster(app, live, { fromReplica });
     if (problem) expect(check).toThrow(problem);
     else expect(check).not.toThrow();
   });
 
-  it('tells of the replica only where there is one', () => {
+  it('suggests a failover only if the app has a slave', () => {
     const hintOf = (slave: string | null) => {
       try {
         assertMaster(existing(slave), [], { fromReplica: false });
@@ -44,7 +44,7 @@ describe('assertMaster', () => {
 
 describe('assertReplicas', () => {
   const replica = { snapshot: 'a@x', at: 1 };
-  it('wants one of each volume that stays', () => {
+  it('requires a replica of each retained volume', () => {
     expect(() => assertReplicas(existing('n2'), 'n2', ['a'], { a: replica })).not.toThrow();
     expect(() => assertReplicas(existing('n2'), 'n2', ['a', 'b'], { a: replica })).toThrow(
       /n2 has no replica of volume b/,
@@ -55,7 +55,7 @@ describe('assertReplicas', () => {
     ['n2', 'n3', /slave instead, with `--master n2`/],
     ['n2', 'n2', /Bring n1 back/],
     [null, 'n2', /Bring n1 back/],
-  ])('says where to turn: slave %s, asked for %s', (slave, master, hint) => {
+  ])('suggests the next step for slave %s and requested master %s', (slave, master, hint) => {
     expect(() => assertReplicas(existing(slave), master, ['a'], {})).toThrow(
       expect.objectContaining({ code: 'refused', hint: expect.stringMatching(hint) }),
     );

@@ -14,15 +14,15 @@ const peer = fakePeers({
     return { architecture: ARCHITECTURES[node] };
   },
 });
-const on = (master: string, slave: string | null = null, more = {}) =>
+const recordOn = (master: string, slave: string | null = null, more = {}) =>
   ({ master, slave, ...more }) as AppRecord;
 const check = (record: AppRecord, old?: AppRecord) =>
   checkArchitectures(peer, { record, old, live }, new AbortController().signal);
 
 it.each([
-  ['a new app', on('x1', 'arm'), undefined],
-  ['a new slave', on('x1', 'arm'), on('x1', 'x2')],
-  ['a move that makes the old master the slave', on('arm', 'x1'), on('x1', 'x2')],
+  ['a new app', recordOn('x1', 'arm'), undefined],
+  ['a new slave', recordOn('x1', 'arm'), recordOn('x1', 'x2')],
+  ['a move that makes the old master the slave', recordOn('arm', 'x1'), recordOn('x1', 'x2')],
 ])('rejects a slave of another architecture for %s', async (_name, record, old) => {
   await expect(check(record, old)).rejects.toMatchObject({
     code: 'refused',
@@ -31,11 +31,11 @@ it.each([
 });
 
 it.each([
-  ['an existing pair', on('x1', 'arm'), on('x1', 'arm'), 'The slave arm (arm64) cannot run'],
-  ['a move', on('arm'), on('x1'), 'moves from x1 (amd64) to arm (arm64)'],
+  ['an existing pair', recordOn('x1', 'arm'), recordOn('x1', 'arm'), 'The slave arm (arm64) cannot run'],
+  ['a move', recordOn('arm'), recordOn('x1'), 'moves from x1 (amd64) to arm (arm64)'],
   [
-    'a further node',
-    on('x1', null, { balanced: { nodes: ['x1', 'x2', 'arm'] } }),
+    'an additional node',
+    recordOn('x1', null, { balanced: { nodes: ['x1', 'x2', 'arm'] } }),
     undefined,
     'arm (arm64) cannot',
   ],
@@ -44,5 +44,5 @@ it.each([
 });
 
 it.each(['x2', 'older', 'unreachable'])('accepts the slave %s without a warning', async (slave) => {
-  expect(await check(on('x1', slave))).toEqual([]);
+  expect(await check(recordOn('x1', slave))).toEqual([]);
 });

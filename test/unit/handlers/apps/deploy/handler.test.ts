@@ -23,18 +23,18 @@ const config = {
 const SNAPSHOT = 'street-data@2026-01-01T00:00:00.000000';
 
 /**
- * Three nodes with these records; what a deploy of the app `bakery` with that compose file has
- * nodes do, what it says, and how it ends.
+ * Deploys the app `bakery` on three fake nodes with the given records and compose file. Returns the
+ * steps that ran, the locks, the plans and the error, if any.
  */
-async function deployed(
+async function runDeploy(
   records: Readonly<Record<string, object>>,
-  places: Partial<DeployRequest__Output>,
+  overrides: Partial<DeployRequest__Output>,
   others: object[] = [],
   source: Partial<Source> = {},
-  /** Of `bakery`: then it goes back to the first of them instead. */
+  /** The releases of `bakery`. If set, the app is rolled back to the first one instead. */
   releases: object[] = [],
-  /** Keys that come into Consul while its images are built. */
-  meanwhile: Readonly<Record<string, object>> = {},
+  /** Keys that are written to Consul while the images are built. */
+  keysDuringBuild: Readonly<Record<string, object>> = {},
 ) {
   const done: string[] = [];
   const [locked, released]: [string[], string[]] = [[], []];
@@ -85,13 +85,13 @@ async function deployed(
     performerFor: () => ({
       run: async ({ node, action }: { node: string; action: Action }) => {
         done.push(`${action.kind}@${node}`);
-        for (const [key, value] of action.kind === 'build' ? Object.entries(meanwhile) : [])
+        for (const [key, value] of action.kind === 'build' ? Object.entries(keysDuringBuild) : [])
           entries.push({ key, value: JSON.stringify(value), modifyIndex: 8, createIndex: 8 });
         if (action.kind === 'survey') needed.push(action.host?.external.map(({ name }) => name));
         if (action.kind !== 'inspect') return results[action.kind];
         const { isOld = false, nodes = [] } = action;
-        const about = { config, project, commit: 'c', driver, hasUpdateScript: false, isOld, nodes };
-        return describeRelease({ ...about, ...source });
+        const input = { config, project, commit: 'c', driver, hasUpdateScript: false, isOld, nodes };
+        return describeRelease({ ...input, ...source });
       },
       undo: async () => undefined,
     }),
@@ -108,30 +108,38 @@ async function deployed(
     master: '',
     slave: '',
     requestId: '',
-    ...places,
+    ...overrides,
   };
-  const said: Progress[] = [];
+  const messages: Progress[] = [];
   const run = async () => {
-    const how = { update: false, wait: false, fromReplica: false, sameCommit: false, planOnly: true };
-    const back = { app, to: '', from: '', codeOnly: false, dataOnly: false, ...how, requestId: '' };
+    const flags = { update: false, wait: false, fromReplica: false, sameCommit: false, planOnly: true };
+    const rollbackRequest = {
+      app,
+      to: '',
+      from: '',
+      codeOnly: false,
+      dataOnly: false,
+      ...flags,
+      requestId: '',
+    };
     const progress =
       releases.length > 0
-        ? rollback(deps)(back as RollbackRequest__Output, call)
-        : deploy(deps)({ ...how, ...request } as DeployRequest__Output, call);
-    for await (const each of progress) said.push(each);
+        ? rollback(deps)(rollbackRequest as RollbackRequest__Output, call)
+        : deploy(deps)({ ...flags, ...request } as DeployRequest__Output, call);
+    for await (const each of progress) messages.push(each);
   };
   const error = await run().then(
     () => undefined,
     (thrown: unknown) => thrown,
   );
-  return { done, needed, locked, released, error, plans: said.flatMap(({ plan }) => plan ?? []) };
+  return { done, needed, locked, released, error, plans: messages.flatMap(({ plan }) => plan ?? []) };
 }
 
 it.each(['n1', 'n2'])(
-  'is refused on %s before anything is built or stopped where another app has its volume',
+  'rejects a deploy on %s before anything is built or stopped if another app owns the volume',
   async (master) => {
     const butcher = { master: 'n1', volumes: ['street-data'] };
-    const { done, error } = await deployed({ butcher }, { master, planOnly: false });
+    const { done, error } = await runDeploy({ butcher }, { master, planOnly: false });
     expect(error).toMatchObject({
       code: 'conflict',
       message: expect.stringMatching(/volume street-data belongs to butcher_master/),
@@ -140,7 +148,7 @@ it.each(['n1', 'n2'])(
   },
 );
 
-describe('where another app wants its volume while the images are built', () => {
+describe('another app claims the same volume during the build', () => {
   const { name } = identify(repoOf('butcher'), 'master');
   const record = { repo_url: repoOf('butcher'), branch: 'master', master: 'n1', volumes: ['street-data'] };
   const action = { kind: 'check', name, record: JSON.stringify(record) };
@@ -156,14 +164,14 @@ describe('where another app wants its volume while the images are built', () => 
       begun,
     },
   });
-  const beside = (keys: Record<string, object>) =>
-    deployed({}, { master: 'n1', planOnly: false }, [], {}, [], keys);
+  const deployWithKeys = (keys: Record<string, object>) =>
+    runDeploy({}, { master: 'n1', planOnly: false }, [], {}, [], keys);
 
   it.each([
-    ['has it by now', { [`app/${name}`]: record }],
+    ['has committed its record', { [`app/${name}`]: record }],
     ['is about to start', journal(['check@n1'])],
-  ])('it is refused before it starts if that one %s', async (_, keys) => {
-    const { done, error } = await beside(keys);
+  ])('rejects the deploy before it starts if the other app %s', async (_, keys) => {
+    const { done, error } = await deployWithKeys(keys);
     expect(error).toMatchObject({
       code: 'conflict',
       message: expect.stringMatching(/volume street-data belongs to butcher_master/),
@@ -172,77 +180,77 @@ describe('where another app wants its volume while the images are built', () => 
   });
 
   it.each([
-    ['still builds, and will ask later', journal([])],
-    ['has a journal that nobody can read', { [`covey/journal/${name}`]: { steps: 1 } }],
-  ])('it goes on if that one %s', async (_, keys) => {
-    expect((await beside(keys)).done).toContain('start@n1');
+    ['is still building and checks its claims later', journal([])],
+    ['has an unreadable journal', { [`covey/journal/${name}`]: { steps: 1 } }],
+  ])('continues the deploy if the other app %s', async (_, keys) => {
+    expect((await deployWithKeys(keys)).done).toContain('start@n1');
   });
 });
 
-it('is refused before anything is done where the record of the app cannot be read: where it runs nobody knows', async () => {
-  const { done, error } = await deployed({ bakery: { master: 1 } }, { master: 'n1', planOnly: false });
+it("rejects a deploy before any step if the app's record is unreadable", async () => {
+  const { done, error } = await runDeploy({ bakery: { master: 1 } }, { master: 'n1', planOnly: false });
   expect(error).toMatchObject({ code: 'invalid', message: expect.stringContaining('master: ') });
   expect(done).toEqual([]);
 });
 
-it('is refused too where only the containers on the node show whose the volume is', async () => {
+it("rejects a deploy if only the node's containers show that another app owns the volume", async () => {
   const project = projectOf(identify(repoOf('butcher'), 'master').name);
-  const seen = [{ kind: 'volume', value: 'street-data', project }];
-  const { error } = await deployed({ butcher: { master: 'n1' } }, { master: 'n1' }, seen);
+  const volumeUsers = [{ kind: 'volume', value: 'street-data', project }];
+  const { error } = await runDeploy({ butcher: { master: 'n1' } }, { master: 'n1' }, volumeUsers);
   expect(error).toMatchObject({ code: 'conflict', message: expect.stringContaining('butcher_master') });
 });
 
-it('warns of a container of another app that writes to a volume which the undo puts back, and goes on', async () => {
+it("warns and continues if another app's container writes to a volume that an undo would restore", async () => {
   const project = projectOf(identify(repoOf('butcher'), 'master').name);
-  const seen = [{ kind: 'volume', value: 'old-data', project, writer: 'butcher-import-1' }];
+  const volumeUsers = [{ kind: 'volume', value: 'old-data', project, writer: 'butcher-import-1' }];
   const apps = { bakery: { master: 'n1', volumes: ['old-data'] }, butcher: { master: 'n1' } };
-  const { error, plans } = await deployed(apps, { master: 'n1' }, seen);
+  const { error, plans } = await runDeploy(apps, { master: 'n1' }, volumeUsers);
   expect(error).toBeUndefined();
   expect(plans[0]?.warnings?.join()).toContain(
     'butcher-import-1 does not belong to the app and can write to volume old-data',
   );
 });
 
-it('takes nothing from another app where both had one volume, and one of them gives it up', async () => {
+it('does not remove a volume that the app no longer declares if another app also owns it', async () => {
   const both = { master: 'n1', volumes: ['old-data'] };
-  const { plans } = await deployed({ bakery: both, butcher: both }, { master: 'n1' });
+  const { plans } = await runDeploy({ bakery: both, butcher: both }, { master: 'n1' });
   expect(plans[0]?.warnings?.join()).not.toContain('old-data');
-  const alone = await deployed({ bakery: both }, { master: 'n1' });
+  const alone = await runDeploy({ bakery: both }, { master: 'n1' });
   expect(alone.plans[0]?.warnings?.join()).toContain('old-data is no longer declared, so it is removed');
 });
 
-it('takes its data along though another app reads it', async () => {
+it('moves a volume with its app even if another app reads it', async () => {
   const external = [{ name: 'street-data', use: 'read' }];
   const butcher = { master: 'n1', outside: { external } };
   const bakery = { master: 'n1', volumes: ['street-data'] };
-  const { error, plans } = await deployed({ bakery, butcher }, { master: 'n2' });
+  const { error, plans } = await runDeploy({ bakery, butcher }, { master: 'n2' });
   expect(error).toBeUndefined();
   expect(plans[0]?.steps?.map(({ id }) => id)).toEqual(expect.arrayContaining(['send@n1', 'adopt@n2']));
 });
 
-it('asks the node for what is external, unless update.sh runs there before the start, and may make it', async () => {
+it('requires external networks on the node unless update.sh runs first and may create them', async () => {
   const networks = { office: { name: 'office', external: true } };
   const source = { config: { services: { web: { networks: { office: null } } }, networks } };
   const needed = async (update: boolean, hasUpdateScript: boolean) =>
-    (await deployed({}, { master: 'n1', update }, [], { ...source, hasUpdateScript })).needed;
+    (await runDeploy({}, { master: 'n1', update }, [], { ...source, hasUpdateScript })).needed;
   expect(await needed(false, true)).toEqual([['office']]);
   expect(await needed(true, false)).toEqual([['office']]);
   expect(await needed(true, true)).toEqual([[]]);
 });
 
-it('leaves master and slave as they are where none is named, and says what goes where the slave is left out', async () => {
+it('retains master and slave if none is named, and warns if only the slave is omitted', async () => {
   const bakery = { master: 'n1', slave: 'n2', volumes: ['street-data'] };
-  const again = await deployed({ bakery }, {});
+  const again = await runDeploy({ bakery }, {});
   expect([again.error, again.plans[0]?.steps?.map(({ node }) => node)]).toEqual([
     undefined,
     expect.arrayContaining(['n1', 'n2']),
   ]);
   expect(again.plans[0]?.warnings?.join()).not.toContain('no longer has a slave');
-  const forgotten = await deployed({ bakery }, { master: 'n1' });
-  expect(forgotten.plans[0]?.warnings?.join()).toContain('no longer has a slave (it was n2)');
+  const slaveOmitted = await runDeploy({ bakery }, { master: 'n1' });
+  expect(slaveOmitted.plans[0]?.warnings?.join()).toContain('no longer has a slave (it was n2)');
 });
 
-describe('where two apps have one volume by now, as versions before allowed', () => {
+describe('two apps that use the same volume, as earlier versions allowed', () => {
   const outside = (use: 'alone' | 'shared') => ({ external: [{ name: 'street-data', use }] });
   const external = { ...config, volumes: { data: { name: 'street-data', external: true } } };
   const shared = { config: { ...external, 'x-covey': { shared: ['data'] } } };
@@ -251,43 +259,47 @@ describe('where two apps have one volume by now, as versions before allowed', ()
   const lost = { ...owner, master: 'n9', slave: 'n2' };
   const takeover = { master: 'n2', fromReplica: true };
   type Step = { id?: string; action?: string };
-  const idsOf = ({ plans }: Awaited<ReturnType<typeof deployed>>) =>
+  const stepIdsOf = ({ plans }: Awaited<ReturnType<typeof runDeploy>>) =>
     (plans[0]?.steps as Step[] | undefined)?.map(({ id }) => id);
 
   it.each<[string, object, object, Partial<Source>]>([
-    ['both own it', owner, owner, {}],
-    ['the other one only writes to it', owner, user, {}],
-    ['it only writes to what the other one owns', user, owner, { config: external }],
-  ])('a redeploy goes on, and says so: %s', async (_, bakery, butcher, source) => {
-    const found = await deployed({ bakery, butcher }, { master: 'n1' }, [], source);
-    expect(found.error).toBeUndefined();
-    expect(found.plans[0]?.warnings?.join()).toMatch(/street-data also belongs to butcher_master/);
-    // Its undo would put the data back under the other one.
-    expect(idsOf(found)).not.toContain('snapshot@n1');
+    ['both own the volume', owner, owner, {}],
+    ['the other app only writes to the volume', owner, user, {}],
+    ["the app only writes to the other app's volume", user, owner, { config: external }],
+  ])('a redeploy continues with a warning if %s', async (_, bakery, butcher, source) => {
+    const result = await runDeploy({ bakery, butcher }, { master: 'n1' }, [], source);
+    expect(result.error).toBeUndefined();
+    expect(result.plans[0]?.warnings?.join()).toMatch(/street-data also belongs to butcher_master/);
+    // An undo would restore the snapshot while the other app is using the volume.
+    expect(stepIdsOf(result)).not.toContain('snapshot@n1');
   });
 
-  it('undoes the data of a redeploy where the other one has its own on another node', async () => {
-    const found = await deployed({ bakery: owner, butcher: { ...owner, master: 'n2' } }, { master: 'n1' });
-    expect([found.error, idsOf(found)]).toEqual([undefined, expect.arrayContaining(['snapshot@n1'])]);
-    // A record of an older version does not tell of external volumes, but Docker does.
-    const seen = [
+  it('a redeploy snapshots the volume for its undo only if the other app is on another node', async () => {
+    const result = await runDeploy({ bakery: owner, butcher: { ...owner, master: 'n2' } }, { master: 'n1' });
+    expect([result.error, stepIdsOf(result)]).toEqual([undefined, expect.arrayContaining(['snapshot@n1'])]);
+    // A record from an older version lists no external volumes, but Docker reports their use.
+    const volumeUsers = [
       {
         kind: 'volume',
         value: 'street-data',
         project: projectOf(identify(repoOf('butcher'), 'master').name),
       },
     ];
-    const older = await deployed({ bakery: owner, butcher: { master: 'n1' } }, { master: 'n1' }, seen);
-    expect([older.error, idsOf(older)]).toEqual([undefined, expect.arrayContaining(['keep@n1'])]);
-    expect(idsOf(older)).not.toContain('snapshot@n1');
+    const older = await runDeploy(
+      { bakery: owner, butcher: { master: 'n1' } },
+      { master: 'n1' },
+      volumeUsers,
+    );
+    expect([older.error, stepIdsOf(older)]).toEqual([undefined, expect.arrayContaining(['keep@n1'])]);
+    expect(stepIdsOf(older)).not.toContain('snapshot@n1');
   });
 
   it.each<[string, object, object, Partial<Source>]>([
-    ['both own it', owner, owner, {}],
-    ['the other one writes to it', owner, user, {}],
-    ['it writes to what the other one owns', user, owner, { config: external }],
-  ])('a move of one of them is refused, with the way out: %s', async (_, bakery, butcher, source) => {
-    const { error } = await deployed({ bakery, butcher }, { master: 'n2' }, [], source);
+    ['both own the volume', owner, owner, {}],
+    ['the other app writes to the volume', owner, user, {}],
+    ["the app writes to the other app's volume", user, owner, { config: external }],
+  ])('a move is rejected with a hint if %s', async (_, bakery, butcher, source) => {
+    const { error } = await runDeploy({ bakery, butcher }, { master: 'n2' }, [], source);
     expect(error).toMatchObject({
       code: 'refused',
       message: expect.stringMatching(/ cannot run on n2: volume street-data also belongs to butcher_master/),
@@ -295,87 +307,90 @@ describe('where two apps have one volume by now, as versions before allowed', ()
     });
   });
 
-  it('the first takes over with the data, and the second changes nothing of what that one has', async () => {
-    const first = await deployed({ bakery: lost, butcher: lost }, takeover);
-    expect([first.error, idsOf(first)]).toEqual([undefined, expect.arrayContaining(['adopt@n2'])]);
-    // At once they would both put the replica in place, the second one under the first.
+  it('the first failover adopts the replica, and the second leaves that data untouched', async () => {
+    const first = await runDeploy({ bakery: lost, butcher: lost }, takeover);
+    expect([first.error, stepIdsOf(first)]).toEqual([undefined, expect.arrayContaining(['adopt@n2'])]);
+    // Both apps are locked, or the second failover could replace the volume under the first app.
     expect(first.locked).toEqual([
       expect.stringContaining('app/bakery'),
       expect.stringContaining('app/butcher'),
     ]);
     expect(first.released.toSorted()).toEqual(first.locked);
     const butcher = { ...owner, master: 'n2' };
-    const second = await deployed({ bakery: lost, butcher }, takeover);
+    const second = await runDeploy({ bakery: lost, butcher }, takeover);
     expect(second.error).toMatchObject({ code: 'refused', hint: expect.stringContaining('x-covey') });
-    // As the hint says.
-    const after = await deployed({ bakery: lost, butcher }, takeover, [], shared);
-    expect([after.error, idsOf(after)]).toEqual([undefined, expect.not.arrayContaining(['adopt@n2'])]);
+    // Follow the hint and declare the volume as shared.
+    const after = await runDeploy({ bakery: lost, butcher }, takeover, [], shared);
+    expect([after.error, stepIdsOf(after)]).toEqual([undefined, expect.not.arrayContaining(['adopt@n2'])]);
   });
 
-  it('a takeover is refused where replicas of both may be', async () => {
+  it('a failover is rejected if the replicas may come from either app', async () => {
     const butcher = { ...owner, slave: 'n2' };
-    const { error } = await deployed({ bakery: lost, butcher }, takeover);
+    const { error } = await runDeploy({ bakery: lost, butcher }, takeover);
     expect(error).toMatchObject({
       code: 'refused',
       message: expect.stringContaining('replicas from both apps'),
     });
   });
 
-  it('who writes to the volume of another one follows that one', async () => {
+  it("an app that writes to another app's volume can only fail over after that app", async () => {
     const bakery = { ...user, master: 'n9' };
-    const found = async (master: string) =>
-      deployed({ bakery, butcher: { ...owner, master } }, takeover, [], { config: external });
-    expect((await found('n9')).error).toMatchObject({
+    const attempt = async (master: string) =>
+      runDeploy({ bakery, butcher: { ...owner, master } }, takeover, [], { config: external });
+    expect((await attempt('n9')).error).toMatchObject({
       hint: expect.stringMatching(/Move or fail over butcher_master\S* to n2 first/),
     });
-    expect((await found('n2')).error).toBeUndefined();
+    expect((await attempt('n2')).error).toBeUndefined();
   });
 
-  it('a rollback goes back to the code, and to the data where no other one has it', async () => {
+  it('a rollback restores the data only if no other app owns the volume', async () => {
     const release = (id: string, snapshots?: object) => ({
       record: { repo_url: repoOf('bakery'), branch: 'master', commit: 'c', deploy_id: id, ...owner },
       images: { node: 'n1', ids: {} },
       ended: snapshots ? { at: 1, snapshots } : null,
     });
     const releases = [release('before', { 'street-data': SNAPSHOT }), release('bakery')];
-    const found = async (others: object) => deployed({ bakery: owner, ...others }, {}, [], {}, releases);
-    const alone = await found({});
-    expect([alone.error, idsOf(alone)]).toEqual([undefined, expect.arrayContaining(['restore@n1'])]);
-    const both = await found({ butcher: owner });
-    expect([both.error, idsOf(both)]).toEqual([undefined, expect.not.arrayContaining(['restore@n1'])]);
+    const attempt = async (others: object) => runDeploy({ bakery: owner, ...others }, {}, [], {}, releases);
+    const alone = await attempt({});
+    expect([alone.error, stepIdsOf(alone)]).toEqual([undefined, expect.arrayContaining(['restore@n1'])]);
+    const both = await attempt({ butcher: owner });
+    expect([both.error, stepIdsOf(both)]).toEqual([undefined, expect.not.arrayContaining(['restore@n1'])]);
     expect(both.plans[0]?.warnings?.join()).toContain('street-data is not rolled back with the release');
-    // Also to a release from before it said that the volume is external; not to one whose volume
-    // has become another one's.
-    const gone = (bakery: object) => deployed({ bakery, butcher: owner }, {}, [], {}, releases);
-    expect((await gone({ master: 'n1', outside: outside('shared') })).error).toBeUndefined();
-    expect((await gone({ master: 'n1', outside: {} })).error).toMatchObject({ code: 'conflict' });
+    // A rollback may return to a release from before the volume was declared external, but not to a
+    // release whose volume now belongs to another app.
+    const rollBackAfterHandover = (bakery: object) =>
+      runDeploy({ bakery, butcher: owner }, {}, [], {}, releases);
+    expect((await rollBackAfterHandover({ master: 'n1', outside: outside('shared') })).error).toBeUndefined();
+    expect((await rollBackAfterHandover({ master: 'n1', outside: {} })).error).toMatchObject({
+      code: 'conflict',
+    });
   });
 
-  it('one of them ends it: it says that the volume is external and shared', async () => {
-    const ending = await deployed({ bakery: owner, butcher: owner }, { master: 'n1' }, [], shared);
-    expect([ending.error, ending.plans[0]?.warnings?.join()]).toEqual([
+  it('the warning disappears once one app declares the volume external and shared', async () => {
+    const declaring = await runDeploy({ bakery: owner, butcher: owner }, { master: 'n1' }, [], shared);
+    expect([declaring.error, declaring.plans[0]?.warnings?.join()]).toEqual([
       undefined,
       expect.not.stringContaining('butcher'),
     ]);
-    const ended = { master: 'n1', outside: outside('shared') };
-    const other = await deployed({ bakery: owner, butcher: ended }, { master: 'n1' });
+    const declared = { master: 'n1', outside: outside('shared') };
+    const other = await runDeploy({ bakery: owner, butcher: declared }, { master: 'n1' });
     expect([other.error, other.plans[0]?.warnings?.join()]).toEqual([
       undefined,
       expect.not.stringContaining('butcher'),
     ]);
-    const claim = await deployed({ butcher: owner }, { master: 'n1' }, [], shared);
+    const claim = await runDeploy({ butcher: owner }, { master: 'n1' }, [], shared);
     expect(claim.error).toMatchObject({ code: 'conflict' });
   });
 });
 
-describe('what a site may not say any more', () => {
+describe('a CADDYFILE that current rules forbid', () => {
   const CADDYFILE = 'a.example.com {\n\troot * {query.dir}\n\treverse_proxy 10.0.0.1:8500\n}';
   const source = { config: { services: { web: { environment: { CADDYFILE } } } } };
-  const found = (bakery: object, releases?: object[]) =>
-    deployed({ bakery: { master: 'n1', ...bakery } }, { master: 'n1' }, [], source, releases);
+  const attempt = (bakery: object, releases?: object[]) =>
+    runDeploy({ bakery: { master: 'n1', ...bakery } }, { master: 'n1' }, [], source, releases);
 
-  it('is refused of a new commit in the plan, before anything is built', async () => {
-    const { error, done } = await found({ commit: 'b' });
+  it('is rejected in a new commit before anything is built', async () => {
+    const { error, done } = await attempt({ commit: 'b' });
     expect(error).toMatchObject({
       code: 'invalid',
       message: expect.stringMatching(/web: CADDYFILE line 2, .*"{query.dir}".* line 3, .*"10\.0\.0\.1:8500"/),
@@ -389,11 +404,11 @@ describe('what a site may not say any more', () => {
     ended: null,
   });
   it.each<[string, object, object[]?]>([
-    ['again', { commit: 'c' }],
-    ['again, of a record that names no commit', {}],
-    ['by a rollback', { commit: 'd' }, [past('before', 'c'), past('bakery', 'd')]],
-  ])('is told of what ran, which is started %s', async (_, bakery, releases) => {
-    const { error, plans } = await found(bakery, releases);
+    ['a redeploy', { commit: 'c' }],
+    ['a redeploy of a record that names no commit', {}],
+    ['a rollback', { commit: 'd' }, [past('before', 'c'), past('bakery', 'd')]],
+  ])('causes only a warning for a commit that has already run, in %s', async (_, bakery, releases) => {
+    const { error, plans } = await attempt(bakery, releases);
     expect(error).toBeUndefined();
     expect(plans[0]?.warnings).toContainEqual(
       expect.stringMatching(/^A new commit would be rejected for this: .*"{query.dir}"/),
@@ -403,6 +418,6 @@ describe('what a site may not say any more', () => {
 
 it('warns in the plan about a variable that no secret fills', async () => {
   const source = { config: { services: { db: { environment: { PASSWORD: null } } } } };
-  const { plans } = await deployed({}, { master: 'n1' }, [], source);
+  const { plans } = await runDeploy({}, { master: 'n1' }, [], source);
   expect(plans[0]?.warnings).toContainEqual(expect.stringContaining('PASSWORD of db is not set'));
 });

@@ -9,8 +9,10 @@ const { signal } = new AbortController();
 const record = { repo_url: 'https://git.example.com/shop', branch: 'master', master: 'n1', deploy_id: 'd1' };
 const image = { image: 'postgres:17', newest: 'sha256:a', running: 'sha256:a', outdated: false, error: '' };
 
-/** What an update of `shop` finds before it begins, and says. */
-async function found(outdated: () => Promise<object[]>, requestId = 'r1') {
+/**
+ * Runs the check before an update of `shop`. Returns its result and everything that it reported.
+ */
+async function checkImages(outdated: () => Promise<object[]>, requestId = 'r1') {
   const said: unknown[] = [];
   const deps = {
     kv: { get: async () => ({ value: JSON.stringify(record), modifyIndex: 7 }) },
@@ -28,8 +30,8 @@ async function found(outdated: () => Promise<object[]>, requestId = 'r1') {
   return { isDone: await isNewest(deps, operation), said };
 }
 
-it('does nothing where all images are the newest, and says so', async () => {
-  expect(await found(async () => [image, { ...image, image: `x@${image.newest}` }])).toEqual({
+it('reports that nothing is deployed if all images are up to date', async () => {
+  expect(await checkImages(async () => [image, { ...image, image: `x@${image.newest}` }])).toEqual({
     isDone: true,
     said: ['Nothing is deployed: the images of shop are up to date.', ['d1', 7]],
   });
@@ -37,31 +39,31 @@ it('does nothing where all images are the newest, and says so', async () => {
 
 it.each<[string, object[]]>([
   [
-    'one is newer, though a registry is away',
+    'one image is outdated and another registry is unreachable',
     [
       { ...image, outdated: true },
       { ...image, newest: '' },
     ],
   ],
-  ['it is not known what runs', [{ ...image, running: '' }]],
-  ['it is not known what an image is built upon', [{ ...image, image: '' }]],
-  ['nothing is known at all', []],
-])('goes on where %s', async (_, images) => {
-  expect(await found(async () => images)).toEqual({ isDone: false, said: [] });
+  ['the running image is unknown', [{ ...image, running: '' }]],
+  ['a base image is unknown', [{ ...image, image: '' }]],
+  ['the master reports no images', []],
+])('continues with the update if %s', async (_, images) => {
+  expect(await checkImages(async () => images)).toEqual({ isDone: false, said: [] });
 });
 
-it('goes on where the master does not tell, and where the same request was done before', async () => {
-  const away = () => Promise.reject(new CoveyError('failed', 'no such call'));
-  expect(await found(away)).toEqual({
+it("continues with the update if the master's query fails or the request is repeated", async () => {
+  const unreachable = () => Promise.reject(new CoveyError('failed', 'no such call'));
+  expect(await checkImages(unreachable)).toEqual({
     isDone: false,
     said: ['Cannot check for newer images before pulling them: no such call.'],
   });
-  expect(await found(async () => [image], 'd1')).toEqual({ isDone: false, said: [] });
+  expect(await checkImages(async () => [image], 'd1')).toEqual({ isDone: false, said: [] });
 });
 
-it('is refused where no registry has anything newer, but not all have answered', async () => {
-  const away = { ...image, image: 'away.lab/x:1', newest: '', error: 'no route' };
-  await expect(found(async () => [image, away])).rejects.toMatchObject({
+it('fails if no registry has a newer image and one is unreachable', async () => {
+  const unreachable = { ...image, image: 'away.lab/x:1', newest: '', error: 'no route' };
+  await expect(checkImages(async () => [image, unreachable])).rejects.toMatchObject({
     code: 'unavailable',
     message: 'Cannot check whether shop has newer images. away.lab/x:1: no route.',
   });

@@ -16,8 +16,8 @@ const volume = (name: string, target: string, writable = true) => ({
 });
 const unnamed = (target: string, writable = true) => volume('0af1'.repeat(16), target, writable);
 
-/** What the step says that waits for these containers. */
-async function waited(mounts: object[], except: string[] = []): Promise<unknown> {
+/** Returns the result of the `health` step for a `db` container with these mounts. */
+async function runHealthStep(mounts: object[], except: string[] = []): Promise<unknown> {
   const running = { state: 'running', health: 'healthy', restarts: 0, oneOff: false, number: 1 };
   const containers = [
     { ...running, id: 'db', name: 'foo-db-1', service: 'db', mounts },
@@ -34,8 +34,8 @@ async function waited(mounts: object[], except: string[] = []): Promise<unknown>
   return health.run(deps, action, { signal, mandate, report: () => undefined });
 }
 
-it('what an image keeps in a volume of its own is said once: in the plan where it is known, else when it shows', async () => {
-  const result = await waited([
+it('warns once about an anonymous volume: in the plan if it is known, else after the health check', async () => {
+  const result = await runHealthStep([
     unnamed('/srv/box'),
     unnamed('/seen'),
     unnamed('/ro', false),
@@ -60,11 +60,11 @@ it('what an image keeps in a volume of its own is said once: in the plan where i
   });
 });
 
-it('knows those also of services that run on while others are replaced', async () => {
-  expect(await waited([unnamed('/srv/box')], ['db'])).toEqual({ unnamed: ['db:/srv/box'] });
+it('reports the anonymous volumes of services that keep running during a deploy', async () => {
+  expect(await runHealthStep([unnamed('/srv/box')], ['db'])).toEqual({ unnamed: ['db:/srv/box'] });
 });
 
-it('says that nobody has looked where the node’s peer is of an older version', () => {
+it('records anonymous volumes as unknown if an older peer does not report them', () => {
   const unnamed = { stepId: 'health@n1', known: [], driver };
   expect(findUnnamedVolumes(unnamed, new Map([['health@n1', undefined]]))).toEqual({
     all: null,

@@ -22,8 +22,8 @@ const fetch: Obtain['fetch'] = {
 };
 
 /**
- * Nodes that fail in this way when they ask git, or when they take from another one; all others
- * have what is asked.
+ * Fake nodes. `failing` maps `NODE`, or `NODE from SOURCE`, to the error code of that fetch. All
+ * other fetches succeed.
  */
 function cluster(failing: Record<string, ErrorCode>, { silent = [] as string[] } = {}) {
   const did: string[] = [];
@@ -65,8 +65,8 @@ function cluster(failing: Record<string, ErrorCode>, { silent = [] as string[] }
   return { did, warnings, folders, answer };
 }
 
-describe('a release', () => {
-  it('comes from git where the master reaches it; nobody else is asked', async () => {
+describe('fetching a release', () => {
+  it('uses git on the master and no other node if the master can reach the repository', async () => {
     const { did, warnings, folders, answer } = cluster({});
     expect(await answer(['n2', 'n3'])).toEqual({ commit: COMMIT });
     expect(did).toEqual(['fetch branch master on n1']);
@@ -74,7 +74,7 @@ describe('a release', () => {
     expect(warnings).toEqual([]);
   });
 
-  it('comes else from the first node that reaches it, which keeps nothing', async () => {
+  it('falls back to the first node that can reach the repository, and deletes its copy', async () => {
     const { did, warnings, folders, answer } = cluster({ n1: 'unavailable', n2: 'unavailable' });
     expect(await answer(['n2', 'n1', 'n2', 'n3', 'n4'])).toEqual({ commit: COMMIT });
     expect(did).toEqual([
@@ -90,7 +90,7 @@ describe('a release', () => {
   });
 
   it.each<ErrorCode>(['not-found', 'invalid', 'cancelled', 'failed'])(
-    'ends at once with %s, which would be the same elsewhere',
+    'fails at once with %s, which would be the same on every node',
     async (code) => {
       const { did, answer } = cluster({ n1: code });
       await expect(answer(['n2'])).rejects.toMatchObject({ code });
@@ -102,7 +102,7 @@ describe('a release', () => {
     },
   );
 
-  it('that nobody reaches is one error with every node, and leaves nothing', async () => {
+  it('fails with one error for all nodes and leaves no directory if none can reach the repository', async () => {
     const { folders, warnings, answer } = cluster({
       n1: 'unavailable',
       n2: 'unavailable',
@@ -117,7 +117,7 @@ describe('a release', () => {
     expect(warnings).toEqual([]);
   });
 
-  it('that nobody reaches is the one that ran, for a takeover', async () => {
+  it('uses the release that already ran for a failover if no node can reach the repository', async () => {
     const { did, warnings, answer } = cluster({ n1: 'unavailable', n2: 'unavailable' });
     const ran = { commit: COMMIT, release: 'foo-0', nodes: ['n1'] };
     expect(await answer(['n2'], ran)).toEqual({ commit: COMMIT, takenFrom: 'n1' });
@@ -125,58 +125,72 @@ describe('a release', () => {
     expect(warnings).toEqual([expect.stringContaining('n1 runs the release that it already has.')]);
   });
 
-  it('that the only node does not reach is the error of that node', async () => {
+  it("fails with the node's own error if only one node was tried", async () => {
     const { answer } = cluster({ n1: 'unavailable' });
     await expect(answer(['n1'])).rejects.toMatchObject({ message: 'git says unavailable' });
   });
 
-  it('is not looked for elsewhere when it is the master itself that does not answer', async () => {
+  it('tries no other node if the master itself is unreachable', async () => {
     const { did, answer } = cluster({ n1: 'unavailable' }, { silent: ['n1'] });
     await expect(answer(['n2'])).rejects.toMatchObject({ message: 'n1 does not answer' });
     expect(did).toEqual(['fetch branch master on n1']);
   });
 
-  it('that does not arrive leaves nothing where it came from', async () => {
+  it('deletes the copy on the other node if the transfer to the master fails', async () => {
     const { folders, answer } = cluster({ n1: 'unavailable', 'n1 from n2': 'failed' });
     await expect(answer(['n2', 'n3'])).rejects.toMatchObject({ code: 'failed' });
     expect([...folders]).toEqual([]);
   });
 });
 
-describe('the release that ran', () => {
+describe('finding the release of a commit', () => {
   const live = ['n1', 'n2', 'n3'];
-  const of = (id: string, commit?: string) =>
+  const recordOf = (id: string, commit?: string) =>
     ({ deploy_id: id, commit, master: 'n1', slave: 'n2', deploy_date: '' }) as AppRecord;
-  const past = (id: string, commit: string) => ({ record: of(id, commit) }) as PastRelease;
-  const about = {
-    existing: { name: 'foo', index: 1, record: of('now', 'c2') },
+  const past = (id: string, commit: string) => ({ record: recordOf(id, commit) }) as PastRelease;
+  const options = {
+    existing: { name: 'foo', index: 1, record: recordOf('now', 'c2') },
     releases: [past('first', 'c1'), past('second', 'c1'), past('third', 'c2')],
     master: 'n3',
     live,
   };
   it.each([
-    ['is the newest of that commit', { commit: 'c1' }, { release: 'foo-second', nodes: ['n3', 'n1', 'n2'] }],
-    ['is the present one where that has it', { commit: 'c2' }, { release: 'foo-now' }],
-    ['is not looked for on nodes that are away', { commit: 'c2', live: ['n2'] }, { nodes: ['n2'] }],
-  ])('%s', (_what, more, found) => {
-    expect(ranBefore('/deploy', { ...about, ...more })).toMatchObject(found);
+    [
+      'returns the newest release of that commit',
+      { commit: 'c1' },
+      { release: 'foo-second', nodes: ['n3', 'n1', 'n2'] },
+    ],
+    ['returns the current release if it has that commit', { commit: 'c2' }, { release: 'foo-now' }],
+    ['omits nodes that are not live', { commit: 'c2', live: ['n2'] }, { nodes: ['n2'] }],
+  ])('%s', (_what, overrides, expected) => {
+    expect(ranBefore('/deploy', { ...options, ...overrides })).toMatchObject(expected);
   });
   it.each([
-    ['of another commit', { commit: 'c3' }],
-    ['of a commit that nobody knows', { commit: undefined }],
-    ['of a new app', { commit: 'c1', existing: undefined }],
-  ])('is unknown %s', (_what, more) => {
-    expect(ranBefore('/deploy', { ...about, ...more })).toBeUndefined();
+    ['for a commit that has never run', { commit: 'c3' }],
+    ['for an unknown commit', { commit: undefined }],
+    ['for a new app', { commit: 'c1', existing: undefined }],
+  ])('returns undefined %s', (_what, overrides) => {
+    expect(ranBefore('/deploy', { ...options, ...overrides })).toBeUndefined();
   });
 });
 
-describe('the nodes are asked', () => {
+describe('the order in which nodes try to fetch', () => {
   const live = ['a', 'b', 'c', 'd', 'e'];
   const old = (master: string) => ({ name: 'foo', index: 1, record: { master } }) as never;
   it.each([
-    ['the coordinator, the old master, the slave, the others', old('c'), 'd', ['e', 'c', 'd', 'a', 'b']],
-    ['no dead old master', old('z'), '', ['e', 'a', 'b', 'c', 'd']],
-    ['of a new app', undefined, 'b', ['e', 'b', 'a', 'c', 'd']],
+    [
+      'is the coordinator, the old master, the slave, and then the others',
+      old('c'),
+      'd',
+      ['e', 'c', 'd', 'a', 'b'],
+    ],
+    ['omits an old master that is dead', old('z'), '', ['e', 'a', 'b', 'c', 'd']],
+    [
+      'is the coordinator, the slave, and then the others for a new app',
+      undefined,
+      'b',
+      ['e', 'b', 'a', 'c', 'd'],
+    ],
   ])('%s', (_what, existing, slave, order) => {
     expect(askedInOrder('e', existing, slave, live)).toEqual(order);
   });
