@@ -23,9 +23,9 @@ import { assertMasterAlive } from '../apps/targets.ts';
 import type { Deps } from '../deps.ts';
 import { remoteBackups } from './remote.ts';
 
-type Asked = Pick<OperationRequest, 'requestId' | 'by' | 'wait' | 'signal' | 'emit'>;
+type BackupOptions = Pick<OperationRequest, 'requestId' | 'by' | 'wait' | 'signal' | 'emit'>;
 
-/** Sends an app to the store of backups now. */
+/** Handles `Backup`, which uploads a backup of an app now. */
 export function backup(deps: Deps): Handlers['Cluster']['Backup'] {
   return ({ app, wait }, call) =>
     streamed(async (emit) => {
@@ -35,125 +35,134 @@ export function backup(deps: Deps): Handlers['Cluster']['Backup'] {
 }
 
 /**
- * Snapshots all volumes of an app at one moment, has them on its slave, and that sends them: the
- * app's own node and line have nothing to do with it. Only the first part holds the app's lock.
- * How it went is noted for `covey status`. Errors: those of a snapshot, and of the store.
+ * Snapshots all volumes of an app at the same moment and replicates the snapshots to the slave,
+ * which uploads them. This keeps the load off the master and its network link. Only the snapshot
+ * phase holds the app's lock. The outcome is recorded for `covey status`.
+ * Errors: those of a snapshot and of the backup store.
  */
-export async function backUp(deps: Deps, app: string, asked: Asked): Promise<Saved> {
-  const { signal, emit } = asked;
+export async function backUp(deps: Deps, app: string, options: BackupOptions): Promise<Saved> {
+  const { signal, emit } = options;
   if ((await deps.backups.find(signal)) === undefined) throw noBackupStore();
   try {
-    const { node, at, outcome } = await keep(deps, app, asked);
+    const { node, at, outcome } = await createSnapshots(deps, app, options);
     const pulled = await pulledImages(deps, app, signal);
     await recordUploadStart(deps.kv, app);
-    const saved = await send(deps, { app, node, at, pulled, snapshots: outcome.snapshots ?? [] }, asked);
+    const saved = await upload(deps, { app, node, at, pulled, snapshots: outcome.snapshots ?? [] }, options);
     for (const warning of readWarnings(saved)) emit(warningProgress(app, warning));
     await noteBackup(deps.kv, app, saved);
     emit({ outcome });
     return saved;
   } catch (thrown) {
     const { code, message } = asCoveyError(thrown);
-    // That it was given up, or has to wait, says nothing of the backups.
+    // A cancellation or a held lock is not a failure of the backup.
     if (code !== 'locked' && !signal.aborted)
       await noteBackup(deps.kv, app, { error: message }).catch(
-        () => undefined, // what went wrong first is thrown
+        () => undefined, // the original error is thrown instead
       );
     throw thrown;
   }
 }
 
-interface Made {
-  /** That has the snapshots, and sends them. */
+interface BackupSnapshots {
+  /** The node that has the snapshots and uploads them. */
   node: string;
-  /** When they were made, in unix milliseconds. */
+  /** The time of the snapshots, in Unix milliseconds. */
   at: number;
   outcome: Outcome;
 }
 
-/** Makes the snapshots, on the slave too where that takes them. */
-async function keep(deps: Deps, app: string, asked: Asked): Promise<Made> {
-  const existing = findApp(await loadRecords(deps.kv, asked.signal), app);
+/**
+ * Creates the snapshots and sends them to the slave. If that is not possible, the master uploads.
+ */
+async function createSnapshots(deps: Deps, app: string, options: BackupOptions): Promise<BackupSnapshots> {
+  const existing = findApp(await loadRecords(deps.kv, options.signal), app);
   const { master, slave, deploy_id: deployId = '' } = existing.record;
   const volumes = volumesBackedUp(existing.record);
   const live = liveNames(await deps.members());
   assertMasterAlive(existing, live);
-  const other = slave !== null && live.includes(slave) && !deps.insecure ? slave : undefined;
-  if (volumes.length === 0) return { node: other ?? master, at: Date.now(), outcome: { app, deployId } };
-  if (other !== undefined) {
+  const usableSlave = slave !== null && live.includes(slave) && !deps.insecure ? slave : undefined;
+  if (volumes.length === 0)
+    return { node: usableSlave ?? master, at: Date.now(), outcome: { app, deployId } };
+  if (usableSlave !== undefined) {
     try {
-      return await snapshot(deps, app, { ...asked, node: other, to: other });
+      return await runSnapshot(deps, app, { ...options, node: usableSlave, to: usableSlave });
     } catch (thrown) {
       const { code, message } = asCoveyError(thrown);
-      if (code === 'locked' || asked.signal.aborted) throw thrown;
+      if (code === 'locked' || options.signal.aborted) throw thrown;
       const text = joinSentences([
-        `${master} uploads the backup, because ${other} did not receive the snapshots: ${message}`,
+        `${master} uploads the backup, because ${usableSlave} did not receive the snapshots: ${message}`,
       ]);
-      asked.emit(
-        warningProgress(app, createWarning('backup-sent-by-master', { node: other, message: text })),
+      options.emit(
+        warningProgress(app, createWarning('backup-sent-by-master', { node: usableSlave, message: text })),
       );
     }
   }
-  return snapshot(deps, app, { ...asked, requestId: randomUUID(), node: master });
+  return runSnapshot(deps, app, { ...options, requestId: randomUUID(), node: master });
 }
 
-async function snapshot(
+async function runSnapshot(
   deps: Deps,
   app: string,
-  { node, to, ...asked }: Asked & { node: string; to?: string },
-): Promise<Made> {
+  { node, to, ...options }: BackupOptions & { node: string; to?: string },
+): Promise<BackupSnapshots> {
   let outcome: Outcome = {};
-  // It is not done when the snapshots are.
-  const emit: Emit = ({ outcome: made, plan, ...progress }) => {
-    if (made) outcome = made;
-    else if (plan) asked.emit({ plan: { ...plan, steps: [...(plan.steps ?? []), sendingFrom(node)] } });
-    else asked.emit(progress);
+  // Withhold the snapshot's outcome and extend its plan, because the upload still follows.
+  const emit: Emit = ({ outcome: reported, plan, ...progress }) => {
+    if (reported) outcome = reported;
+    else if (plan) options.emit({ plan: { ...plan, steps: [...(plan.steps ?? []), uploadStep(node)] } });
+    else options.emit(progress);
   };
-  await operate(deps, { ...asked, emit, app, kind: 'snapshot' }, (operation) =>
-    planOnMaster(deps, operation, (found) => {
-      const { record } = found.existing;
-      const how = { volumes: volumesBackedUp(record), around: record.backup, stop: false, to };
-      return planSnapshot({ ...found, ...how });
+  await operate(deps, { ...options, emit, app, kind: 'snapshot' }, (operation) =>
+    planOnMaster(deps, operation, (input) => {
+      const { record } = input.existing;
+      const snapshotOptions = { volumes: volumesBackedUp(record), around: record.backup, stop: false, to };
+      return planSnapshot({ ...input, ...snapshotOptions });
     }),
   );
   const [first = ''] = outcome.snapshots ?? [];
   return { node, at: (parseSnapshotName(first)?.at ?? 0) / 1_000, outcome };
 }
 
-/** Only the master knows what it has pulled: others have its images from there. */
+/**
+ * Returns the images that the master has pulled. Only the master can report this, because other
+ * nodes get their images from it.
+ */
 async function pulledImages(deps: Deps, app: string, signal: AbortSignal): Promise<Record<string, string>> {
   const { record } = findApp(await loadRecords(deps.kv, signal), app);
   const releases = await releasesOrNew(deps.kv, app, { signal, warn: () => undefined });
   const images = releases.find((each) => each.record.deploy_id === record.deploy_id)?.images;
   if (images === undefined) return {};
-  const about = { project: projectOf(app), volumes: [], images: idsOf(images), origins: true };
-  return (await deps.peer(record.master).Snapshots(about, { signal })).pulled ?? {};
+  const query = { project: projectOf(app), volumes: [], images: idsOf(images), origins: true };
+  return (await deps.peer(record.master).Snapshots(query, { signal })).pulled ?? {};
 }
 
-/** What follows the plan of the snapshots, in whose place it can't be: it holds no lock. */
-const sendingFrom = (node: string) => ({
+/**
+ * The upload as a step for display. It cannot be part of the real plan, because it holds no lock.
+ */
+const uploadStep = (node: string) => ({
   id: `backup@${node}`,
   node,
   title: 'upload the backup',
   afterCommit: true,
 });
 
-async function send(
+async function upload(
   deps: Deps,
-  { node, ...what }: { node: string } & Parameters<Contents['save']>[0],
-  { signal, emit }: Asked,
+  { node, ...contents }: { node: string } & Parameters<Contents['save']>[0],
+  { signal, emit }: BackupOptions,
 ): Promise<Saved> {
-  const begun = Date.now();
-  const { afterCommit: _, ...step } = sendingFrom(node);
-  const tell = (state: 'RUNNING' | 'DONE' | 'FAILED', percent: number, detail: string) =>
-    emit({ step: { ...step, state, percent, detail, elapsedMs: Date.now() - begun } });
-  tell('RUNNING', -1, '');
+  const startedAt = Date.now();
+  const { afterCommit: _, ...step } = uploadStep(node);
+  const emitStep = (state: 'RUNNING' | 'DONE' | 'FAILED', percent: number, detail: string) =>
+    emit({ step: { ...step, state, percent, detail, elapsedMs: Date.now() - startedAt } });
+  emitStep('RUNNING', -1, '');
   try {
-    const report = (percent: number, detail: string) => tell('RUNNING', percent, detail);
-    const saved = await remoteBackups(deps.peer(node)).save(what, { signal, report });
-    tell('DONE', 100, '');
+    const report = (percent: number, detail: string) => emitStep('RUNNING', percent, detail);
+    const saved = await remoteBackups(deps.peer(node)).save(contents, { signal, report });
+    emitStep('DONE', 100, '');
     return saved;
   } catch (thrown) {
-    tell('FAILED', -1, asCoveyError(thrown).message);
+    emitStep('FAILED', -1, asCoveyError(thrown).message);
     throw thrown;
   }
 }

@@ -4,14 +4,17 @@ import type { BackupProof } from '../../generated/covey/v1/BackupProof.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 
-/** The backups of an app, or the newest one of each, and how it went to prove them. */
+/**
+ * Handles `Backups`, which lists the backups of one app or the newest backup of each app, with the
+ * results of their verification.
+ */
 export function backups({
-  backups: kept,
+  backups: store,
   memory,
 }: Pick<Deps, 'backups'> & { memory: Pick<Deps['memory'], 'backups'> }): Handlers['Cluster']['Backups'] {
   return async ({ app, at }, { signal }) => {
-    const all = backupsUntil(await kept.list(app, signal), at);
-    const newest = [...Map.groupBy(all, (each) => each.app).values()].flatMap((its) => its.slice(-1));
+    const all = backupsUntil(await store.list(app, signal), at);
+    const newest = [...Map.groupBy(all, (each) => each.app).values()].flatMap((ofApp) => ofApp.slice(-1));
     const shown = app === '' ? newest.toSorted((a, b) => (a.app < b.app ? -1 : 1)) : all;
     return {
       backups: shown.map((each) => ({ ...each, bytes: each.bytes ?? 0 })),
@@ -20,9 +23,9 @@ export function backups({
   };
 }
 
-/** By the name of the app. */
-export function proofRows(known: KnownBackups | undefined): BackupProof[] {
-  const all = [...(known?.proofs ?? [])].toSorted(([a], [b]) => (a < b ? -1 : 1));
+/** Returns each app's verification result, sorted by app name. */
+export function proofRows(state: KnownBackups | undefined): BackupProof[] {
+  const all = [...(state?.proofs ?? [])].toSorted(([a], [b]) => (a < b ? -1 : 1));
   return all.map(([app, { good, failed }]) => ({
     app,
     ...(good && { at: good.at, when: good.when, tookMs: good.took, node: good.node, found: good.found }),

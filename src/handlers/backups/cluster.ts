@@ -31,7 +31,7 @@ export function backupCluster(deps: ClusterDeps): Handlers['Cluster']['BackupClu
   };
 }
 
-/** Sends what Consul alone has, and notes how that went for `covey status`. */
+/** Backs up the data that exists only in Consul, and records the outcome for `covey status`. */
 export async function backUpCluster(
   { backups, kv }: Pick<ClusterDeps, 'backups' | 'kv'>,
   signal: AbortSignal,
@@ -43,38 +43,39 @@ export async function backUpCluster(
   } catch (thrown) {
     if (!signal.aborted)
       await noteBackup(kv, OWN, { error: asCoveyError(thrown).message }).catch(
-        () => undefined, // what went wrong first is thrown
+        () => undefined, // the original error is thrown instead
       );
     throw thrown;
   }
 }
 
-/** What a backup has of one thing, and how it comes back. */
-interface Part extends ClusterPart {
+/** One item of a backup, such as a user or a secret, with the function that restores it. */
+interface RestorablePart extends ClusterPart {
   kind: string;
   name: string;
-  /** False: somebody has changed it since it was compared. */
+  /** Returns false if the item has changed in the cluster since it was compared. */
   bring(signal: AbortSignal): Promise<boolean>;
 }
 
 /**
- * Brings back what the cluster lacks, and by `overwrite` what it has otherwise. Each thing comes
- * whole or not at all; the same again goes on where it broke off.
+ * Handles `RestoreCluster`, which restores the items that are missing from the cluster and, with
+ * `overwrite`, those that differ. Each item is restored atomically, so repeating an interrupted
+ * restore resumes it.
  */
 export function restoreCluster(deps: ClusterDeps): Handlers['Cluster']['RestoreCluster'] {
   return async ({ at, id, overwrite, planOnly }, { signal, caller }) => {
-    const backup = await chosen(deps, { at, id }, signal);
+    const backup = await selectClusterBackup(deps, { at, id }, signal);
     const data = await deps.backups.own.load(backup.id, signal);
     const parts = [
-      ...(await keptParts(deps, data, signal)),
+      ...(await keyParts(deps, data, signal)),
       ...(await secretParts(deps, data, caller.name, signal)),
-      ...(await storeParts(deps, data, caller.name, signal)),
+      ...(await scheduleParts(deps, data, caller.name, signal)),
     ];
     const warnings: string[] = [];
-    for (const { kind, name, differs, bring } of planOnly ? [] : parts) {
+    for (const { kind, name, differs, bring: restore } of planOnly ? [] : parts) {
       if (differs && !overwrite) continue;
       try {
-        if (!(await bring(signal)))
+        if (!(await restore(signal)))
           warnings.push(`Skipped ${kind} ${name}: it was changed during the restore.`);
       } catch (thrown) {
         const { code, message } = asCoveyError(thrown);
@@ -84,13 +85,13 @@ export function restoreCluster(deps: ClusterDeps): Handlers['Cluster']['RestoreC
     }
     if (!planOnly)
       deps.logger.info({ by: caller.name, of: backup.at }, "Restored Consul's data from a backup");
-    const told = parts.map(({ bring: _, ...part }) => part);
-    return { ...backup, parts: [...told, ...(await lostApps(deps, data, signal))], warnings };
+    const reported = parts.map(({ bring: _, ...part }) => part);
+    return { ...backup, parts: [...reported, ...(await missingAppParts(deps, data, signal))], warnings };
   };
 }
 
-/** Errors: `not-found`. */
-async function chosen(
+/** Returns the backup with the given ID, or else the newest one up to `at`. Errors: `not-found`. */
+async function selectClusterBackup(
   { backups }: Pick<Deps, 'backups'>,
   { at, id }: { at: string; id: string },
   signal: AbortSignal,
@@ -106,47 +107,49 @@ async function chosen(
   });
 }
 
-/** What comes back as it was. What there is to know of it is for the plan. */
-const KINDS: readonly (readonly [
+/** The keys that are restored verbatim. `describe` returns the text that the plan shows for one. */
+const RESTORED_KEY_KINDS: readonly (readonly [
   kind: string,
   prefix: string,
-  about?: (name: string, value: string) => string,
+  describe?: (name: string, value: string) => string,
 ])[] = [
   // Before the users: a restored name without its binding could be claimed by any account.
   ['login', LOGIN_PREFIX],
-  ['user', USER_PREFIX, (name, value) => roleOf(parseUser(name, value))],
-  ['token', TOKEN_PREFIX, (name, value) => ownerOf(parseToken(name, value))],
+  ['user', USER_PREFIX, (name, value) => describeUser(parseUser(name, value))],
+  ['token', TOKEN_PREFIX, (name, value) => describeToken(parseToken(name, value))],
   ['follow', FOLLOW_PREFIX],
   ['maintenance', MAINTENANCE_PREFIX],
   ['name', LEFT_PREFIX, (_, value) => value || 'the operators'],
   ['swarm', SWARM_PREFIX],
 ];
 
-const roleOf = ({ role, blocked, removed }: ReturnType<typeof parseUser>): string =>
+const describeUser = ({ role, blocked, removed }: ReturnType<typeof parseUser>): string =>
   removed ? 'removed' : `${role}${blocked ? ', blocked' : ''}`;
 
-const ownerOf = ({ user, note }: ReturnType<typeof parseToken>): string => `${user}${note && `, ${note}`}`;
+const describeToken = ({ user, note }: ReturnType<typeof parseToken>): string =>
+  `${user}${note && `, ${note}`}`;
 
-async function keptParts(
+async function keyParts(
   { kv, vault }: ClusterDeps,
   data: ClusterData,
   signal: AbortSignal,
-): Promise<Part[]> {
-  const parts: Part[] = [];
-  for (const [kind, prefix, about] of KINDS) {
-    const there = await kv.list(prefix, { signal, consistent: true });
+): Promise<RestorablePart[]> {
+  const parts: RestorablePart[] = [];
+  for (const [kind, prefix, describe] of RESTORED_KEY_KINDS) {
+    const existing = await kv.list(prefix, { signal, consistent: true });
     for (const entry of data.entries.filter(({ key }) => key.startsWith(prefix))) {
       const { key } = entry;
       const name = key.slice(prefix.length);
-      const now = there.find((each) => each.key === key);
-      if (now && isSame(now.value, entry.value)) continue;
-      if (kind === 'token' && isOver(name, entry.value)) continue;
-      const bring = async () => {
-        const value = kind === 'follow' ? await followable(vault, name, entry.value, signal) : entry.value;
-        return (await kv.cas(key, value, now?.modifyIndex ?? 0, signal)) !== undefined;
+      const current = existing.find((each) => each.key === key);
+      if (current && isSame(current.value, entry.value)) continue;
+      if (kind === 'token' && isTokenExpired(name, entry.value)) continue;
+      const restore = async () => {
+        const value =
+          kind === 'follow' ? await withoutUnusableWebhook(vault, name, entry.value, signal) : entry.value;
+        return (await kv.cas(key, value, current?.modifyIndex ?? 0, signal)) !== undefined;
       };
-      const told = about && ifReadable(() => about(name, entry.value));
-      parts.push({ kind, name, differs: now !== undefined, about: told ?? '', bring });
+      const description = describe && tryRead(() => describe(name, entry.value));
+      parts.push({ kind, name, differs: current !== undefined, about: description ?? '', bring: restore });
     }
   }
   return parts;
@@ -156,32 +159,38 @@ function isSame(one: string, other: string): boolean {
   try {
     return one === other || isDeepStrictEqual(JSON.parse(one), JSON.parse(other));
   } catch {
-    return false; // plain text, or what nobody can read
+    return false; // plain text or invalid JSON, and the strings differ
   }
 }
 
-const isOver = (id: string, value: string): boolean => {
-  const until = ifReadable(() => parseToken(id, value).until ?? '') ?? '';
+const isTokenExpired = (id: string, value: string): boolean => {
+  const until = tryRead(() => parseToken(id, value).until ?? '') ?? '';
   return until !== '' && Date.parse(until) <= Date.now();
 };
 
-/** Undefined for what can't be read: it comes as it is, and peers say what is wrong with it. */
-function ifReadable<T>(read: () => T): T | undefined {
+/**
+ * Returns undefined if `read` throws. An unreadable value is restored as it is, and the peers then
+ * report it.
+ */
+function tryRead<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch {
-    return undefined; // as it says above
+    return undefined; // see the function's comment
   }
 }
 
-/** The secret of a webhook is made of a key that a new cluster does not have. */
-async function followable(
+/**
+ * Returns an app's follow state, without its webhook if this cluster lacks the key from which the
+ * webhook's secret is derived. A new cluster never has that key.
+ */
+async function withoutUnusableWebhook(
   vault: Pick<Deps['vault'], 'derive'>,
   app: string,
   value: string,
   signal: AbortSignal,
 ): Promise<string> {
-  const { webhook, ...follow } = ifReadable(() => parseFollow(app, value)) ?? {};
+  const { webhook, ...follow } = tryRead(() => parseFollow(app, value)) ?? {};
   if (webhook === undefined) return value;
   try {
     await vault.derive('', webhook.key, signal);
@@ -197,64 +206,73 @@ async function secretParts(
   { secrets }: ClusterData,
   by: string,
   signal: AbortSignal,
-): Promise<Part[]> {
-  const parts: Part[] = [];
+): Promise<RestorablePart[]> {
+  const parts: RestorablePart[] = [];
   for (const { place, value } of secrets) {
-    const kept = await vault.find(place, signal);
-    // What is encrypted by a key that is lost is as good as another value.
-    const now = kept && (await vault.open(place, kept, signal).catch(() => signal.throwIfAborted()));
-    if (now?.equals(value)) continue;
+    const stored = await vault.find(place, signal);
+    // A secret whose encryption key is lost is treated as a different value.
+    const current = stored && (await vault.open(place, stored, signal).catch(() => signal.throwIfAborted()));
+    if (current?.equals(value)) continue;
     const { app, owner, name } = place;
-    const bring = async () => {
-      const then = await vault.find(place, signal);
-      if (then?.changed !== kept?.changed) return false;
+    const restore = async () => {
+      const latest = await vault.find(place, signal);
+      if (latest?.changed !== stored?.changed) return false;
       await vault.set(place, value, `${by}: restore`, signal);
       return true;
     };
     const about = owner ? `owned by the tenant ${owner}` : '';
-    parts.push({ kind: 'secret', name: `${app} ${name}`, differs: kept !== undefined, about, bring });
+    parts.push({
+      kind: 'secret',
+      name: `${app} ${name}`,
+      differs: stored !== undefined,
+      about,
+      bring: restore,
+    });
   }
   return parts;
 }
 
-/** How often backups are made, and for how long they stay; the place is the one that is set. */
-async function storeParts(
+/** Returns the item for the backup schedule and retention. The store's location is not restored. */
+async function scheduleParts(
   { backups }: ClusterDeps,
   { entries }: ClusterData,
   by: string,
   signal: AbortSignal,
-): Promise<Part[]> {
+): Promise<RestorablePart[]> {
   const entry = entries.find(({ key }) => key === BACKUP_STORE_KEY);
-  const now = await backups.find(signal);
-  if (entry === undefined || now === undefined) return [];
-  const then = parseSettings(entry.value);
-  const timesOf = ({ every, prove, keep, limit, hours }: StoreSettings) => ({
+  const current = await backups.find(signal);
+  if (entry === undefined || current === undefined) return [];
+  const backedUp = parseSettings(entry.value);
+  const scheduleOf = ({ every, prove, keep, limit, hours }: StoreSettings) => ({
     every,
     prove,
     keep,
     limit,
     hours: hours ?? null,
   });
-  if (isDeepStrictEqual(timesOf(now), timesOf(then))) return [];
-  const bring = async () => {
-    const same = { url: '', password: '', credentials: {}, adopt: false };
-    await backups.set({ ...same, ...timesOf(then) }, by, signal);
+  if (isDeepStrictEqual(scheduleOf(current), scheduleOf(backedUp))) return [];
+  const restore = async () => {
+    const unchanged = { url: '', password: '', credentials: {}, adopt: false };
+    await backups.set({ ...unchanged, ...scheduleOf(backedUp) }, by, signal);
     return true;
   };
-  const hours = then.hours ? ` in ${formatHours(then.hours)}` : '';
-  const about = `every ${then.every}${hours}, keep ${then.keep}`;
-  // Nobody has said how often yet.
-  return [{ kind: 'backups', name: 'schedule', differs: now.every !== 'off', about, bring }];
+  const hours = backedUp.hours ? ` in ${formatHours(backedUp.hours)}` : '';
+  const about = `every ${backedUp.every}${hours}, keep ${backedUp.keep}`;
+  // A schedule that is still `off` is treated as missing, not as different.
+  return [{ kind: 'backups', name: 'schedule', differs: current.every !== 'off', about, bring: restore }];
 }
 
-/** A record without its app would be one whose data is lost. */
-async function lostApps(
+/**
+ * Lists the apps that are missing from the cluster. Their records are not restored here, because
+ * that would create apps without their data.
+ */
+async function missingAppParts(
   { kv }: Pick<Deps, 'kv'>,
   { entries }: ClusterData,
   signal: AbortSignal,
 ): Promise<ClusterPart[]> {
-  const there = new Set((await kv.list(APP_PREFIX, { signal, consistent: true })).map(({ key }) => key));
-  const lost = entries.filter(({ key }) => key.startsWith(APP_PREFIX) && !there.has(key));
+  const existing = new Set((await kv.list(APP_PREFIX, { signal, consistent: true })).map(({ key }) => key));
+  const lost = entries.filter(({ key }) => key.startsWith(APP_PREFIX) && !existing.has(key));
   const about = 'restore it with `covey restore --all --from-backup`';
   return lost.map(({ key }) => ({ kind: 'app', name: key.slice(APP_PREFIX.length), differs: false, about }));
 }

@@ -7,41 +7,43 @@ import type { Handlers } from '../../rpc/handler.ts';
 type Peer = Handlers['Peer'];
 type Report = (percent: number, detail: string) => void;
 
-/** Sends a backup from this node. */
+/** Handles the Peer call `SaveBackup`, which uploads a backup from this node. */
 export function saveBackup(contents: Contents): Peer['SaveBackup'] {
   return ({ app, snapshots, at, pulled }, { signal }) =>
-    reported((report) => contents.save({ app, snapshots, at, pulled }, { signal, report }));
+    streamProgress((report) => contents.save({ app, snapshots, at, pulled }, { signal, report }));
 }
 
-/** Brings a backup to this node. */
+/** Handles the Peer call `LoadBackup`, which downloads a backup to this node. */
 export function loadBackup(contents: Contents): Peer['LoadBackup'] {
   return ({ app, id, volumes, whole, images }, { signal }) =>
-    reported((report) => contents.load({ app, id, volumes, whole, images }, { signal, report }));
+    streamProgress((report) => contents.load({ app, id, volumes, whole, images }, { signal, report }));
 }
 
-/** Tries a backup in a copy on this node. */
-export function tryBackup(prove: TryBackup): Peer['TryBackup'] {
+/** Handles the Peer call `TryBackup`, which verifies a backup with a test restore on this node. */
+export function tryBackup(verify: TryBackup): Peer['TryBackup'] {
   return ({ app, id }, { signal }) =>
-    told((say) =>
-      prove({ app, id }, { signal, report: (part, detail) => say({ percent: -1, part, detail }) }),
+    streamEvents((send) =>
+      verify({ app, id }, { signal, report: (part, detail) => send({ percent: -1, part, detail }) }),
     );
 }
 
-/** The same for what is one piece of work. */
-const reported = (work: (report: Report) => Promise<unknown>): AsyncGenerator<StepEvent> =>
-  told((say) => work((percent, detail) => say({ percent, detail })));
+/** Like `streamEvents`, for work that has a single phase. */
+const streamProgress = (work: (report: Report) => Promise<unknown>): AsyncGenerator<StepEvent> =>
+  streamEvents((send) => work((percent, detail) => send({ percent, detail })));
 
-/** What it says as it goes, then its result. */
-const told = (work: (say: (event: StepEvent) => void) => Promise<unknown>): AsyncGenerator<StepEvent> =>
+/** Streams the progress events of `work`, and then its result. */
+const streamEvents = (
+  work: (send: (event: StepEvent) => void) => Promise<unknown>,
+): AsyncGenerator<StepEvent> =>
   streamed(async (emit) => {
-    // What is empty nobody passes on.
+    // The heartbeat needs a text, because events with an empty detail are not forwarded.
     let last: StepEvent = { percent: -1, detail: 'still in progress' };
     const result = await heard(
       () => emit(last),
-      (said) =>
+      (resetHeartbeat) =>
         work((event) => {
           last = event;
-          said();
+          resetHeartbeat();
           emit(last);
         }),
     );

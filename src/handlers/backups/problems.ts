@@ -9,31 +9,34 @@ import { formatDuration } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { statusProblem } from '../status/reasons.ts';
 
-/** One try may fail for a reason that has passed by the next one. */
-const TRIES = 2;
+/** A single failure may be transient, so a backup is reported as failing only after this many. */
+const FAILURE_THRESHOLD = 2;
 
-const DAY = 24 * 60 * 60_000;
+const DAY_MS = 24 * 60 * 60_000;
 
-const PRUNE_GRACE_MS = 3 * DAY;
+const PRUNE_GRACE_MS = 3 * DAY_MS;
 
-/** The apps whose backups fail, are later than twice the interval, or are wanted and not made. */
+/**
+ * Returns a problem for each backup that is failing, is older than twice its interval, or is
+ * configured but not scheduled.
+ */
 export function backupProblems(
-  known: KnownBackups | undefined,
+  state: KnownBackups | undefined,
   records: readonly Existing[],
   now: number,
 ): Problem[] {
-  const { every: usual = 0, since: set = 0, hours, last } = known ?? {};
-  const closed = hours ? outsideOf(hours) : 0;
+  const { every: defaultIntervalMs = 0, since: configuredAt = 0, hours, last } = state ?? {};
+  const outsideHoursMs = hours ? outsideOf(hours) : 0;
   /** `app` is undefined for the backup of Consul's data. */
-  const judge = (
+  const check = (
     app: string | undefined,
     { good, failed }: LastBackups,
     every: number,
     from: number,
   ): Problem[] => {
     const since = good?.at ?? from;
-    const isFailing = (failed?.tries ?? 0) >= TRIES;
-    if (!isFailing && now - since <= 2 * every + closed) return [];
+    const isFailing = (failed?.tries ?? 0) >= FAILURE_THRESHOLD;
+    if (!isFailing && now - since <= 2 * every + outsideHoursMs) return [];
     const newest = good
       ? `The last successful backup is ${formatDuration(now - good.at)} old.`
       : 'There is no successful backup yet.';
@@ -48,23 +51,26 @@ export function backupProblems(
     ];
   };
   const apps = records.flatMap(({ name, record }) => {
-    const every = backupEvery(record, usual);
-    const wanted = record.backup?.every ?? 'off';
-    if (known && usual === 0 && wanted !== 'off') {
+    const every = backupEvery(record, defaultIntervalMs);
+    const declared = record.backup?.every ?? 'off';
+    if (state && defaultIntervalMs === 0 && declared !== 'off') {
       return statusProblem('backup-not-scheduled', {
         app: name,
-        message: `${name} is configured for a backup every ${wanted}, but the cluster has no backup schedule.`,
-        fix: `Run \`covey backup-store${set === 0 ? ' URL' : ''} --every 1d\`.`,
+        message: `${name} is configured for a backup every ${declared}, but the cluster has no backup schedule.`,
+        fix: `Run \`covey backup-store${configuredAt === 0 ? ' URL' : ''} --every 1d\`.`,
       });
     }
     if (every === 0) return [];
-    const from = Math.max(set, parseDeployDate(record.deploy_date) ?? 0);
-    return judge(name, last?.get(name) ?? {}, every, from);
+    const from = Math.max(configuredAt, parseDeployDate(record.deploy_date) ?? 0);
+    return check(name, last?.get(name) ?? {}, every, from);
   });
-  // While nodes are upgraded there may be none yet.
-  const own = last?.get(OWN);
-  const consul = usual === 0 || own === undefined ? [] : judge(undefined, own, DAY, now);
-  return [...apps, ...consul, ...upkeepProblems(known?.upkeep ?? {}, now)];
+  // During an upgrade, there may be no backup of Consul's data yet.
+  const clusterBackups = last?.get(OWN);
+  const consul =
+    defaultIntervalMs === 0 || clusterBackups === undefined
+      ? []
+      : check(undefined, clusterBackups, DAY_MS, now);
+  return [...apps, ...consul, ...upkeepProblems(state?.upkeep ?? {}, now)];
 }
 
 /** A failed check is a problem at once. A failed prune only costs space, so it gets some days. */
@@ -83,18 +89,18 @@ function upkeepProblems({ check, prune }: UpkeepState, now: number): Problem[] {
 }
 
 /**
- * The apps whose newest backup did not come back when it was tried, also by hand; and where a
- * schedule is set, those that nobody has proven for twice the interval.
+ * Returns a problem for each app whose last verification failed, including a manual one. If
+ * verification is scheduled, it also reports apps that were not verified for twice the interval.
  */
 export function proofProblems(
-  known: KnownBackups | undefined,
+  state: KnownBackups | undefined,
   records: readonly Existing[],
   now: number,
 ): Problem[] {
-  const { prove = 0, since: set = 0, last, proofs } = known ?? {};
+  const { prove = 0, since: configuredAt = 0, last, proofs } = state ?? {};
   return records.flatMap(({ name, record }) => {
     const { good, failed } = proofs?.get(name) ?? {};
-    const since = good?.when ?? Math.max(set, parseDeployDate(record.deploy_date) ?? 0);
+    const since = good?.when ?? Math.max(configuredAt, parseDeployDate(record.deploy_date) ?? 0);
     const isLate = prove > 0 && last?.get(name)?.good && now - since > 2 * prove;
     if (!failed && !isLate) return [];
     const newest = good

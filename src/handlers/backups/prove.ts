@@ -15,9 +15,12 @@ import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import { remoteTestRestore } from './remote.ts';
 
-type Asked = Pick<OperationRequest, 'requestId' | 'by' | 'wait' | 'signal' | 'emit'>;
+type VerifyOptions = Pick<OperationRequest, 'requestId' | 'by' | 'wait' | 'signal' | 'emit'>;
 
-/** Restores the newest backup of an app into a copy, now, and sees whether it answers. */
+/**
+ * Handles `ProveBackup`, which restores an app's newest backup into a copy and checks that the copy
+ * responds.
+ */
 export function proveBackup(deps: Deps): Handlers['Cluster']['ProveBackup'] {
   return ({ app, wait }, call) =>
     streamed(async (emit) => {
@@ -27,67 +30,80 @@ export function proveBackup(deps: Deps): Handlers['Cluster']['ProveBackup'] {
 }
 
 /**
- * Has a node try the newest backup of an app, one in the whole cluster at a time. The app's lock is
- * not taken, since nothing of the app is touched. How it went is noted for `covey status`.
+ * Verifies an app's newest backup with a test restore on one node. Only one verification runs in
+ * the cluster at a time. It does not need the app's lock, because it does not touch the app. The
+ * outcome is recorded for `covey status`.
  */
-export async function prove(deps: Deps, app: string, asked: Asked): Promise<Answered> {
-  const { signal, emit, by } = asked;
+export async function prove(deps: Deps, app: string, options: VerifyOptions): Promise<Answered> {
+  const { signal, emit, by } = options;
   if ((await deps.backups.find(signal)) === undefined) throw noBackupStore();
-  const lock = await takeTurn(deps, app, asked);
-  const until = AbortSignal.any([signal, lock.signal]);
+  const lock = await acquireVerificationLock(deps, app, options);
+  const lockedSignal = AbortSignal.any([signal, lock.signal]);
   try {
-    const existing = findApp(await loadRecords(deps.kv, until), app);
-    const backup = (await deps.backups.list(app, until)).at(-1);
+    const existing = findApp(await loadRecords(deps.kv, lockedSignal), app);
+    const backup = (await deps.backups.list(app, lockedSignal)).at(-1);
     if (backup === undefined)
       throw new CoveyError('not-found', `There is no backup of ${app} yet.`, {
         hint: `Run \`covey backup ${app}\` to create one.`,
       });
-    const answered = await somewhere(deps, existing, backup.id, { ...asked, signal: until });
-    for (const warning of readWarnings(answered)) emit(warningProgress(app, warning));
-    await noteProof(deps.kv, app, { ...answered, at: backup.at });
-    deps.logger.info({ app, by, ...answered }, 'Verified the newest backup with a test restore');
-    emit({ outcome: { app, elapsedMs: answered.took } });
-    return answered;
+    const result = await verifyOnAnyNode(deps, existing, backup.id, { ...options, signal: lockedSignal });
+    for (const warning of readWarnings(result)) emit(warningProgress(app, warning));
+    await noteProof(deps.kv, app, { ...result, at: backup.at });
+    deps.logger.info({ app, by, ...result }, 'Verified the newest backup with a test restore');
+    emit({ outcome: { app, elapsedMs: result.took } });
+    return result;
   } catch (thrown) {
-    // That it was given up says nothing of the backup.
-    if (!until.aborted)
+    // A cancellation is not a failure of the backup.
+    if (!lockedSignal.aborted)
       await noteProof(deps.kv, app, { error: asCoveyError(thrown).message }).catch(
-        () => undefined, // what went wrong first is thrown
+        () => undefined, // the original error is thrown instead
       );
     throw thrown;
   } finally {
-    await lock.release().catch(() => undefined); // it is free when its session ends
+    await lock.release().catch(() => undefined); // the lock is also freed when its session expires
   }
 }
 
-/** Errors: `locked` where another backup is being proven, and nobody is to wait for that. */
-function takeTurn(deps: Deps, app: string, { requestId, by, wait = false, signal, emit }: Asked) {
+/** Errors: `locked` if another backup is being verified and `wait` is not set. */
+function acquireVerificationLock(
+  deps: Deps,
+  app: string,
+  { requestId, by, wait = false, signal, emit }: VerifyOptions,
+) {
   const holder = { node: deps.node, operation: 'prove', requestId, since: new Date().toISOString(), by };
   let waiting: Problem | undefined;
-  const say = () => {
+  const emitWaiting = () => {
     if (waiting) emit(warningProgress(app, waiting));
   };
   const onWaiting: Parameters<Deps['acquire']>[2]['onWaiting'] = (other) => {
     const message = `Waiting for another test restore, which is ${describeHolder(other)}.`;
     waiting = createWarning('waiting-for-lock', { subject: other?.requestId ?? '', message });
-    say();
+    emitWaiting();
   };
-  return heard(say, () => deps.acquire(PROOF_LOCK, holder, { wait, signal, onWaiting }));
+  return heard(emitWaiting, () => deps.acquire(PROOF_LOCK, holder, { wait, signal, onWaiting }));
 }
 
-/** On the first node that can: one without room, or that gets no image, leaves it to the next. */
-async function somewhere(deps: Deps, existing: Existing, id: string, asked: Asked): Promise<Answered> {
-  const nodes = await nodesFor(deps, existing);
+/**
+ * Runs the test restore on the first node that can. A node that lacks free space or cannot get an
+ * image is skipped.
+ */
+async function verifyOnAnyNode(
+  deps: Deps,
+  existing: Existing,
+  id: string,
+  options: VerifyOptions,
+): Promise<Answered> {
+  const nodes = await candidateNodes(deps, existing);
   for (const [index, node] of nodes.entries()) {
     try {
-      return await on(deps, { node, app: existing.name, id }, asked);
+      return await verifyOnNode(deps, { node, app: existing.name, id }, options);
     } catch (thrown) {
       const { code, message } = asCoveyError(thrown);
       const next = nodes[index + 1];
-      const isNodes = code === 'refused' || code === 'not-found';
-      if (!isNodes || next === undefined || asked.signal.aborted) throw thrown;
+      const isNodeSpecific = code === 'refused' || code === 'not-found';
+      if (!isNodeSpecific || next === undefined || options.signal.aborted) throw thrown;
       const text = joinSentences([`${node} cannot run the test restore, so ${next} runs it: ${message}`]);
-      asked.emit(
+      options.emit(
         warningProgress(existing.name, createWarning('verify-node-skipped', { node, message: text })),
       );
     }
@@ -98,16 +114,17 @@ async function somewhere(deps: Deps, existing: Existing, id: string, asked: Aske
 }
 
 /**
- * The slave, which has the images; then whoever has most room. The app's own node comes last, so
- * that visitors feel nothing. A tenant's app has no business on other nodes than its own.
+ * Returns the nodes to try, in order: the slave, which has the images, then the others by free
+ * space. The master comes last, so that the app's clients are not affected. A tenant's app is only
+ * restored on its own nodes.
  */
-async function nodesFor(deps: Deps, { record }: Existing): Promise<string[]> {
+async function candidateNodes(deps: Deps, { record }: Existing): Promise<string[]> {
   const live = liveNames(await deps.members());
   const { master, slave, owner } = record;
   const free = new Map(
     deps.memory.nodes().map(({ name, load }) => [name, Number(load?.storeFreeBytes ?? 0)]),
   );
-  // Without certificates no node gives images to another one.
+  // Without certificates, nodes cannot exchange images.
   const others =
     owner || deps.insecure
       ? []
@@ -117,33 +134,33 @@ async function nodesFor(deps: Deps, { record }: Existing): Promise<string[]> {
   return [...(slave ? [slave] : []), ...others, master].filter((node) => live.includes(node));
 }
 
-async function on(
+async function verifyOnNode(
   deps: Deps,
-  { node, ...what }: { node: string; app: string; id: string },
-  { signal, emit }: Asked,
+  { node, ...backup }: { node: string; app: string; id: string },
+  { signal, emit }: VerifyOptions,
 ): Promise<Answered> {
   const steps = Object.entries(PARTS).map(([part, title]) => ({ id: `${part}@${node}`, node, title }));
-  emit({ plan: { app: what.app, operation: 'prove', steps } });
-  let now: { part: Part; begun: number; detail: string } | undefined;
-  const tell = (state: 'RUNNING' | 'DONE' | 'FAILED', detail: string) => {
-    if (now === undefined) return;
-    const step = { id: `${now.part}@${node}`, node, title: PARTS[now.part] };
-    emit({ step: { ...step, state, percent: -1, detail, elapsedMs: Date.now() - now.begun } });
+  emit({ plan: { app: backup.app, operation: 'prove', steps } });
+  let current: { part: Part; startedAt: number; detail: string } | undefined;
+  const emitStep = (state: 'RUNNING' | 'DONE' | 'FAILED', detail: string) => {
+    if (current === undefined) return;
+    const step = { id: `${current.part}@${node}`, node, title: PARTS[current.part] };
+    emit({ step: { ...step, state, percent: -1, detail, elapsedMs: Date.now() - current.startedAt } });
   };
   const report = (part: Part, detail: string) => {
-    if (now?.part !== part) {
-      tell('DONE', now?.detail ?? '');
-      now = { part, begun: Date.now(), detail };
+    if (current?.part !== part) {
+      emitStep('DONE', current?.detail ?? '');
+      current = { part, startedAt: Date.now(), detail };
     }
-    now.detail = detail;
-    tell('RUNNING', detail);
+    current.detail = detail;
+    emitStep('RUNNING', detail);
   };
   try {
-    const answered = await remoteTestRestore(deps.peer(node))(what, { signal, report });
-    tell('DONE', now?.detail ?? '');
-    return answered;
+    const result = await remoteTestRestore(deps.peer(node))(backup, { signal, report });
+    emitStep('DONE', current?.detail ?? '');
+    return result;
   } catch (thrown) {
-    tell('FAILED', asCoveyError(thrown).message);
+    emitStep('FAILED', asCoveyError(thrown).message);
     throw thrown;
   }
 }

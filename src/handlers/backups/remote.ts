@@ -3,7 +3,7 @@ import { answeredSchema, PARTS, type Part, type TryBackup } from '../../backups/
 import { STEP_IDLE_TIMEOUT_MS as idle, readStepResult } from '../../engine/operations/remote-steps.ts';
 import type { PeerClient } from '../../rpc/peer-client.ts';
 
-/** Uploads and downloads backups on a node. `here.ts` has the handlers for these calls. */
+/** Uploads and downloads backups on a node. `node-handlers.ts` has the handlers for these calls. */
 export function remoteBackups(client: PeerClient): Contents {
   return {
     save: async ({ snapshots, ...backup }, { signal, report }) => {
@@ -22,11 +22,11 @@ export function remoteTestRestore(client: PeerClient): TryBackup {
   return async (backup, { signal, report }) => {
     let result = '';
     for await (const event of client.TryBackup(backup, { signal, idle })) {
-      if (isPart(event.part)) report(event.part, event.detail);
+      if (isPhase(event.part)) report(event.part, event.detail);
       else result = event.result || result;
     }
     return answeredSchema.parse(JSON.parse(result));
   };
 }
 
-const isPart = (text: string): text is Part => Object.hasOwn(PARTS, text);
+const isPhase = (text: string): text is Part => Object.hasOwn(PARTS, text);

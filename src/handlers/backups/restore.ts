@@ -24,18 +24,20 @@ import { fullSnapshotName, replaceableVolumes } from '../volumes/own-volumes.ts'
 import { restore } from '../volumes/restore.ts';
 import { remoteBackups } from './remote.ts';
 
-/** Puts volumes of an app back to snapshots of its master, or to a backup. */
+/**
+ * Handles `Restore`, which restores an app's volumes from snapshots on its master or from a backup.
+ */
 export function restoreFromAny(deps: Deps): Handlers['Cluster']['Restore'] {
   const fromSnapshots = restore(deps);
   return (request, call) =>
-    request.fromBackup ? fromBackup(deps, request, call) : fromSnapshots(request, call);
+    request.fromBackup ? restoreFromBackup(deps, request, call) : fromSnapshots(request, call);
 }
 
 /**
- * Brings a backup to the app's master while the app runs, as snapshots that are put aside. The rest
- * is a restore of these, which only then takes the app's lock.
+ * Downloads a backup to the app's master as safety snapshots while the app keeps running, and then
+ * restores those snapshots. Only that second phase holds the app's lock.
  */
-async function* fromBackup(
+async function* restoreFromBackup(
   deps: Deps,
   request: RestoreRequest__Output,
   call: CallContext,
@@ -46,32 +48,32 @@ async function* fromBackup(
   const existing = records.readable.find(({ name }) => name === app);
   const backup = await chosen(deps, request, call.signal);
   if (existing === undefined) {
-    yield* streamed((emit) => bringBack(deps, { request, backup, call }, emit));
+    yield* streamed((emit) => restoreMissingApp(deps, { request, backup, call }, emit));
     return;
   }
   const live = liveNames(await deps.members());
   assertMasterAlive(existing, live);
   const { master } = existing.record;
-  const volumes = volumesOf(existing, request, backup);
+  const volumes = volumesToRestore(existing, request, backup);
   const snapshots = snapshotsOf({ ...backup, volumes });
-  const without = existing.record.volumes.filter((volume) => !backup.volumes.includes(volume));
-  for (const volume of request.volumes.length === 0 ? without : []) {
+  const missingVolumes = existing.record.volumes.filter((volume) => !backup.volumes.includes(volume));
+  for (const volume of request.volumes.length === 0 ? missingVolumes : []) {
     const message = `Volume ${volume} is not in the backup, so it keeps its current data.`;
     yield warningProgress(app, createWarning('backup-lacks-volume', { volume, message }));
   }
   if (!planOnly)
     yield* streamed(async (emit) => {
-      await load(deps, { node: master, backup, volumes, whole: false }, call.signal, emit);
+      await download(deps, { node: master, backup, volumes, whole: false }, call.signal, emit);
     });
   const peer = planOnly ? withBackupContents(deps.peer, { snapshots, images: [] }) : deps.peer;
-  const asked = { ...request, fromBackup: false, at: '', volumes: [], snapshots };
-  yield* restore({ ...deps, peer })(asked, call);
+  const snapshotRequest = { ...request, fromBackup: false, at: '', volumes: [], snapshots };
+  yield* restore({ ...deps, peer })(snapshotRequest, call);
 }
 
 /** Adds the contents of a backup to what nodes report, so that a dry run can plan with them. */
 function withBackupContents(
   peer: PeerClients,
-  coming: Record<'snapshots' | 'images', readonly string[]>,
+  contents: Record<'snapshots' | 'images', readonly string[]>,
 ): PeerClients {
   return (node) => ({
     ...peer(node),
@@ -79,49 +81,53 @@ function withBackupContents(
       const { snapshots = [], images = [], ...reply } = await peer(node).Snapshots(request, options);
       return {
         ...reply,
-        snapshots: [...new Set([...snapshots, ...coming.snapshots])],
-        images: [...new Set([...images, ...coming.images])],
+        snapshots: [...new Set([...snapshots, ...contents.snapshots])],
+        images: [...new Set([...images, ...contents.images])],
       };
     },
   });
 }
 
-/** The backup that is meant. Errors: `not-found`. */
+/** Returns the backup that the request selects by time or by snapshot name. Errors: `not-found`. */
 export async function chosen(
   { backups }: Pick<Deps, 'backups'>,
   { app, at, snapshots }: Pick<RestoreRequest__Output, 'app' | 'at' | 'snapshots'>,
   signal: AbortSignal,
 ): Promise<AppBackup> {
   const until = at === '' ? Number.POSITIVE_INFINITY : parseMoment(at, Date.now()) / 1_000;
-  const [named] = snapshots.map((name) => (assertSnapshotName(name).at ?? 0) / 1_000);
-  const isMeant = (backup: AppBackup) => (named === undefined ? backup.at <= until : backup.at === named);
-  const found = (await backups.list(app, signal)).findLast(isMeant);
+  const [snapshotTime] = snapshots.map((name) => (assertSnapshotName(name).at ?? 0) / 1_000);
+  const matches = (backup: AppBackup) =>
+    snapshotTime === undefined ? backup.at <= until : backup.at === snapshotTime;
+  const found = (await backups.list(app, signal)).findLast(matches);
   if (found) return found;
-  const then = at === '' ? '' : ` from ${new Date(until).toISOString()} or earlier`;
-  throw new CoveyError('not-found', `There is no backup of ${app}${then}.`, {
+  const timeLimit = at === '' ? '' : ` from ${new Date(until).toISOString()} or earlier`;
+  throw new CoveyError('not-found', `There is no backup of ${app}${timeLimit}.`, {
     hint: 'Run `covey backups` to list the newest backup of each app, or `covey backups APP` to list all backups of one app.',
   });
 }
 
-/** Those of the backup that are to come. Errors: `refused`. */
-function volumesOf(
+/** Returns the volumes of the backup that are to be restored. Errors: `refused`. */
+function volumesToRestore(
   existing: Existing,
   { volumes, to, snapshots }: RestoreRequest__Output,
   backup: AppBackup,
 ): string[] {
-  // What a plan has named.
+  // The request names the snapshots of a plan that was shown earlier.
   if (snapshots.length > 0)
     return snapshots.map(
       (name) => assertSnapshotName(fullSnapshotName(existing.name, backup.volumes, name)).volume,
     );
   const project = projectOf(existing.name);
-  const isAsked = (volume: string) =>
+  const isRequested = (volume: string) =>
     volumes.includes(volume) || volumes.some((each) => volume === `${project}_${each}`);
-  // What the app no longer declares may go into another volume.
-  const asked =
-    to !== '' && volumes.length > 0 ? backup.volumes.filter(isAsked) : replaceableVolumes(existing, volumes);
-  const there = asked.filter((volume) => backup.volumes.includes(volume));
-  if (there.length > 0 && (volumes.length === 0 || there.length === asked.length)) return there;
+  // A volume that the app no longer declares can still be restored into another volume.
+  const requested =
+    to !== '' && volumes.length > 0
+      ? backup.volumes.filter(isRequested)
+      : replaceableVolumes(existing, volumes);
+  const available = requested.filter((volume) => backup.volumes.includes(volume));
+  if (available.length > 0 && (volumes.length === 0 || available.length === requested.length))
+    return available;
   const when = new Date(backup.at).toISOString();
   throw new CoveyError(
     'refused',
@@ -132,7 +138,7 @@ function volumesOf(
   );
 }
 
-interface Loading {
+interface DownloadOptions {
   node: string;
   backup: AppBackup;
   volumes: readonly string[];
@@ -140,39 +146,39 @@ interface Loading {
   images?: boolean;
 }
 
-async function load(
+async function download(
   deps: Deps,
-  { node, backup, volumes, whole, images = false }: Loading,
+  { node, backup, volumes, whole, images = false }: DownloadOptions,
   signal: AbortSignal,
   emit: Emit,
 ): Promise<Loaded> {
-  const begun = Date.now();
+  const startedAt = Date.now();
   const step = { id: `load@${node}`, node, title: 'download the backup' };
-  const tell = (state: 'RUNNING' | 'DONE' | 'FAILED', detail: string) =>
-    emit({ step: { ...step, state, percent: -1, detail, elapsedMs: Date.now() - begun } });
-  tell('RUNNING', '');
+  const emitStep = (state: 'RUNNING' | 'DONE' | 'FAILED', detail: string) =>
+    emit({ step: { ...step, state, percent: -1, detail, elapsedMs: Date.now() - startedAt } });
+  emitStep('RUNNING', '');
   try {
-    const report = (_: number, detail: string) => tell('RUNNING', detail);
+    const report = (_: number, detail: string) => emitStep('RUNNING', detail);
     const { app, id } = backup;
     const loaded = await remoteBackups(deps.peer(node)).load(
       { app, id, volumes, whole, images },
       { signal, report },
     );
-    tell('DONE', '');
+    emitStep('DONE', '');
     return loaded;
   } catch (thrown) {
-    tell('FAILED', asCoveyError(thrown).message);
+    emitStep('FAILED', asCoveyError(thrown).message);
     throw thrown;
   }
 }
 
-/** An app that the cluster has not any more: a first deploy, with what the backup has of it. */
-async function bringBack(
+/** Restores an app that no longer exists, as a first deploy of the contents of the backup. */
+async function restoreMissingApp(
   deps: Deps,
-  about: { request: RestoreRequest__Output; backup: AppBackup; call: CallContext },
+  options: { request: RestoreRequest__Output; backup: AppBackup; call: CallContext },
   emit: Emit,
 ): Promise<void> {
-  const { request, backup, call } = about;
+  const { request, backup, call } = options;
   const { app, planOnly, to, volumes } = request;
   if (to !== '' || volumes.length > 0)
     throw new CoveyError('refused', `${app} no longer exists, so it can only be restored completely.`, {
@@ -184,22 +190,22 @@ async function bringBack(
     throw new CoveyError('refused', `Cannot restore ${app} on ${node}: it is not a live node.`, {
       hint: 'Choose another node with `--master NODE`.',
     });
-  const coming = planOnly ? [] : backup.volumes;
-  const loaded = await load(
+  const volumesToLoad = planOnly ? [] : backup.volumes;
+  const loaded = await download(
     deps,
-    { node, backup, volumes: coming, whole: true, images: !planOnly },
+    { node, backup, volumes: volumesToLoad, whole: true, images: !planOnly },
     call.signal,
     emit,
   );
   const { record, secrets, images } = loaded;
   for (const warning of readWarnings(loaded)) emit(warningProgress(app, warning));
-  // The master of that time reports the images' architecture if the backup has none.
+  // If the backup has no architecture for the images, the app's former master reports it.
   const source = record?.master ?? node;
-  const ran = images && Object.keys(images.ids).length > 0 ? { ...images, node: source } : null;
+  const backupImages = images && Object.keys(images.ids).length > 0 ? { ...images, node: source } : null;
   const peer = planOnly
-    ? withBackupContents(deps.peer, { snapshots: [], images: ran ? idsOf(ran) : [] })
+    ? withBackupContents(deps.peer, { snapshots: [], images: backupImages ? idsOf(backupImages) : [] })
     : deps.peer;
-  let isBack = false;
+  let isRestored = false;
   try {
     if (record === undefined)
       throw new CoveyError('internal', `The backup of ${app} was loaded without the app's record.`);
@@ -210,22 +216,22 @@ async function bringBack(
             hint: 'Run the command again to replace only its data with the backup.',
           });
         return {
-          ...wantedOf(deps, { app, node, record, live }),
-          images: ran,
-          data: dataOf(backup),
+          ...specFromRecord(deps, { app, node, record, live }),
+          images: backupImages,
+          data: dataFromBackup(backup),
         };
       }),
     );
-    isBack = !planOnly;
+    isRestored = !planOnly;
   } finally {
-    // It is as if nobody had asked.
-    if (!isBack)
+    // After a failure or a dry run, remove the secrets that the download has restored.
+    if (!isRestored)
       for (const name of secrets)
         await deps.vault.remove({ app, owner: record?.owner, name }, AbortSignal.timeout(deps.bounds.undo));
   }
 }
 
-const dataOf = (backup: AppBackup) => ({
+const dataFromBackup = (backup: AppBackup) => ({
   from: 'snapshots' as const,
   choices: snapshotsOf(backup).map((name) => {
     const snapshot = assertSnapshotName(name);
@@ -233,8 +239,11 @@ const dataOf = (backup: AppBackup) => ({
   }),
 });
 
-/** @throws CoveyError `refused` for a tenant's app, which nobody else may run */
-function wantedOf(
+/**
+ * Returns the identity, commit and nodes with which the app is deployed again.
+ * @throws CoveyError `refused` for a tenant's app, which only that tenant may deploy
+ */
+function specFromRecord(
   { deployRoot }: Pick<Deps, 'deployRoot'>,
   { app, node, record, live }: { app: string; node: string; record: AppRecord; live: readonly string[] },
 ) {

@@ -4,7 +4,9 @@ import type { BackupStoreReply } from '../../generated/covey/v1/BackupStoreReply
 import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 
-/** Where backups go; never what is secret of it. */
+/**
+ * Handles `BackupStore`, which returns the store's settings without its password or credentials.
+ */
 export function backupStore({ backups }: Pick<Deps, 'backups'>): Handlers['Cluster']['BackupStore'] {
   return async (_, { signal }) => replyOf(await backups.find(signal));
 }

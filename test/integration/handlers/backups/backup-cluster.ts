@@ -37,12 +37,12 @@ const NODES = ['n1', 'n2'];
 const PASSWORD = 'correct horse battery';
 let count = 0;
 
-/** In memory, and of this process alone: other copies of the project may be tested meanwhile. */
+/** An in-memory directory. It is per process, because other test runs may share the machine. */
 export const MEMORY = `/dev/shm/covey-test-${process.pid}`;
 
 /**
- * An app on two nodes with real stores and the real restic, by the real handlers and steps. Consul,
- * Docker, git and the proxies are made up.
+ * Deploys an app on two nodes with real volume stores, restic, handlers and steps. Consul, Docker,
+ * git and the proxies are fakes.
  */
 export async function backupCluster({ memory = MEMORY } = {}) {
   await installRestic();
@@ -65,7 +65,7 @@ export async function backupCluster({ memory = MEMORY } = {}) {
   const vault = createVault({ node: 'n1', kv, keys });
   const contents = new Map<string, Contents>();
   const sent: string[] = [];
-  /** Done when a backup has come. */
+  /** `meanwhile` is called after a backup has been downloaded. */
   const world = { meanwhile: () => {} };
   const restic = createRestic({ place: join(home, 'restic'), ssh: async () => 'ssh' });
   const where = createBackupStore({ node: 'n1', kv, vault, restic, place: join(home, 'restic') });
@@ -75,17 +75,17 @@ export async function backupCluster({ memory = MEMORY } = {}) {
     machines.set(node, machine);
     const certificates = { certificates: async () => [], keep: async () => 'kept' as const };
     const { store, engine, root: deployRoot } = machine;
-    const about = { node, kv, vault, store, engine, deployRoot, memory, registry, doubt: () => null };
-    const here = createContents({ ...about, certificates, restic, where });
+    const base = { node, kv, vault, store, engine, deployRoot, memory, registry, doubt: () => null };
+    const nodeContents = createContents({ ...base, certificates, restic, where });
     contents.set(node, {
-      load: async (what, options) => {
-        const loaded = await here.load(what, options);
+      load: async (backupRef, options) => {
+        const loaded = await nodeContents.load(backupRef, options);
         world.meanwhile();
         return loaded;
       },
-      save: (what, options) => {
+      save: (backupRef, options) => {
         sent.push(node);
-        return here.save(what, options);
+        return nodeContents.save(backupRef, options);
       },
     });
   }
@@ -119,9 +119,9 @@ export async function backupCluster({ memory = MEMORY } = {}) {
       })),
     performerFor: performer,
     peer: fakePeers({
-      Snapshots: async (node: string, about: object) =>
+      Snapshots: async (node: string, query: object) =>
         snapshotsHere(of(node))(
-          { project, volumes: [], images: [], origins: false, ...about } as Parameters<
+          { project, volumes: [], images: [], origins: false, ...query } as Parameters<
             ReturnType<typeof snapshotsHere>
           >[0],
           call,
@@ -154,8 +154,8 @@ export async function backupCluster({ memory = MEMORY } = {}) {
     requestId: '',
     fromReplica: false,
   };
-  const how = { update: false, wait: true, planOnly: false, sameCommit: false };
-  await Array.fromAsync(deploy(deps)({ ...request, ...how } as DeployRequest__Output, call));
+  const flags = { update: false, wait: true, planOnly: false, sameCommit: false };
+  await Array.fromAsync(deploy(deps)({ ...request, ...flags } as DeployRequest__Output, call));
   did.length = 0;
 
   const row = (node = 'n1') => join(of(node).store.volumePath(VOLUME), 'row');
@@ -177,7 +177,7 @@ export async function backupCluster({ memory = MEMORY } = {}) {
     },
     write: (text: string) => writeFile(row(), text),
     read: (node?: string) => readFile(row(node), 'utf8'),
-    set: (more: object = {}) =>
+    set: (overrides: object = {}) =>
       where.set(
         {
           url,
@@ -188,18 +188,18 @@ export async function backupCluster({ memory = MEMORY } = {}) {
           keep: '',
           limit: undefined,
           adopt: false,
-          ...more,
+          ...overrides,
         },
         'alice',
         signal,
       ),
     backup: (): Promise<Progress[]> => Array.fromAsync(backup(deps)({ app: name, wait: false }, call)),
-    restore: (more: Partial<RestoreRequest__Output> = {}): Promise<Progress[]> => {
-      const which = { volumes: [], at: '', snapshots: [], to: '', fromBackup: true, master: '' };
-      const asked = { app: name, ...which, wait: false, planOnly: false, ...more };
-      return Array.fromAsync(restoreFromAny(deps)(asked, call));
+    restore: (overrides: Partial<RestoreRequest__Output> = {}): Promise<Progress[]> => {
+      const selection = { volumes: [], at: '', snapshots: [], to: '', fromBackup: true, master: '' };
+      const fullRequest = { app: name, ...selection, wait: false, planOnly: false, ...overrides };
+      return Array.fromAsync(restoreFromAny(deps)(fullRequest, call));
     },
-    /** All that covey has of the app goes, as if its nodes were new. */
+    /** Removes everything that covey has of the app, as if its nodes were new. */
     lose: async () => {
       for (const key of [...kv.entries.keys()]) if (key.includes(name)) kv.entries.delete(key);
       for (const node of NODES) {
@@ -210,7 +210,7 @@ export async function backupCluster({ memory = MEMORY } = {}) {
         await run('find', [of(node).root, '-mindepth', '1', '-delete']);
       }
     },
-    /** As somebody does it who has the repository and its password, and nothing else. */
+    /** Runs restic directly, with only the repository and its password. */
     alone: async (...args: string[]) => {
       const env = { RESTIC_REPOSITORY: url, RESTIC_PASSWORD: PASSWORD };
       return (await run('restic', [...args, '--no-cache'], { env })).stdout;

@@ -17,35 +17,35 @@ beforeEach(async () => {
   await cluster.vault.set({ app: APP, name: 'key' }, Buffer.from('secret value'), 'alice', signal);
 });
 
-const known = () => knownBackups([...cluster.kv.entries.values()]).last.get(APP);
+const lastBackups = () => knownBackups([...cluster.kv.entries.values()]).last.get(APP);
 
 describe('a backup', () => {
-  it('comes from the slave, has all that the app needs, and leaves nothing behind', async () => {
+  it('is uploaded by the slave, contains everything that the app needs, and leaves no files behind', async () => {
     const { set, backup, did, sent, of, alone } = cluster;
     await set();
-    const told = await backup();
+    const progress = await backup();
     expect([did, sent]).toEqual([['survey@n1', 'keep@n1', 'send@n1'], ['n2']]);
     expect(of('n1').state).toBe('running');
-    const planned = told.flatMap(({ plan }) => plan?.steps ?? []).map(({ id }) => id);
+    const planned = progress.flatMap(({ plan }) => plan?.steps ?? []).map(({ id }) => id);
     expect(planned.at(-1)).toBe('backup@n2');
-    expect(told.at(-1)?.outcome).toMatchObject({ app: APP, snapshots: [expect.any(String)] });
+    expect(progress.at(-1)?.outcome).toMatchObject({ app: APP, snapshots: [expect.any(String)] });
     const files = await alone('ls', 'latest', '--tag', APP);
     for (const file of [`/volumes/${VOLUME}/row`, '/secrets/key', '/app.json', `/release/${APP}-`])
       expect(files).toContain(file);
     expect(await alone('dump', 'latest', `/volumes/${VOLUME}/row`, '--tag', APP)).toBe('first');
-    expect(known()).toMatchObject({ good: { node: 'n2' } });
+    expect(lastBackups()).toMatchObject({ good: { node: 'n2' } });
     expect(await readdir(`${of('n2').store.root}/backups`)).toEqual([]);
     expect(await readdir(`${MEMORY}/covey-backups`)).not.toContain(APP);
   });
 
-  it('comes from the master where the slave is away', async () => {
+  it('is uploaded by the master if the slave is down', async () => {
     await cluster.set();
     cluster.of('n2').isOff = true;
     await cluster.backup();
     expect(cluster.sent).toEqual(['n1']);
   });
 
-  it('that fails is noted with its reason, and the last good one stays known', async () => {
+  it('that fails is recorded with its error, and the last successful one stays recorded', async () => {
     await expect(cluster.backup()).rejects.toMatchObject({
       code: 'refused',
       message: 'No backup store is configured.',
@@ -54,16 +54,19 @@ describe('a backup', () => {
     await cluster.backup();
     const { url } = cluster;
     await rename(url, `${url}.away`);
-    const gone = { code: 'not-found', message: `There is no repository at ${url}.` };
-    await expect(cluster.backup()).rejects.toMatchObject(gone);
-    await expect(cluster.backup()).rejects.toMatchObject(gone);
-    expect(known()).toMatchObject({ good: { node: 'n2' }, failed: { tries: 2, error: gone.message } });
+    const missingRepository = { code: 'not-found', message: `There is no repository at ${url}.` };
+    await expect(cluster.backup()).rejects.toMatchObject(missingRepository);
+    await expect(cluster.backup()).rejects.toMatchObject(missingRepository);
+    expect(lastBackups()).toMatchObject({
+      good: { node: 'n2' },
+      failed: { tries: 2, error: missingRepository.message },
+    });
     await rename(`${url}.away`, url);
     await cluster.backup();
-    expect(known()?.failed).toBeUndefined();
+    expect(lastBackups()?.failed).toBeUndefined();
   });
 
-  it('is not made where secrets would touch a disk', async () => {
+  it('fails if secrets would be written to disk', async () => {
     const other = await backupCluster({ memory: disk.path });
     await other.set();
     await expect(other.backup()).rejects.toThrow(
@@ -71,30 +74,30 @@ describe('a backup', () => {
     );
   });
 
-  it('takes the place of those that are too old, and never of the newest', async () => {
+  it('removes expired backups, but never the newest one', async () => {
     await cluster.set({ keep: '1m:2m' });
     await cluster.backup();
     const old = ['--tag', APP, '--host', 'old', '--time', '2020-01-01 00:00:00'];
     const tag = JSON.parse(await cluster.alone('snapshots', '--json', '--tag', APP))[0].tags.join(',');
     await cluster.alone('backup', '/etc/hostname', ...old, '--tag', tag);
     await cluster.backup();
-    const left = JSON.parse(await cluster.alone('snapshots', '--json', '--tag', APP));
-    expect(left.map(({ hostname }: { hostname: string }) => hostname)).not.toContain('old');
-    expect(left.length).toBeGreaterThan(0);
+    const remaining = JSON.parse(await cluster.alone('snapshots', '--json', '--tag', APP));
+    expect(remaining.map(({ hostname }: { hostname: string }) => hostname)).not.toContain('old');
+    expect(remaining.length).toBeGreaterThan(0);
   });
 });
 
-describe('an app that says how it is backed up', () => {
-  const within = (line: string) => ({ service: 'web', command: ['sh', '-c', line] });
-  const wishes = {
-    before: within('echo dump > dump; mkdir cache; echo x > cache/page'),
-    after: within('rm dump'),
+describe('an app with backup settings', () => {
+  const commandInWeb = (line: string) => ({ service: 'web', command: ['sh', '-c', line] });
+  const commands = {
+    before: commandInWeb('echo dump > dump; mkdir cache; echo x > cache/page'),
+    after: commandInWeb('rm dump'),
   };
   let ran: string[];
 
   beforeEach(async () => {
     const { kv, record, of, set } = cluster;
-    const backup = { ...wishes, keep: '1m:2m', exclude: [`${VOLUME}/cache/*`] };
+    const backup = { ...commands, keep: '1m:2m', exclude: [`${VOLUME}/cache/*`] };
     kv.write(`app/${APP}`, JSON.stringify({ ...record(), backup }));
     ran = [];
     const cwd = of('n1').store.volumePath(VOLUME);
@@ -105,7 +108,7 @@ describe('an app that says how it is backed up', () => {
     await set();
   });
 
-  it('has its command run before, and what ends that before it is sent', async () => {
+  it('runs the before command ahead of the snapshot, and the after command ahead of the upload', async () => {
     const { backup, did, of, alone } = cluster;
     await backup();
     expect(did).toEqual(['survey@n1', 'command-before@n1', 'keep@n1', 'command-after@n1', 'send@n1']);
@@ -116,22 +119,22 @@ describe('an app that says how it is backed up', () => {
     expect(await readdir(of('n1').store.volumePath(VOLUME))).not.toContain('dump');
   });
 
-  it('is not left as the command began it where that fails, or what follows', async () => {
+  it('runs the after command even if the before command fails', async () => {
     const { backup, kv, record } = cluster;
-    const failing = { ...wishes, before: within('touch dump; exit 1') };
+    const failing = { ...commands, before: commandInWeb('touch dump; exit 1') };
     kv.write(`app/${APP}`, JSON.stringify({ ...record(), backup: failing }));
     await expect(backup()).rejects.toThrow('The pre-backup command exited with 1.');
-    // The slave would have been sent, and then the master by itself.
+    // There are two attempts: one for an upload by the slave, then one by the master.
     expect(ran).toEqual(['touch dump; exit 1', 'rm dump', 'touch dump; exit 1', 'rm dump']);
   });
 
-  it('has none run where it is stopped', async () => {
+  it('runs no command while it is stopped', async () => {
     cluster.of('n1').state = 'exited';
     await cluster.backup();
     expect(ran).toEqual([]);
   });
 
-  it('keeps its backups for as long as it says', async () => {
+  it('retains its backups according to its own setting', async () => {
     const { backup, alone } = cluster;
     await backup();
     const [{ tags }] = JSON.parse(await alone('snapshots', '--json', '--tag', APP));
@@ -150,11 +153,11 @@ describe('a restore from a backup', () => {
     cluster.did.length = 0;
   });
 
-  it('puts aside what is there, and stops the app only when all has come', async () => {
+  it('takes a safety snapshot, and stops the app only after the download', async () => {
     const { restore, read, of, did } = cluster;
-    const told = await restore();
-    const loaded = told.findIndex(({ step }) => step?.id === 'load@n1' && step.state === 'DONE');
-    const stopped = told.findIndex(({ step }) => step?.id === 'stop@n1');
+    const progress = await restore();
+    const loaded = progress.findIndex(({ step }) => step?.id === 'load@n1' && step.state === 'DONE');
+    const stopped = progress.findIndex(({ step }) => step?.id === 'stop@n1');
     expect([loaded > 0, loaded < stopped, await read(), of('n1').state]).toEqual([
       true,
       true,
@@ -162,29 +165,29 @@ describe('a restore from a backup', () => {
       'running',
     ]);
     expect(did).toContain('promote@n1');
-    const [aside = ''] = told.at(-1)?.outcome?.snapshots ?? [];
-    expect(aside).toMatch(/@\+before-restore$/);
-    await restore({ fromBackup: false, snapshots: [aside] });
+    const [safetySnapshot = ''] = progress.at(-1)?.outcome?.snapshots ?? [];
+    expect(safetySnapshot).toMatch(/@\+before-restore$/);
+    await restore({ fromBackup: false, snapshots: [safetySnapshot] });
     expect(await read()).toBe('second');
   });
 
-  it('is planned without bringing anything', async () => {
+  it('downloads nothing in a dry run', async () => {
     const { restore, read, of } = cluster;
-    const { plan } = (await restore({ planOnly: true })).find((told) => told.plan) ?? {};
+    const { plan } = (await restore({ planOnly: true })).find((progress) => progress.plan) ?? {};
     expect(plan?.snapshots).toEqual([expect.stringMatching(/@\+from-backup$/)]);
     expect((await of('n1').store.snapshots()).filter(({ mark }) => mark === 'from-backup')).toEqual([]);
     await restore({ snapshots: plan?.snapshots ?? [] });
     expect(await read()).toBe('first');
   });
 
-  it('goes into another volume while the app runs', async () => {
+  it('into another volume leaves the app running', async () => {
     const { restore, read, of, did } = cluster;
     await restore({ volumes: ['data'], to: 'shop-old' });
     const old = await readFile(`${of('n1').store.volumePath('shop-old')}/row`, 'utf8');
     expect([old, await read(), did.includes('stop@n1')]).toEqual(['first', 'second', false]);
   });
 
-  it('that can’t be done changes nothing', async () => {
+  it('changes nothing if the backup or the volume does not exist', async () => {
     const { restore, read, did } = cluster;
     await expect(restore({ at: '2001-01-01' })).rejects.toMatchObject({
       code: 'not-found',
@@ -199,7 +202,7 @@ describe('a restore from a backup', () => {
     expect([did, await read()]).toEqual([[], 'second']);
   });
 
-  it('brings back an app that is gone, with record, data and secrets', async () => {
+  it('recreates a lost app with its record, data and secrets', async () => {
     const { restore, read, of, record, lose, vault } = cluster;
     await lose();
     const planned = await restore({ planOnly: true, master: 'n1' });
@@ -208,12 +211,12 @@ describe('a restore from a backup', () => {
     await restore({ master: 'n1' });
     expect([await read(), of('n1').state]).toEqual(['first', 'running']);
     expect(record()).toMatchObject({ master: 'n1', volumes: [VOLUME] });
-    const place = { app: APP, name: 'key' };
-    const kept = await vault.find(place, signal);
-    expect(kept && (await vault.open(place, kept, signal)).toString()).toBe('secret value');
+    const secretRef = { app: APP, name: 'key' };
+    const stored = await vault.find(secretRef, signal);
+    expect(stored && (await vault.open(secretRef, stored, signal)).toString()).toBe('secret value');
   });
 
-  it('of a tenant’s app that is gone is left to the tenant', async () => {
+  it("is rejected for a tenant's lost app, and leaves no secrets behind", async () => {
     const { kv, restore, lose, backup, record, vault } = cluster;
     kv.write(`app/${APP}`, JSON.stringify({ ...record(), owner: 'agency' }));
     await backup();
@@ -224,7 +227,7 @@ describe('a restore from a backup', () => {
     expect((await vault.list({ app: APP, owner: 'agency' }, signal)).size).toBe(0);
   });
 
-  it('of an app that is gone says what is in the way', async () => {
+  it('of a lost app fails with an error that names the obstacle', async () => {
     const { restore, lose } = cluster;
     await lose();
     await expect(restore({ master: 'n9' })).rejects.toMatchObject({
@@ -234,8 +237,8 @@ describe('a restore from a backup', () => {
       message: `${APP} no longer exists, so it can only be restored completely.`,
     });
     const { kv, world, contents } = cluster;
-    const what = { app: APP, id: 'abc', volumes: [], whole: false };
-    await expect(contents.get('n1')?.load(what, { signal, report: () => undefined })).rejects.toThrow(
+    const backupRef = { app: APP, id: 'abc', volumes: [], whole: false };
+    await expect(contents.get('n1')?.load(backupRef, { signal, report: () => undefined })).rejects.toThrow(
       `The backup abc of ${APP} no longer exists.`,
     );
     const record = JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n1' });

@@ -24,17 +24,17 @@ const KEY = { app: 'shop_master.ddb14', name: 'key' };
 const anna = JSON.stringify({ role: 'operator', by: 'root' });
 const token = (more: object = {}) => JSON.stringify({ user: 'anna', hash: 'h', note: 'ci', ...more });
 
-let place: string;
+let workDir: string;
 let count = 0;
 beforeAll(async () => {
   await installRestic();
-  place = await mkdtemp(join(tmpdir(), 'covey-cluster-'));
+  workDir = await mkdtemp(join(tmpdir(), 'covey-cluster-'));
 });
 afterAll(async () => {
-  for (const each of [place, MEMORY]) await rm(each, { recursive: true, force: true });
+  for (const each of [workDir, MEMORY]) await rm(each, { recursive: true, force: true });
 });
 
-/** A cluster with a Consul and a key of secrets of its own, and the real restic. */
+/** Creates a cluster with its own Consul and secrets key, and the real restic. */
 async function cluster(url: string, more: object = {}) {
   const kv = plainKv();
   const key = newKey();
@@ -43,8 +43,8 @@ async function cluster(url: string, more: object = {}) {
     throw new CoveyError('unavailable', 'no node has that key');
   };
   const vault = createVault({ node: 'n1', kv, keys: { of, make: async () => key, spread: async () => [] } });
-  const restic = createRestic({ place: join(place, 'own'), ssh: async () => 'ssh' });
-  const where = createBackupStore({ node: 'n1', kv, vault, restic, place });
+  const restic = createRestic({ place: join(workDir, 'own'), ssh: async () => 'ssh' });
+  const where = createBackupStore({ node: 'n1', kv, vault, restic, place: workDir });
   const clock = { doubt: null as string | null };
   const doubt = () => clock.doubt;
   const own = createClusterBackups({ node: 'n1', kv, vault, restic, where, memory: MEMORY, doubt });
@@ -60,27 +60,28 @@ async function cluster(url: string, more: object = {}) {
   };
   await where.set({ url, ...change, ...more }, 'root', signal);
   const deps = { kv, vault, backups, logger: createLogger({ level: 'silent' }) } as unknown as Deps;
-  const asked = { at: '', id: '', overwrite: false, planOnly: false };
+  const defaults = { at: '', id: '', overwrite: false, planOnly: false };
   return {
     kv,
     vault,
     own,
     clock,
     backup: () => backupCluster(deps)({}, call),
-    restore: async (about: Partial<typeof asked> = {}) => restoreCluster(deps)({ ...asked, ...about }, call),
+    restore: async (overrides: Partial<typeof defaults> = {}) =>
+      restoreCluster(deps)({ ...defaults, ...overrides }, call),
     value: async (at: typeof KEY) => {
-      const kept = await vault.find(at, signal);
-      return kept && (await vault.open(at, kept, signal)).toString();
+      const stored = await vault.find(at, signal);
+      return stored && (await vault.open(at, stored, signal)).toString();
     },
   };
 }
 
-describe("Consul's data", () => {
+describe("a backup of Consul's data", () => {
   let url: string;
   let old: Awaited<ReturnType<typeof cluster>>;
 
   beforeEach(async () => {
-    url = join(place, `repository${++count}`);
+    url = join(workDir, `repository${++count}`);
     await mkdir(url);
     old = await cluster(url, { every: '1d', keep: '1d:1w' });
     const { kv, vault } = old;
@@ -97,7 +98,7 @@ describe("Consul's data", () => {
     await vault.set(KEY, Buffer.from('secret value'), 'anna', signal);
   });
 
-  it('comes back into a new cluster: first the plan, then all but apps', async () => {
+  it('is restored into a new cluster as planned, except for the apps', async () => {
     expect((await old.backup()).warnings).toEqual([]);
     const fresh = await cluster(url, { adopt: true });
     const plan = await fresh.restore({ planOnly: true });
@@ -117,7 +118,7 @@ describe("Consul's data", () => {
     const { entries } = fresh.kv;
     expect(entries.get('covey/users/anna')?.value).toBe(anna);
     expect([await fresh.value(KEY), entries.has('app/shop_master.ddb14')]).toEqual(['secret value', false]);
-    // The address of webhooks is made of a key that is gone.
+    // The webhook's secret is derived from a key that the new cluster does not have.
     expect(JSON.parse(entries.get('covey/follow/shop_master.ddb14')?.value ?? '')).not.toHaveProperty(
       'webhook',
     );
@@ -125,7 +126,7 @@ describe("Consul's data", () => {
     expect(await readdir(`${MEMORY}/covey-backups`)).not.toContain('covey');
   });
 
-  it('keeps its old backups while other nodes contradict the clock', async () => {
+  it("does not expire old backups while other nodes disagree with this node's clock", async () => {
     await old.backup();
     vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 366 * 86_400_000 });
     onTestFinished(() => void vi.useRealTimers());
@@ -140,7 +141,7 @@ describe("Consul's data", () => {
     expect((await old.own.list(signal)).map(({ at }) => at > Date.now() - 86_400_000)).toEqual([true, true]);
   });
 
-  it('comes but for what Consul does not take, which is told of', async () => {
+  it('is restored with a warning for each key that Consul rejects', async () => {
     old.kv.write('covey/follow/broken', '{');
     await old.backup();
     const fresh = await cluster(url, { adopt: true });
@@ -157,7 +158,7 @@ describe("Consul's data", () => {
     ]);
   });
 
-  it('is written over only where that is asked for', async () => {
+  it('overwrites existing values only on request', async () => {
     await old.backup();
     const now = JSON.stringify({ role: 'viewer' });
     old.kv.write('covey/users/anna', now);
@@ -176,23 +177,23 @@ describe("Consul's data", () => {
     expect((await old.restore()).parts).toEqual([]);
   });
 
-  it('has a tag that no app has, and what it was made of is noted', async () => {
+  it('has a tag that no app can have, and its digest is recorded', async () => {
     await old.backup();
-    const noted = knownBackups([...old.kv.entries.values()]).last.get('covey')?.good;
-    expect(noted).toMatchObject({ node: 'n1', digest: await old.own.digest(signal) });
+    const recorded = knownBackups([...old.kv.entries.values()]).last.get('covey')?.good;
+    expect(recorded).toMatchObject({ node: 'n1', digest: await old.own.digest(signal) });
     old.kv.write('covey/users/bob', anna);
-    expect(await old.own.digest(signal)).not.toBe(noted?.digest);
+    expect(await old.own.digest(signal)).not.toBe(recorded?.digest);
     const env = { RESTIC_REPOSITORY: url, RESTIC_PASSWORD: PASSWORD };
     const { stdout } = await run('restic', ['snapshots', '--json', '--no-cache', '--no-lock'], { env });
     const tags = (JSON.parse(stdout) as { tags: string[] }[]).map((each) => each.tags.join());
-    // Restic has the time of a backup to the second: within one the order is not that of the calls.
+    // restic stores times to the second, so backups within one second may be listed in any order.
     expect(tags.toSorted()).toEqual([
       expect.stringMatching(/^cluster:/),
       expect.stringMatching(/^settings:/),
     ]);
   });
 
-  it('says where there is none, and which is the first', async () => {
+  it('reports a missing backup, and gives the time of the oldest one', async () => {
     const none = "There is no such backup of Consul's data.";
     await expect(old.restore()).rejects.toMatchObject({ code: 'not-found', message: none });
     await old.backup();
@@ -202,7 +203,7 @@ describe("Consul's data", () => {
     });
   });
 
-  it('leaves out a secret that nobody can read, and says so', async () => {
+  it('omits an unreadable secret with a warning', async () => {
     const key = `covey/secrets/${KEY.app}/-/${KEY.name}`;
     old.kv.write(key, 'broken');
     expect((await old.backup()).warnings).toEqual([

@@ -35,8 +35,8 @@ async function switchableServer() {
 }
 
 /**
- * What a node proves backups with. Docker is made up: what it starts of a copy is a server on
- * `port` whose title is the row in the copy's volume.
+ * Sets up backup verification on a node with a fake Docker. A started copy is a server on `port`
+ * whose page title is the row in the copy's volume.
  */
 export async function copyingNode(node: string, { store, root }: Machine, { where, restic, vault }: Cluster) {
   const [copy, live] = [await switchableServer(), await switchableServer()];
@@ -45,11 +45,11 @@ export async function copyingNode(node: string, { store, root }: Machine, { wher
   const docker = {
     containers: [] as Container[],
     removed: [] as string[],
-    /** What the copy ended with, in place of serving. */
+    /** If set, the copy exits with this log output instead of serving. */
     fault: '',
-    /** The secret that the copy had. */
+    /** The value of the secret that the copy received. */
     secret: '',
-    /** Done when it has started. */
+    /** Called after the copy has started. */
     meanwhile: () => {},
   };
   const engine = {
@@ -71,8 +71,8 @@ export async function copyingNode(node: string, { store, root }: Machine, { wher
     docker.secret = await readFile(`${secrets.folder}/${COPY}/0-0-444/key`, 'utf8');
     if (docker.fault === '')
       copy.text = async () => `<title>${await readFile(join(device, 'row'), 'utf8')}</title>`;
-    const ended = docker.fault === '' ? { state: 'running', exitCode: 0 } : { state: 'exited', exitCode: 1 };
-    const about = {
+    const status = docker.fault === '' ? { state: 'running', exitCode: 0 } : { state: 'exited', exitCode: 1 };
+    const base = {
       id: 'c',
       name: `${COPY}-web-1`,
       project: COPY,
@@ -81,7 +81,7 @@ export async function copyingNode(node: string, { store, root }: Machine, { wher
       health: 'none',
     };
     const rest = { networks: { [COPY]: '127.0.0.1' }, mounts: [], restarts: 0, startedAt: new Date() };
-    docker.containers = [{ ...about, ...ended, ...rest, oneOff: false } as unknown as Container];
+    docker.containers = [{ ...base, ...status, ...rest, oneOff: false } as unknown as Container];
     docker.meanwhile();
   };
   const run = `/dev/shm/covey-test-secrets-${port}`;

@@ -20,8 +20,8 @@ const { signal } = new AbortController();
 const call = { signal, caller: { name: 'alice', role: 'operator' } } as const;
 let cluster: Awaited<ReturnType<typeof backupCluster>>;
 let node: Awaited<ReturnType<typeof copyingNode>>;
-/** On which nodes a copy was wanted. */
-let asked: string[];
+/** The nodes on which a test restore was requested. */
+let triedNodes: string[];
 
 beforeEach(async () => {
   cluster = await backupCluster();
@@ -29,11 +29,11 @@ beforeEach(async () => {
   await cluster.write('first');
   await vault.set({ app: APP, name: 'key' }, Buffer.from('secret value'), 'alice', signal);
   node = await copyingNode('n2', of('n2'), cluster);
-  asked = [];
+  triedNodes = [];
   deps.peer = fakePeers(
     {
       TryBackup: (name, { app = '', id = '' }, options) => {
-        asked.push(name);
+        triedNodes.push(name);
         return receivedEvents(
           tryBackup(node.prove)({ app, id }, { ...options, caller: { name: 'n1', role: 'peer' } }),
         );
@@ -64,89 +64,91 @@ beforeEach(async () => {
 });
 afterEach(() => rm(node.folder, { recursive: true, force: true }));
 
-const prove = (): Promise<Progress[]> =>
+const verify = (): Promise<Progress[]> =>
   Array.fromAsync(proveBackup(cluster.deps)({ app: APP, wait: false }, call));
-const known = () => knownBackups([...cluster.kv.entries.values()]).proofs.get(APP);
+const verificationState = () => knownBackups([...cluster.kv.entries.values()]).proofs.get(APP);
 
-/** All that a copy could have left. */
+/** Asserts that the copy has left no container, volume or secret file. */
 async function expectNothingLeft() {
   expect(node.docker.containers).toEqual([]);
   expect(await readdir(`${cluster.of('n2').store.root}/backups`)).not.toContain('proof');
   expect(await readdir(node.folder)).toEqual([]);
 }
 
-describe('a backup that is to prove itself', () => {
-  it('comes back on the slave, answers with its data, and leaves nothing', async () => {
+describe('a backup verification', () => {
+  it('restores a copy on the slave, checks its response, and cleans up', async () => {
     await cluster.backup();
     await cluster.write('second');
     node.live.text = async () => '<title>second</title>';
-    const told = await prove();
-    const done = told.flatMap(({ step }) => (step?.state === 'DONE' ? [step.id] : []));
+    const progress = await verify();
+    const done = progress.flatMap(({ step }) => (step?.state === 'DONE' ? [step.id] : []));
     expect(done).toEqual(['load@n2', 'start@n2', 'ask@n2', 'clear@n2']);
-    expect(told.at(-1)?.outcome).toMatchObject({ app: APP });
+    expect(progress.at(-1)?.outcome).toMatchObject({ app: APP });
     const found = `web:${node.port} responds with 200 “first”, the live site responds with 200 “second”; 1 file (5B)`;
-    expect(known()).toMatchObject({ good: { node: 'n2', found: expect.stringContaining(found) } });
-    expect([asked, node.docker.secret]).toEqual([['n2'], 'secret value']);
+    expect(verificationState()).toMatchObject({
+      good: { node: 'n2', found: expect.stringContaining(found) },
+    });
+    expect([triedNodes, node.docker.secret]).toEqual([['n2'], 'secret value']);
     expect([cluster.did.at(-1), await cluster.read()]).toEqual(['send@n1', 'second']);
     await expectNothingLeft();
   });
 
-  it('fails with what the copy said last, and the last proven one stays known', async () => {
+  it("fails with the copy's last log output, and the last verified backup stays recorded", async () => {
     await cluster.backup();
-    await prove();
+    await verify();
     node.docker.fault = 'no database';
-    await expect(prove()).rejects.toMatchObject({
+    await expect(verify()).rejects.toMatchObject({
       code: 'failed',
       message: expect.stringContaining('exited with status 1.\n    no database'),
     });
-    expect(known()).toMatchObject({ good: { node: 'n2' }, failed: { tries: 1 } });
+    expect(verificationState()).toMatchObject({ good: { node: 'n2' }, failed: { tries: 1 } });
     await expectNothingLeft();
   });
 
-  it('is given up without a word on it, and without a copy', async () => {
+  it('records nothing and removes the copy if it is cancelled', async () => {
     await cluster.backup();
     const stop = new AbortController();
     node.docker.meanwhile = () => stop.abort();
-    const given = proveBackup(cluster.deps)({ app: APP, wait: false }, { ...call, signal: stop.signal });
-    await expect(Array.fromAsync(given)).rejects.toThrow();
-    expect(known()).toBeUndefined();
+    const stream = proveBackup(cluster.deps)({ app: APP, wait: false }, { ...call, signal: stop.signal });
+    await expect(Array.fromAsync(stream)).rejects.toThrow();
+    expect(verificationState()).toBeUndefined();
     await expectNothingLeft();
   });
 
-  it('has to be there, and its place too', async () => {
-    await expect(prove()).rejects.toMatchObject({
+  it('fails without a backup or without a backup store', async () => {
+    await expect(verify()).rejects.toMatchObject({
       code: 'not-found',
       message: `There is no backup of ${APP} yet.`,
     });
     cluster.kv.entries.delete('covey/backup-store');
-    await expect(prove()).rejects.toThrow('No backup store is configured.');
+    await expect(verify()).rejects.toThrow('No backup store is configured.');
   });
 
-  it('is tried by the next node where one has no room, and by none where all are away', async () => {
+  it('tries the next node if one lacks space, and fails if no node is live', async () => {
     await cluster.backup();
     const { size } = cluster.restic;
     cluster.restic.size = async () => 1e15;
-    await expect(prove()).rejects.toThrow('n2 does not have enough space for a test restore of 909.5T: ');
-    expect(asked).toEqual(['n2', 'n1']);
+    await expect(verify()).rejects.toThrow('n2 does not have enough space for a test restore of 909.5T: ');
+    expect(triedNodes).toEqual(['n2', 'n1']);
     cluster.restic.size = size;
     for (const name of ['n1', 'n2']) cluster.of(name).isOff = true;
-    await expect(prove()).rejects.toThrow(`No live node can run the test restore of ${APP}.`);
+    await expect(verify()).rejects.toThrow(`No live node can run the test restore of ${APP}.`);
   });
 
-  it('needs its release and its secrets', async () => {
+  it('fails if the backup lacks a secret or the release', async () => {
     await cluster.vault.remove({ app: APP, name: 'key' }, signal);
     await cluster.backup();
-    await expect(prove()).rejects.toThrow(`The backup of ${APP} does not contain the secret key.`);
+    await expect(verify()).rejects.toThrow(`The backup of ${APP} does not contain the secret key.`);
     const record = cluster.record();
     if (record) await rm(deployFolder(cluster.of('n2').root, APP, record), { recursive: true });
     await cluster.backup();
-    await expect(prove()).rejects.toThrow(
+    await expect(verify()).rejects.toThrow(
       `The backup of ${APP} does not contain a release that can be started.`,
     );
   });
 });
 
-it('what a peer left that died is swept away', async () => {
+it('removes the copy that a crashed peer left behind', async () => {
   const { root } = cluster.of('n2').store;
   await mkdir(`${root}/backups`, { recursive: true });
   await createSubvolume(`${root}/backups/proof`);
@@ -155,17 +157,17 @@ it('what a peer left that died is swept away', async () => {
   expect((await readdir(`${root}/backups`)).map((name) => basename(name))).not.toContain('proof');
 });
 
-it('the last one that was proven is never too old', async () => {
+it('the last verified backup never expires', async () => {
   await cluster.backup();
   const [{ tags }] = JSON.parse(await cluster.alone('snapshots', '--json', '--tag', APP));
   for (const year of ['2019', '2020']) {
     const old = ['--host', year, '--time', `${year}-01-01 00:00:00`, '--tag', tags.join(',')];
     await cluster.alone('backup', '/etc/hostname', ...old);
   }
-  const proven = { node: 'n2', took: 1, found: '', warnings: [], at: Date.parse('2019-01-01T00:00:00Z') };
-  await noteProof(cluster.kv, APP, proven);
+  const verified = { node: 'n2', took: 1, found: '', warnings: [], at: Date.parse('2019-01-01T00:00:00Z') };
+  await noteProof(cluster.kv, APP, verified);
   await cluster.backup();
-  const left = JSON.parse(await cluster.alone('snapshots', '--json', '--tag', APP));
-  const hosts = left.map(({ hostname }: { hostname: string }) => hostname);
+  const remaining = JSON.parse(await cluster.alone('snapshots', '--json', '--tag', APP));
+  const hosts = remaining.map(({ hostname }: { hostname: string }) => hostname);
   expect([hosts.includes('2019'), hosts.includes('2020')]).toEqual([true, false]);
 });

@@ -24,7 +24,7 @@ beforeEach(async () => {
   await cluster.set({ keep: 'off' });
 });
 
-const known = () => knownBackups([...cluster.kv.entries.values()]);
+const backupState = () => knownBackups([...cluster.kv.entries.values()]);
 
 function upkeep(task: UpkeepTask): Promise<boolean> {
   const { kv, restic, where, deps } = cluster;
@@ -52,7 +52,7 @@ it('frees space for a backup when the store is full', async () => {
   await cluster.set({ url: '', keep: '1d:1w' });
   await cluster.backup();
   expect(await yearsOf(APP)).toEqual([new Date().getUTCFullYear()]);
-  expect(known().last.get(APP)).toEqual({ good: expect.objectContaining({ node: 'n2' }) });
+  expect(backupState().last.get(APP)).toEqual({ good: expect.objectContaining({ node: 'n2' }) });
 });
 
 it('applies a changed retention at once, and keeps the backups of apps that are gone', async () => {
@@ -71,14 +71,14 @@ it('reports a missing pack as a problem, and clears it when the repository is in
   const [pack = ''] = await Array.fromAsync(glob('data/*/*', { cwd: cluster.url }));
   await run('mv', [join(cluster.url, pack), join(cluster.url, 'aside')]);
   await expect(upkeep('check')).rejects.toMatchObject({ code: 'failed' });
-  expect(backupProblems(known(), [], Date.now())).toMatchObject([
+  expect(backupProblems(backupState(), [], Date.now())).toMatchObject([
     { reason: 'backup-check-failed', message: expect.stringMatching(/pack \w+: does not exist/) },
   ]);
   await run('mv', [join(cluster.url, 'aside'), join(cluster.url, pack)]);
   expect(await upkeep('check')).toBe(false);
   await cluster.set({ url: '', every: '1d' });
   expect(await upkeep('check')).toBe(true);
-  expect(backupProblems(known(), [], Date.now())).toEqual([]);
+  expect(backupProblems(backupState(), [], Date.now())).toEqual([]);
 });
 
 it('adopts a read-only store and restores a lost app from it', async () => {
@@ -93,5 +93,8 @@ it('adopts a read-only store and restores a lost app from it', async () => {
   await expect(cluster.set()).rejects.toMatchObject({ code: 'denied' });
   // The data that a failed backup may have uploaded is protected from the next prune.
   await expect(cluster.backup()).rejects.toMatchObject({ code: 'denied' });
-  expect(known().last.get(APP)).toMatchObject({ uploadStarted: expect.any(Number), failed: { tries: 1 } });
+  expect(backupState().last.get(APP)).toMatchObject({
+    uploadStarted: expect.any(Number),
+    failed: { tries: 1 },
+  });
 });

@@ -28,10 +28,10 @@ it.each([
   ['', '2026-02-01', []],
   ['shop', '', ['shop1', 'shop3']],
   ['shop', '2026-03-02', ['shop1']],
-])('of %j, at %j', async (app, at, ids) => {
+])('lists the matching backups for app %j and time %j', async (app, at, ids) => {
   expect(await idsAt(app, at)).toEqual(ids);
 });
 
-it('says what is not a valid time', async () => {
+it('rejects an invalid time', async () => {
   await expect(idsAt('', 'lately')).rejects.toThrow('"lately" is not a valid time');
 });
