@@ -4,27 +4,35 @@ import { CoveyError } from '../../lib/errors.ts';
 import type { Handlers } from '../../rpc/handler.ts';
 
 export interface ReleaseDeps {
-  /** Full paths of an app's deployments on this node. */
+  /** Returns the full paths of an app's release directories on this node. */
   deployments(app: string): Promise<string[]>;
-  /** The same of what is put away of earlier ones: folders with a `.git` and nothing else. */
+  /**
+   * Returns the full paths of an app's archived releases, which contain only a `.git` directory.
+   */
   putAway(app: string): Promise<string[]>;
-  /** A folder's content as an archive; fails where that is not whole. */
+  /** Streams a directory as an archive, and fails if the archive is incomplete. */
   pack(dir: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
 }
 
-/** A name is only ever compared with what is there: no path is made of it. Errors: `not-found`. */
+/**
+ * Returns the path of the requested release directory. The name is only compared with existing
+ * directories and never used to build a path. Errors: `not-found`.
+ */
 export async function folderOf(
   { deployments, putAway }: Pick<ReleaseDeps, 'deployments' | 'putAway'>,
   { app, folder, gitOnly }: Pick<ReleaseRequest__Output, 'app' | 'folder' | 'gitOnly'>,
 ): Promise<string> {
-  const there = app === '' ? [] : await deployments(app);
-  if (app !== '' && gitOnly) there.push(...(await putAway(app)));
-  const dir = there.find((each) => basename(each) === folder);
+  const directories = app === '' ? [] : await deployments(app);
+  if (app !== '' && gitOnly) directories.push(...(await putAway(app)));
+  const dir = directories.find((each) => basename(each) === folder);
   if (dir !== undefined) return dir;
   throw new CoveyError('not-found', `This node has no release ${JSON.stringify(folder)} of ${app}.`);
 }
 
-/** Gives a release to another node, which is of version 0.1.0, or has no certificates. */
+/**
+ * Handles the Peer call `Release`, which sends a release to a node that runs version 0.1.0 or has
+ * no certificates.
+ */
 export function release(deps: ReleaseDeps): Handlers['Peer']['Release'] {
   return async function* (request, { signal }) {
     const dir = await folderOf(deps, request);

@@ -25,13 +25,16 @@ export function releases(deps: Deps): Handlers['Cluster']['Releases'] {
   };
 }
 
-/** Those of all apps, also of some that are gone, by app. What is there of each nobody looks at. */
+/**
+ * Lists the releases of all apps, including some destroyed ones, ordered by app. It queries no node
+ * for their snapshots or images.
+ */
 async function allReleases({ kv }: Pick<Deps, 'kv'>, signal: AbortSignal): Promise<ReleasesReply> {
   const problems: string[] = [];
   const releases = (await kv.list(RELEASES_PREFIX, { signal })).flatMap(({ key, value }) => {
     const app = key.slice(RELEASES_PREFIX.length);
     try {
-      return parseReleases(key, value).map((release) => ({ app, ...aboutOf(release) }));
+      return parseReleases(key, value).map((release) => ({ app, ...summarizeRelease(release) }));
     } catch (thrown) {
       problems.push(asCoveyError(thrown).message);
       return [];
@@ -40,7 +43,7 @@ async function allReleases({ kv }: Pick<Deps, 'kv'>, signal: AbortSignal): Promi
   return { releases, problem: problems.join(' ') };
 }
 
-const aboutOf = ({ record, ended }: PastRelease) => ({
+const summarizeRelease = ({ record, ended }: PastRelease) => ({
   deployId: record.deploy_id ?? '',
   deployedAt: parseDeployDate(record.deploy_date) ?? 0,
   commit: record.commit ?? '',
@@ -48,47 +51,52 @@ const aboutOf = ({ record, ended }: PastRelease) => ({
   endedAt: ended?.at ?? 0,
 });
 
-/** The same for a record. Errors: `invalid` where what is kept of its releases cannot be read. */
+/**
+ * Lists an app's releases, with their missing snapshots and the node that has their images. Errors:
+ * `invalid` if the stored list is unreadable.
+ */
 export async function releasesOf(
   deps: Pick<Deps, 'kv' | 'peer' | 'bounds' | 'members' | 'insecure'>,
   { name: app, record }: Existing,
   signal: AbortSignal,
 ): Promise<{ problem: string; releases: PastReleaseMessage[] }> {
-  const kept = await loadReleases(deps.kv, app, signal);
-  const bounded = AbortSignal.any([signal, AbortSignal.timeout(deps.bounds.observe)]);
-  let held: NodeSnapshotsReply = {};
+  const stored = await loadReleases(deps.kv, app, signal);
+  const deadline = AbortSignal.any([signal, AbortSignal.timeout(deps.bounds.observe)]);
+  let masterReply: NodeSnapshotsReply = {};
   let problem = '';
   try {
-    held = await deps.peer(record.master).Snapshots(heldOf(app, kept), { signal: bounded });
+    masterReply = await deps.peer(record.master).Snapshots(heldOf(app, stored), { signal: deadline });
   } catch (thrown) {
     problem = `${record.master}: ${asCoveyError(thrown).message}`;
   }
   const { master } = record;
-  const { images: here = [] } = held;
-  const ids = problem === '' ? kept.flatMap(({ images }) => idsOf(images)) : [];
-  const areHere = ids.every((id) => here.includes(id));
-  const about = { app, master, live: areHere ? [] : liveNames(await deps.members()), signal };
-  const holders = await findHolders(deps, about, { ids, here });
+  const { images: here = [] } = masterReply;
+  const ids = problem === '' ? stored.flatMap(({ images }) => idsOf(images)) : [];
+  const hasAllImages = ids.every((id) => here.includes(id));
+  const lookup = { app, master, live: hasAllImages ? [] : liveNames(await deps.members()), signal };
+  const holders = await findImagesByNode(deps, lookup, { ids, here });
   return {
     problem,
-    releases: kept.map((release, at) => {
+    releases: stored.map((release, at) => {
       const { images, ended } = release;
       const snapshots = Object.values(ended?.snapshots ?? {});
-      const from = holderOf(images, holders, master);
+      const from = imageSourceOf(images, holders, master);
       return {
         app,
-        ...aboutOf(release),
+        ...summarizeRelease(release),
         snapshots,
-        missing: problem === '' ? snapshots.filter((name) => !held.snapshots?.includes(name)) : [],
+        missing: problem === '' ? snapshots.filter((name) => !masterReply.snapshots?.includes(name)) : [],
         hasImages: from === master,
         imagesFrom: from === master ? '' : (from ?? ''),
-        movedTo: movedTo(kept, at) ?? '',
+        movedTo: movedTo(stored, at) ?? '',
       };
     }),
   };
 }
 
-/** What to ask a node for, to know what it has of some releases. */
+/**
+ * Returns the `Snapshots` request that asks a node for the snapshots and images of these releases.
+ */
 export function heldOf(
   app: string,
   releases: readonly PastRelease[],
@@ -99,76 +107,92 @@ export function heldOf(
   return { project: projectOf(app), volumes: [...new Set(volumes)], images: [...new Set(images)] };
 }
 
-type Asked = Pick<Deps, 'peer' | 'bounds' | 'insecure'>;
+type ImageLookupDeps = Pick<Deps, 'peer' | 'bounds' | 'insecure'>;
 
-/** Node -> the images that it has, of those that were asked for. */
-type Holders = ReadonlyMap<string, readonly string[]>;
+/** Maps each node to those of the requested images that it has. */
+type ImagesByNode = ReadonlyMap<string, readonly string[]>;
 
-interface About {
+interface ImageLookup {
   app: string;
   master: string;
   live: readonly string[];
   signal: AbortSignal;
 }
 
-/** Which nodes have images. Others than the master are asked only for what it lacks. */
-async function findHolders(
-  deps: Asked,
-  { app, master, live, signal }: About,
+/**
+ * Finds the nodes that have the images. Other nodes are only queried for those that the master
+ * lacks.
+ */
+async function findImagesByNode(
+  deps: ImageLookupDeps,
+  { app, master, live, signal }: ImageLookup,
   { ids, here }: { ids: readonly string[]; here: readonly string[] },
-): Promise<Holders> {
+): Promise<ImagesByNode> {
   const images = ids.filter((id) => !here.includes(id));
   const others = deps.insecure || images.length === 0 ? [] : live.filter((node) => node !== master);
-  const found = await askEach(deps, others, { project: projectOf(app), volumes: [], images }, signal);
+  const found = await queryNodes(deps, others, { project: projectOf(app), volumes: [], images }, signal);
   signal.throwIfAborted();
-  return new Map([[master, here], ...found.map(({ node, images: its = [] }) => [node, its] as const)]);
+  return new Map([
+    [master, here],
+    ...found.map(({ node, images: nodeImages = [] }) => [node, nodeImages] as const),
+  ]);
 }
 
-/** What these nodes have; of a silent one nothing. */
-function askEach(
+/** Sends the request to each node. The reply of an unreachable node is empty. */
+function queryNodes(
   { peer, bounds }: Pick<Deps, 'peer' | 'bounds'>,
-  asked: readonly string[],
-  about: ReturnType<typeof heldOf>,
+  nodes: readonly string[],
+  request: ReturnType<typeof heldOf>,
   signal: AbortSignal,
 ): Promise<(NodeSnapshotsReply & { node: string })[]> {
-  const answers = asked.map(async (node) => {
-    const bounded = AbortSignal.any([signal, AbortSignal.timeout(bounds.observe)]);
+  const replies = nodes.map(async (node) => {
+    const deadline = AbortSignal.any([signal, AbortSignal.timeout(bounds.observe)]);
     const reply = await peer(node)
-      .Snapshots(about, { signal: bounded })
-      .catch(() => ({})); // others may have the same
+      .Snapshots(request, { signal: deadline })
+      .catch(() => ({})); // another node may have the same data
     return { node, ...reply };
   });
-  return Promise.all(answers);
+  return Promise.all(replies);
 }
 
-/** The node that a release has its images from; undefined: some are made anew. */
-function holderOf(images: PastRelease['images'], holders: Holders, master: string): string | undefined {
+/**
+ * Returns the node that provides a release's images, or undefined if some must be built or pulled
+ * again.
+ */
+function imageSourceOf(
+  images: PastRelease['images'],
+  holders: ImagesByNode,
+  master: string,
+): string | undefined {
   const ids = idsOf(images);
   const has = (node: string, id: string) => holders.get(node)?.includes(id) ?? false;
-  const lacking = ids.filter((id) => !has(master, id));
+  const missing = ids.filter((id) => !has(master, id));
   if (ids.length === 0) return undefined;
-  if (lacking.length === 0) return master;
-  return [images.node, ...holders.keys()].find((node) => lacking.every((id) => has(node, id)));
+  if (missing.length === 0) return master;
+  return [images.node, ...holders.keys()].find((node) => missing.every((id) => has(node, id)));
 }
 
-/** The images that a release is to have again, and from where. */
+/**
+ * Returns a release's images with the node to fetch them from. Sets `areLost` if no node has them
+ * all.
+ */
 export async function locateImages(
-  deps: Asked,
-  about: About,
+  deps: ImageLookupDeps,
+  lookup: ImageLookup,
   images: PastRelease['images'],
 ): Promise<DeployInput['images']> {
-  const { app, master, signal } = about;
+  const { app, master, signal } = lookup;
   const ids = idsOf(images);
-  const asked = { project: projectOf(app), volumes: [], images: ids };
-  const { images: here = [] } = await deps.peer(master).Snapshots(asked, { signal });
-  const node = holderOf(images, await findHolders(deps, about, { ids, here }), master);
+  const request = { project: projectOf(app), volumes: [], images: ids };
+  const { images: here = [] } = await deps.peer(master).Snapshots(request, { signal });
+  const node = imageSourceOf(images, await findImagesByNode(deps, lookup, { ids, here }), master);
   return node === undefined ? { ...images, node: master, areLost: true } : { ...images, node };
 }
 
 /**
- * The release that is meant.
- * @throws CoveyError as `findRelease`; `conflict` where another release runs than the one that the
- * plan was shown for
+ * Returns the release to roll back to.
+ * @throws CoveyError those of `findRelease`; `conflict` if the running release is not the one for
+ * which the plan was shown
  */
 export function findTarget(
   { name, record }: Existing,
@@ -187,13 +211,12 @@ export function findTarget(
 }
 
 /**
- * Everything that the volumes are put back to has to be on the app's master, before anything is
- * touched.
- * @throws CoveyError `refused` naming what is missing, and the nodes that hold it
+ * Checks, before anything is changed, that the app's master has every snapshot to be restored.
+ * @throws CoveyError `refused`, naming the missing snapshots and the nodes that have them
  */
 export async function assertHeld(
   deps: Pick<Deps, 'peer' | 'bounds'>,
-  about: {
+  options: {
     existing: Existing;
     target: PastRelease;
     choices: readonly Choice[];
@@ -202,12 +225,12 @@ export async function assertHeld(
     signal: AbortSignal;
   },
 ): Promise<void> {
-  const { existing, target, choices, held, live, signal } = about;
+  const { existing, target, choices, held, live, signal } = options;
   const { master } = existing.record;
   const missing = choices.filter(({ snapshot }) => !held.snapshots?.includes(snapshot.name));
   if (missing.length === 0) return;
   const others = live.filter((node) => node !== master);
-  const elsewhere = await askEach(deps, others, heldOf(existing.name, [target]), signal);
+  const elsewhere = await queryNodes(deps, others, heldOf(existing.name, [target]), signal);
   const lines = missing.map(({ volume, snapshot: { name } }) => {
     const holders = elsewhere.filter(({ snapshots }) => snapshots?.includes(name)).map(({ node }) => node);
     const where = holders.length > 0 ? `found on ${holders.join(', ')}` : 'not found on any live node';
@@ -222,7 +245,7 @@ export async function assertHeld(
   );
 }
 
-/** What was kept with a release of those volumes that there is a place for. */
+/** Returns the snapshots that were retained with a release, limited to `volumes`. */
 export function choicesOf({ ended }: PastRelease, volumes: readonly string[]): Choice[] {
   return Object.entries(ended?.snapshots ?? {})
     .filter(([volume]) => volumes.includes(volume))

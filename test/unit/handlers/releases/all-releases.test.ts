@@ -4,7 +4,7 @@ import { formatReleases } from '../../../../src/app/releases.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { releases } from '../../../../src/handlers/releases/releases.ts';
 
-test('the releases of all apps are told without a look at any node, and one that is broken hides none', async () => {
+test('lists the releases of all apps without querying a node, even if one list is unreadable', async () => {
   const text = JSON.stringify({
     repo_url: 'r',
     branch: 'b',

@@ -11,7 +11,7 @@ const call = { signal, caller: { name: 'alice', role: 'operator' as const } };
 const text = JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n1', slave: 'n2', deploy_id: 'now' });
 const images = { node: 'n3', ids: { 'shop-web': 'web' }, services: { web: 'web', worker: 'worker' } };
 
-/** What each node has of the images; one without any does not answer. */
+/** `held` maps each node to its images. A node that is not listed is unreachable. */
 function cluster(held: Record<string, string[] | undefined>, insecure = false) {
   const asked: string[] = [];
   const past = { record: { ...parseRecord('shop', text), deploy_id: 'then' }, images, ended: null };
@@ -29,11 +29,11 @@ function cluster(held: Record<string, string[] | undefined>, insecure = false) {
     },
     members: async () => ['n1', 'n2', 'n3'].map((name) => ({ name, address: '', state: 'alive' })),
     peer: fakePeers({
-      Snapshots: async (node: string, { images: wanted = [] }: { images?: string[] }) => {
+      Snapshots: async (node: string, { images: requested = [] }: { images?: string[] }) => {
         asked.push(node);
         const here = held[node];
         if (here === undefined) throw new CoveyError('unavailable', `${node} is away`);
-        return { images: wanted.filter((id) => here.includes(id)) };
+        return { images: requested.filter((id) => here.includes(id)) };
       },
     }),
   } as unknown as Deps;
@@ -42,25 +42,30 @@ function cluster(held: Record<string, string[] | undefined>, insecure = false) {
 
 const both = ['web', 'worker'];
 
-describe('the list of releases says from where a rollback has the images', () => {
+describe("the source of a release's images", () => {
   it.each<[string, Parameters<typeof cluster>, string | undefined]>([
-    ['from the master', [{ n1: both, n2: both, n3: both }], 'n1'],
-    ['from where it ran, which may have moved since', [{ n1: [], n2: both, n3: both }], 'n3'],
-    ['from any other node, of what the master lacks', [{ n1: ['web'], n2: ['worker'] }], 'n2'],
-    ['from none, if no node has all that is lacking', [{ n1: [], n2: ['worker'], n3: ['web'] }], undefined],
-    ['from none without certificates', [{ n1: ['web'], n2: both, n3: both }, true], undefined],
-  ])('%s', async (_, given, from) => {
-    const { deps, asked } = cluster(...given);
+    ['is the master if it has them all', [{ n1: both, n2: both, n3: both }], 'n1'],
+    ['is otherwise the node on which the release ran', [{ n1: [], n2: both, n3: both }], 'n3'],
+    ['can be any node that has the images that the master lacks', [{ n1: ['web'], n2: ['worker'] }], 'n2'],
+    [
+      'is empty if no single node has all missing images',
+      [{ n1: [], n2: ['worker'], n3: ['web'] }],
+      undefined,
+    ],
+    ['is empty without certificates', [{ n1: ['web'], n2: both, n3: both }, true], undefined],
+  ])('%s', async (_, args, from) => {
+    const { deps, asked } = cluster(...args);
     const { releases: [row, unknown] = [] } = await releases(deps)({ app: 'shop' }, call);
     expect([row?.hasImages, row?.imagesFrom]).toEqual([from === 'n1', from === 'n1' ? '' : (from ?? '')]);
     expect([unknown?.hasImages, unknown?.imagesFrom]).toEqual([false, '']);
     if (from === 'n1') expect(asked).toEqual(['n1']);
-    const about = { app: 'shop', master: 'n1', live: ['n1', 'n2', 'n3'], signal };
-    const found = from === undefined ? { ...images, node: 'n1', areLost: true } : { ...images, node: from };
-    expect(await locateImages(deps, about, images)).toEqual(found);
+    const lookup = { app: 'shop', master: 'n1', live: ['n1', 'n2', 'n3'], signal };
+    const expected =
+      from === undefined ? { ...images, node: 'n1', areLost: true } : { ...images, node: from };
+    expect(await locateImages(deps, lookup, images)).toEqual(expected);
   });
 
-  it('and not where the master does not answer', async () => {
+  it('is empty if the master is unreachable', async () => {
     const { deps } = cluster({ n2: both });
     const { problem, releases: rows = [] } = await releases(deps)({ app: 'shop' }, call);
     expect([problem, rows[0]?.hasImages, rows[0]?.imagesFrom]).toEqual(['n1: n1 is away', false, '']);

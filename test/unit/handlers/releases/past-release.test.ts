@@ -24,7 +24,7 @@ const past: PastRelease = {
   ended: { at: 1, snapshots: { db: 'db@2026-03-01T10:00:00.000000' } },
 };
 
-it('a rollback is of the release that was shown', () => {
+it('rejects a rollback if the app was deployed after the plan was shown', () => {
   expect(findTarget(existing, [past], { to: '', from: 'now' })).toBe(past);
   expect(() => findTarget(existing, [past], { to: '', from: 'before' })).toThrow(
     expect.objectContaining({
@@ -34,16 +34,16 @@ it('a rollback is of the release that was shown', () => {
   );
 });
 
-it('a rollback of only the code and only the data is refused', () => {
+it('rejects a rollback with both --code-only and --data-only', () => {
   const request = { app: 'shop', codeOnly: true, dataOnly: true };
   const call = { signal, caller: { name: 'alice', role: 'operator' } };
-  const asked = [request, call] as unknown as Parameters<ReturnType<typeof rollback>>;
-  expect(() => rollback({} as Deps)(...asked)).toThrow(
+  const args = [request, call] as unknown as Parameters<ReturnType<typeof rollback>>;
+  expect(() => rollback({} as Deps)(...args)).toThrow(
     '`--code-only` and `--data-only` cannot be used together.',
   );
 });
 
-it('a snapshot that the master lacks is refused, with the nodes that have it', async () => {
+it('rejects a rollback to a snapshot that the master lacks, and names the nodes that have it', async () => {
   const choices = choicesOf(past, ['db']);
   const snapshots = choices.map(({ snapshot }) => snapshot.name);
   const deps = {
@@ -55,41 +55,43 @@ it('a snapshot that the master lacks is refused, with the nodes that have it', a
       },
     }),
   } as unknown as Deps;
-  const about = { existing, target: past, choices, signal };
-  await assertHeld(deps, { ...about, held: { snapshots }, live: ['n1'] });
+  const options = { existing, target: past, choices, signal };
+  await assertHeld(deps, { ...options, held: { snapshots }, live: ['n1'] });
   const lacks = 'n1, the master of shop, is missing snapshot db@2026-03-01T10:00:00.000000 of volume db';
-  await expect(assertHeld(deps, { ...about, held: {}, live: ['n1', 'n2', 'n3'] })).rejects.toMatchObject({
+  await expect(assertHeld(deps, { ...options, held: {}, live: ['n1', 'n2', 'n3'] })).rejects.toMatchObject({
     code: 'refused',
     message: `${lacks} (found on n2).`,
     hint: expect.stringContaining('--code-only'),
   });
-  await expect(assertHeld(deps, { ...about, held: {}, live: ['n1'] })).rejects.toMatchObject({
+  await expect(assertHeld(deps, { ...options, held: {}, live: ['n1'] })).rejects.toMatchObject({
     message: `${lacks} (not found on any live node).`,
   });
 });
 
-describe('releases that cannot be read', () => {
+describe('loading the list of releases', () => {
   const kv = { get: async (key: string) => ({ key, value: '{', modifyIndex: 1, createIndex: 1 }) };
 
-  it('hinders no deploy, but a rollback and a purge', async () => {
-    const said: string[] = [];
+  it('an unreadable list blocks a rollback and a purge, but not a deploy', async () => {
+    const warnings: string[] = [];
     expect(
-      await releasesOrNew(kv, 'shop', { signal, warn: (warning) => said.push(warning.message) }),
+      await releasesOrNew(kv, 'shop', { signal, warn: (warning) => warnings.push(warning.message) }),
     ).toEqual([]);
-    expect(said).toEqual([
+    expect(warnings).toEqual([
       'Cannot parse the list of releases in the Consul key covey/releases/shop. A new list is started, without the earlier releases.',
     ]);
     await expect(loadReleases(kv, 'shop', signal)).rejects.toMatchObject({ code: 'invalid' });
     expect(await namedByReleases(kv, 'shop', signal)).toBeNull();
   });
 
-  it('is no excuse for a deploy where Consul does not answer', async () => {
-    const away = { get: () => Promise.reject(new CoveyError('unavailable', 'no leader')) };
-    await expect(releasesOrNew(away, 'shop', { signal, warn: () => undefined })).rejects.toThrow('no leader');
+  it('a deploy fails if Consul is unavailable', async () => {
+    const unavailable = { get: () => Promise.reject(new CoveyError('unavailable', 'no leader')) };
+    await expect(releasesOrNew(unavailable, 'shop', { signal, warn: () => undefined })).rejects.toThrow(
+      'no leader',
+    );
   });
 });
 
-it('what is committed takes images and snapshots from what the steps gave', () => {
+it('the commit stores the images and snapshots that the steps returned', () => {
   const data = { from: 'snapshot@n1', snapshots: { cache: 'cache@1' } };
   const records = { from: existing.record, to: record('next') };
   const release = {
@@ -106,7 +108,7 @@ it('what is committed takes images and snapshots from what the steps gave', () =
     ['build@n1', { images: { 'shop-web': 'i2' }, services: { web: 'i2' }, added: [] }],
     ['snapshot@n1', { snapshots: { db: 'db@2' } }],
   ]);
-  const stored = (given: Results) => formatReleases(releasesAfter(release, records, given));
+  const stored = (stepResults: Results) => formatReleases(releasesAfter(release, records, stepResults));
   const { releases } = JSON.parse(stored(results)) as { releases: PastRelease[] };
   expect(releases.map(({ record: { deploy_id: id } }) => id)).toEqual(['then', 'now', 'next']);
   expect(releases[1]).toMatchObject({
@@ -117,7 +119,7 @@ it('what is committed takes images and snapshots from what the steps gave', () =
     images: { node: 'n1', ids: { 'shop-web': 'i2' }, services: { web: 'i2' } },
     ended: null,
   });
-  // A master of version 0.1.0 tells nothing of its images.
-  const untold = JSON.parse(stored(new Map())) as { releases: PastRelease[] };
-  expect(untold.releases[2]?.images).toEqual({ node: 'n1', ids: {} });
+  // A master that runs version 0.1.0 does not report its images.
+  const unreported = JSON.parse(stored(new Map())) as { releases: PastRelease[] };
+  expect(unreported.releases[2]?.images).toEqual({ node: 'n1', ids: {} });
 });
