@@ -23,19 +23,20 @@ import { liveMember } from '../apps/targets.ts';
 import type { Deps } from '../deps.ts';
 import { statusProblem } from '../status/reasons.ts';
 
-/** Longest wait for this node to go by what was settled, in milliseconds. */
-const SEEN = 5_000;
+/** How long a call waits until this node's view shows the resolved conflicts. */
+const VIEW_UPDATE_TIMEOUT_MS = 5_000;
 
 const disputesOf = (view: Pick<View, 'disputes'>): readonly Dispute[] => view.disputes ?? [];
 
 /** Returns a problem for each app whose record in Consul is missing or outdated. */
 export function disputeProblems(view: Pick<View, 'disputes'>): Problem[] {
-  return disputesOf(view).map(({ app, known, said }) => {
+  return disputesOf(view).map(({ app, known, said: inConsul }) => {
     const describe = (value: string) => {
-      const { master } = summary(app, value);
+      const { master } = summarizeRecord(app, value);
       return master === undefined ? 'unreadable' : `master ${master}`;
     };
-    const stored = said === null ? `no record of ${app}` : `an older record of ${app} (${describe(said)})`;
+    const stored =
+      inConsul === null ? `no record of ${app}` : `an older record of ${app} (${describe(inConsul)})`;
     return statusProblem('record-conflict', {
       app,
       message: `Consul has ${stored}. The nodes use the last known record (${describe(known)}).`,
@@ -44,7 +45,9 @@ export function disputeProblems(view: Pick<View, 'disputes'>): Problem[] {
   });
 }
 
-/** The apps of which Consul says something else than what counts. */
+/**
+ * Handles `Records`, which lists the apps whose record in Consul differs from the last known one.
+ */
 export function records(
   deps: Pick<Deps, 'memory' | 'fenceOfNobody' | 'performerFor' | 'bounds'>,
 ): Handlers['Cluster']['Records'] {
@@ -52,10 +55,13 @@ export function records(
     records: await Promise.all(
       disputesOf(deps.memory.view()).map(async (dispute) => {
         try {
-          return { ...told(dispute), volumes: await dataOf(deps, dispute, signal) };
+          return {
+            ...toDisputedRecord(dispute),
+            volumes: await surveyDisputedVolumes(deps, dispute, signal),
+          };
         } catch (thrown) {
           signal.throwIfAborted();
-          return { ...told(dispute), volumesProblem: asCoveyError(thrown).message };
+          return { ...toDisputedRecord(dispute), volumesProblem: asCoveyError(thrown).message };
         }
       }),
     ),
@@ -65,25 +71,25 @@ export function records(
 export function settleRecords(deps: Deps): Handlers['Cluster']['SettleRecords'] {
   return async ({ apps, accept: accepts }, { signal, caller }) => {
     const all = disputesOf(deps.memory.view());
-    const settled = apps.length === 0 ? all : [...new Set(apps)].map((app) => find(all, app));
-    if (accepts) await assertTaken(deps, settled, signal);
-    for (const dispute of settled) {
+    const selected = apps.length === 0 ? all : [...new Set(apps)].map((app) => findDispute(all, app));
+    if (accepts) await assertAcceptable(deps, selected, signal);
+    for (const dispute of selected) {
       const { app } = dispute;
       const begun = Date.now();
-      const about = { operation: `records ${accepts ? 'accept' : 'restore'}`, by: caller.name };
+      const description = { operation: `records ${accepts ? 'accept' : 'restore'}`, by: caller.name };
       const requestId = randomUUID();
-      const holder = { ...about, node: deps.node, requestId, since: new Date(begun).toISOString() };
+      const holder = { ...description, node: deps.node, requestId, since: new Date(begun).toISOString() };
       const lock = await deps.acquire(lockKey(app), holder, { wait: false, signal });
       try {
         if (accepts) await acceptConsulRecord(deps, dispute, lock);
         else if (!(await restoreKnownRecord(deps, app, lock))) throw recordChangedError(app);
         deps.logger.info(
           { app, by: caller.name },
-          `Resolved a record conflict with \`covey ${about.operation}\``,
+          `Resolved a record conflict with \`covey ${description.operation}\``,
         );
         await noteOperation({ ...deps, app, guard: lock.guard }, (history) =>
           withOperation(history, {
-            ...about,
+            ...description,
             id: requestId,
             coordinator: deps.node,
             begun,
@@ -96,27 +102,32 @@ export function settleRecords(deps: Deps): Handlers['Cluster']['SettleRecords'] 
         await lock.release();
       }
     }
-    await untilSeen(deps, settled, signal);
-    return { records: settled.map(told) };
+    await waitForView(deps, selected, signal);
+    return { records: selected.map(toDisputedRecord) };
   };
 }
 
 /**
- * The node that runs an app now clears it once another one is its master: so that one has to be
- * there, with its data. Errors: those of `liveMember`, `dataOf` and `assertData`
+ * Checks that each master named by Consul's records is alive and has the app's data. Once another
+ * node is the master, the node that runs the app now removes its copy.
+ * Errors: those of `liveMember`, `surveyDisputedVolumes` and `assertHasData`.
  */
-async function assertTaken(deps: Deps, settled: readonly Dispute[], signal: AbortSignal): Promise<void> {
+async function assertAcceptable(
+  deps: Deps,
+  selected: readonly Dispute[],
+  signal: AbortSignal,
+): Promise<void> {
   const members = await deps.members();
-  for (const dispute of settled) {
-    const { app, known, said } = dispute;
-    const next = said === null ? undefined : summary(app, said).master;
-    if (next === undefined || next === summary(app, known).master) continue;
+  for (const dispute of selected) {
+    const { app, known, said: inConsul } = dispute;
+    const next = inConsul === null ? undefined : summarizeRecord(app, inConsul).master;
+    if (next === undefined || next === summarizeRecord(app, known).master) continue;
     liveMember('master', next, members);
-    assertData(app, next, await dataOf(deps, dispute, signal));
+    assertHasData(app, next, await surveyDisputedVolumes(deps, dispute, signal));
   }
 }
 
-function find(all: readonly Dispute[], app: string): Dispute {
+function findDispute(all: readonly Dispute[], app: string): Dispute {
   const found = all.find((each) => each.app === app);
   if (found) return found;
   throw new CoveyError('not-found', `${app} has no record conflict.`, {
@@ -124,67 +135,77 @@ function find(all: readonly Dispute[], app: string): Dispute {
   });
 }
 
-/** So that covey status says it at once; no node waits for it. */
-async function untilSeen({ memory }: Deps, settled: readonly Dispute[], signal: AbortSignal): Promise<void> {
-  const isOpen = () => disputesOf(memory.view()).some(({ app }) => settled.some((each) => each.app === app));
-  for await (const _ of memory.changes(AbortSignal.any([signal, AbortSignal.timeout(SEEN)])))
+/**
+ * Waits for this node's view, so that `covey status` is up to date right after the call. Other
+ * nodes do not depend on this.
+ */
+async function waitForView(
+  { memory }: Deps,
+  selected: readonly Dispute[],
+  signal: AbortSignal,
+): Promise<void> {
+  const isOpen = () => disputesOf(memory.view()).some(({ app }) => selected.some((each) => each.app === app));
+  for await (const _ of memory.changes(
+    AbortSignal.any([signal, AbortSignal.timeout(VIEW_UPDATE_TIMEOUT_MS)]),
+  ))
     if (!isOpen()) return;
 }
 
-const told = ({ app, known, said }: Dispute): DisputedRecord => ({
+const toDisputedRecord = ({ app, known, said: inConsul }: Dispute): DisputedRecord => ({
   app,
-  known: summary(app, known),
-  consul: said === null ? null : summary(app, said),
+  known: summarizeRecord(app, known),
+  consul: inConsul === null ? null : summarizeRecord(app, inConsul),
 });
 
-/** What cannot be read has none of it. */
-function summary(app: string, value: string): RecordSummary {
+/** Returns an empty summary for an unreadable record. */
+function summarizeRecord(app: string, value: string): RecordSummary {
   const found = readApp(app, value, 0);
   if (!('record' in found)) return {};
   const { master, slave, commit = '', deploy_date: date } = found.record;
   return { master, slave: slave ?? '', commit, deployDate: date };
 }
 
-type LookDeps = Pick<Deps, 'fenceOfNobody' | 'performerFor' | 'bounds'>;
+type SurveyDeps = Pick<Deps, 'fenceOfNobody' | 'performerFor' | 'bounds'>;
 
 /**
- * What the node that Consul's record names has of the app's volumes, where another one runs the
- * app: once that record counts, the app has this data, and the other node clears its own. Errors:
- * `locked`, `unavailable`
+ * Returns what the master in Consul's record has of the app's volumes, if another node runs the
+ * app. Accepting that record gives the app this data, and the other node removes its own.
+ * Errors: `locked`, `unavailable`
  */
-async function dataOf(
-  deps: LookDeps,
-  { app, known, said }: Pick<Dispute, 'app' | 'known' | 'said'>,
+async function surveyDisputedVolumes(
+  deps: SurveyDeps,
+  { app, known, said: inConsul }: Pick<Dispute, 'app' | 'known' | 'said'>,
   signal: AbortSignal,
 ): Promise<DisputedVolume[]> {
-  const now = readRecord(app, known);
-  const next = said === null ? undefined : readRecord(app, said);
-  if (next === undefined || next.master === now?.master) return [];
-  const local = [next, now].flatMap((record) => record?.outside?.volumes ?? []);
+  const current = readRecord(app, known);
+  const next = inConsul === null ? undefined : readRecord(app, inConsul);
+  if (next === undefined || next.master === current?.master) return [];
+  const local = [next, current].flatMap((record) => record?.outside?.volumes ?? []);
   const volumes = [...new Set([...next.volumes, ...local])];
   if (volumes.length === 0) return [];
-  const there = await look(deps, { app, node: next.master, volumes }, signal);
+  const nextSurvey = await surveyVolumes(deps, { app, node: next.master, volumes }, signal);
   const isAbsent = (volume: string, { volumes, replicas }: Survey) =>
     !volumes.includes(volume) && !(volume in replicas);
-  // Compose makes no volume that no service uses: what is nowhere is not missed.
-  const here =
-    now && volumes.some((volume) => isAbsent(volume, there))
-      ? await look(deps, { app, node: now.master, volumes }, signal).catch(() => {
+  // Compose does not create a volume that no service uses, so a volume that is on neither node is
+  // not missing.
+  const currentSurvey =
+    current && volumes.some((volume) => isAbsent(volume, nextSurvey))
+      ? await surveyVolumes(deps, { app, node: current.master, volumes }, signal).catch(() => {
           signal.throwIfAborted();
-          return undefined; // who does not answer may have any of them
+          return undefined; // an unreachable node may have any of the volumes
         })
       : undefined;
   return volumes
-    .filter((volume) => !isAbsent(volume, there) || !here || !isAbsent(volume, here))
+    .filter((volume) => !isAbsent(volume, nextSurvey) || !currentSurvey || !isAbsent(volume, currentSurvey))
     .map((volume) => {
-      const replica = there.replicas[volume];
+      const replica = nextSurvey.replicas[volume];
       const newest = { newest: replica?.snapshot ?? '', newestAt: Math.floor(replica?.at ?? 0) };
-      return { volume, live: there.volumes.includes(volume), ...newest };
+      return { volume, live: nextSurvey.volumes.includes(volume), ...newest };
     });
 }
 
-/** @throws CoveyError `refused` where it lacks data that the other node would clear */
-function assertData(app: string, master: string, volumes: readonly DisputedVolume[]): void {
+/** @throws CoveyError `refused` if the new master lacks data that the current one would remove */
+function assertHasData(app: string, master: string, volumes: readonly DisputedVolume[]): void {
   const missing = volumes.filter(({ live, newest }) => !live && !newest).map(({ volume = '' }) => volume);
   if (missing.length === 0) return;
   const hint = `To move the app with its data, run \`covey records restore ${app}\`, then \`covey move ${app} --to ${master}\`.`;
@@ -195,14 +216,14 @@ function assertData(app: string, master: string, volumes: readonly DisputedVolum
   );
 }
 
-async function look(
-  { fenceOfNobody, performerFor, bounds }: LookDeps,
+async function surveyVolumes(
+  { fenceOfNobody, performerFor, bounds }: SurveyDeps,
   { app, node, volumes }: { app: string; node: string; volumes: string[] },
   signal: AbortSignal,
 ): Promise<Survey> {
-  const bounded = AbortSignal.any([signal, AbortSignal.timeout(bounds.examine)]);
-  const about = { name: app, project: projectOf(app), volumes, replicas: true };
-  return prepareByItself({ node, fenceOfNobody, performerFor }, app, bounded, async (step) =>
-    surveyResult.parse(await step('inspect the volumes and snapshots', { kind: 'survey', ...about })),
+  const deadline = AbortSignal.any([signal, AbortSignal.timeout(bounds.examine)]);
+  const query = { name: app, project: projectOf(app), volumes, replicas: true };
+  return prepareByItself({ node, fenceOfNobody, performerFor }, app, deadline, async (step) =>
+    surveyResult.parse(await step('inspect the volumes and snapshots', { kind: 'survey', ...query })),
   );
 }

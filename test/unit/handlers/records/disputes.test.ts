@@ -26,16 +26,16 @@ const record = (revision: number, master: string, more: object = {}) =>
   JSON.stringify({ repo_url: 'r', branch: 'b', master, revision, ...more });
 
 /**
- * Node -> the volumes that it has, and those that it has a snapshot of. One that is not named does
- * not answer.
+ * Maps each node to its live volumes and to those of which it has a snapshot (`kept`). A node that
+ * is not listed is unreachable.
  */
 type Data = Record<string, { live?: string[]; kept?: string[] }>;
 
 /**
- * A node that knows `shop` and `blog` on n2; Consul has an older record of the first, with a
- * journal, and none of the second.
+ * Fakes a node whose last known records have `shop` and `blog` on n2. Consul has an older record of
+ * `shop`, with a journal, and no record of `blog`.
  */
-async function contradicted({
+async function setUpConflicts({
   isThere = true,
   more = {},
   data = {},
@@ -97,8 +97,8 @@ async function contradicted({
         const found = data[node];
         if (found === undefined) throw new CoveyError('unavailable', `${node} does not answer`);
         done.push([node, action]);
-        const asked = action.kind === 'survey' ? action.volumes : [];
-        const has = (names: string[] = []) => asked.filter((volume) => names.includes(volume));
+        const requested = action.kind === 'survey' ? action.volumes : [];
+        const has = (names: string[] = []) => requested.filter((volume) => names.includes(volume));
         const replicas = has(found.kept).map((volume) => [volume, { snapshot: `${volume}@then`, at: 7 }]);
         return {
           volumes: has(found.live),
@@ -129,8 +129,8 @@ const container = {
 
 const textOf = async (kv: ReturnType<typeof plainKv>, key: string) => (await kv.get(key))?.value;
 
-it('tells of each what counts and what Consul has, in covey status too', async () => {
-  const { deps } = await contradicted();
+it("lists the last known and Consul's record of each app, and reports them in the status", async () => {
+  const { deps } = await setUpConflicts();
   const [n1, n2] = ['n1', 'n2'].map((master) => ({ master, slave: '', commit: '', deployDate: '' }));
   expect(await records(deps)({}, call)).toEqual({
     records: [
@@ -151,8 +151,8 @@ it('tells of each what counts and what Consul has, in covey status too', async (
   );
 });
 
-it('writes the last known records back, word for word', async () => {
-  const { said, deps, look, locked } = await contradicted();
+it('restores the last known records verbatim', async () => {
+  const { said, deps, look, locked } = await setUpConflicts();
   const reply = await settleRecords(deps)({ apps: [], accept: false }, call);
   expect(reply.records?.map(({ app }) => app)).toEqual(['blog', 'shop']);
   expect(locked).toEqual(['lock/app/blog', 'lock/app/shop']);
@@ -162,7 +162,7 @@ it('writes the last known records back, word for word', async () => {
   expect(await textOf(said, 'covey/history/shop')).toContain('"records restore"');
 });
 
-describe('the release of a record that came after the backup', () => {
+describe("restoring a record whose release is newer than Consul's backup", () => {
   const more = { deploy_id: 'new', commit: 'c2', deploy_date: '2026-01-02T000000.000000' };
   const of = (id: string, commit: string, master: string) => ({
     repo_url: 'r',
@@ -172,16 +172,18 @@ describe('the release of a record that came after the backup', () => {
     commit,
   });
   const images = { node: 'n1', ids: { 'shop:1': 'sha256:1' } };
-  const kept = formatReleases([{ record: recordSchema.parse(of('old', 'c1', 'n1')), images, ended: null }]);
+  const storedReleases = formatReleases([
+    { record: recordSchema.parse(of('old', 'c1', 'n1')), images, ended: null },
+  ]);
   const restored = async (data: Data) => {
-    const all = await contradicted({ more, data });
-    all.said.write('covey/releases/shop', kept);
+    const all = await setUpConflicts({ more, data });
+    all.said.write('covey/releases/shop', storedReleases);
     await settleRecords(all.deps)({ apps: ['shop'], accept: false }, call);
     expect(await textOf(all.said, 'app/shop')).toBe(record(5, 'n2', more));
     return { ...all, releases: await textOf(all.said, 'covey/releases/shop') };
   };
 
-  it('is written back with the images that run', async () => {
+  it('adds the release with its running images', async () => {
     const { releases, done } = await restored({ n2: {} });
     const ended = { at: Date.UTC(2026, 0, 2), snapshots: {} };
     expect(parseReleases('', releases ?? '')).toMatchObject([
@@ -195,18 +197,18 @@ describe('the release of a record that came after the backup', () => {
     expect(done.map(([node, { kind }]) => `${kind}@${node}`)).toEqual(['survey@n2']);
   });
 
-  it('waits for the next deploy where the master does not answer, and the record does not', async () => {
-    expect((await restored({})).releases).toBe(kept);
+  it('restores the record without the release if the master is unreachable', async () => {
+    expect((await restored({})).releases).toBe(storedReleases);
   });
 });
 
-it("takes Consul's, for the named app alone, and then nobody goes back to what was known", async () => {
-  const { said, deps, look } = await contradicted();
+it("accepts Consul's record of only the named app, and no node reverts to the old record", async () => {
+  const { said, deps, look } = await setUpConflicts();
   await settleRecords(deps)({ apps: ['shop'], accept: true }, call);
   let now = await look();
   expect(now.apps).toMatchObject([{ name: 'blog' }, { name: 'shop', record: { master: 'n1' } }]);
   expect(now.disputes).toMatchObject([{ app: 'blog' }]);
-  // a node that was away, and knows only the other one
+  // A node that was down and has only the previously known record.
   const late = createGate(
     { kv: said, logger, signal },
     { apps: [{ key: 'app/shop', value: record(5, 'n2'), modifyIndex: 900 }], maintenance: [], members: [] },
@@ -219,8 +221,8 @@ it("takes Consul's, for the named app alone, and then nobody goes back to what w
   expect(await lastDestroyed(deps, 'blog', signal)).toBe(5);
 });
 
-it('changes nothing where one of the apps is not disputed, or its record has changed since', async () => {
-  const { said, deps } = await contradicted();
+it("changes nothing if one app has no conflict, or if Consul's record has changed since", async () => {
+  const { said, deps } = await setUpConflicts();
   const before = new Map(said.entries);
   await expect(settleRecords(deps)({ apps: ['blog', 'wiki'], accept: true }, call)).rejects.toMatchObject({
     code: 'not-found',
@@ -231,13 +233,13 @@ it('changes nothing where one of the apps is not disputed, or its record has cha
     code: 'conflict',
   });
   expect(await textOf(said, 'app/shop')).toBe(record(4, 'n3'));
-  // whatever is there instead, the last known one is the same
+  // A restore works whatever Consul has now, because the last known record is unchanged.
   await settleRecords(deps)({ apps: ['shop'], accept: false }, call);
   expect(await textOf(said, 'app/shop')).toBe(record(5, 'n2'));
 });
 
-it("does not take Consul's where its master is not there: the one that runs the app would clear it", async () => {
-  const { said, deps } = await contradicted({ isThere: false });
+it("rejects Consul's record if its master is not alive", async () => {
+  const { said, deps } = await setUpConflicts({ isThere: false });
   const before = new Map(said.entries);
   await expect(settleRecords(deps)({ apps: [], accept: true }, call)).rejects.toMatchObject({
     code: 'refused',
@@ -246,18 +248,18 @@ it("does not take Consul's where its master is not there: the one that runs the 
   expect(said.entries).toEqual(before);
 });
 
-describe('the data of an app that Consul has on another node', () => {
+describe('accepting a record that names another master', () => {
   const more = { volumes: ['db', 'files', 'never-made'], outside: { volumes: ['cache'] } };
   const n2 = { live: ['db', 'files', 'cache'] };
   const of = async (data: Data) => {
-    const { said, deps } = await contradicted({ more, data });
+    const { said, deps } = await setUpConflicts({ more, data });
     const before = new Map(said.entries);
     const { records: all = [] } = await records(deps)({}, call);
     const accepted = settleRecords(deps)({ apps: ['shop'], accept: true }, call);
     return { before, said, accepted, shop: all.find(({ app }) => app === 'shop') };
   };
 
-  it('is told, and suffices as volumes or snapshots', async () => {
+  it("lists that node's data, and succeeds if it has each volume live or as a snapshot", async () => {
     const { accepted, said, shop } = await of({
       n1: { live: ['cache', 'files'], kept: ['db', 'files'] },
       n2,
@@ -273,8 +275,8 @@ describe('the data of an app that Consul has on another node', () => {
 
   it.each([
     ['a replicated volume', { live: ['cache'], kept: ['db'] }, 'files'],
-    ['one that is not replicated', { kept: ['db', 'files'] }, 'cache'],
-  ])('is not given up where that node lacks %s', async (_what, n1, missing) => {
+    ['a volume that is not replicated', { kept: ['db', 'files'] }, 'cache'],
+  ])('is rejected if that node lacks %s', async (_what, n1, missing) => {
     const { accepted, said, before } = await of({ n1, n2 });
     await expect(accepted).rejects.toMatchObject({
       code: 'refused',
@@ -284,25 +286,25 @@ describe('the data of an app that Consul has on another node', () => {
     expect(said.entries).toEqual(before);
   });
 
-  it('nor where that node does not answer, or only it does and lacks some', async () => {
-    const silent = await of({ n2 });
-    expect(silent.shop).toMatchObject({ volumesProblem: 'n1 does not answer' });
-    await expect(silent.accepted).rejects.toMatchObject({ code: 'unavailable' });
+  it('fails if that node is unreachable, or if it lacks a volume and the current master is unreachable', async () => {
+    const unreachable = await of({ n2 });
+    expect(unreachable.shop).toMatchObject({ volumesProblem: 'n1 does not answer' });
+    await expect(unreachable.accepted).rejects.toMatchObject({ code: 'unavailable' });
     const alone = await of({ n1: { kept: ['db', 'files'], live: ['cache'] } });
     await expect(alone.accepted).rejects.toMatchObject({ message: expect.stringContaining('never-made') });
-    for (const { said, before } of [silent, alone]) expect(said.entries).toEqual(before);
+    for (const { said, before } of [unreachable, alone]) expect(said.entries).toEqual(before);
   });
 });
 
-it('before an operation the last known record is written back, once', async () => {
-  const { said, deps, lock } = await contradicted();
+it('restores the last known record once before an operation', async () => {
+  const { said, deps, lock } = await setUpConflicts();
   expect(await restoreKnownRecord(deps, 'shop', lock)).toBe(true);
   expect(await textOf(said, 'app/shop')).toBe(record(5, 'n2'));
   expect(await restoreKnownRecord(deps, 'shop', lock)).toBe(false);
   expect(await restoreKnownRecord(deps, 'new', lock)).toBe(false);
 });
 
-it('drops the journal of an older backup that no node has told of yet', async () => {
+it('recovery drops a journal from an older backup even before a node has published the conflict', async () => {
   const said = plainKv();
   said.write('app/shop', record(5, 'n2'));
   const remembered = await said.list('app/');
@@ -331,7 +333,7 @@ it('drops the journal of an older backup that no node has told of yet', async ()
     members: async () => [{ name: 'n1', address: '', state: 'alive' }],
   } as unknown as Deps;
   const lock = { guard: { op: 'check-session', key: 'lock', session: 's' }, signal } as unknown as Lock;
-  const about = { app: 'shop', isAll: true, isMasterLost: false, onChange: () => undefined };
-  await recover(deps, { ...about, lock, performer, logger });
+  const options = { app: 'shop', isAll: true, isMasterLost: false, onChange: () => undefined };
+  await recover(deps, { ...options, lock, performer, logger });
   expect([undone, await said.list('covey/journal/')]).toEqual([[], []]);
 });
