@@ -17,7 +17,7 @@ const BATCH_INTERVAL_MS = 150;
 
 /** The progress of one operation so far. */
 interface LoggedProgress {
-  /** The newest message of each kind, and of each step, with how many came before it. */
+  /** The newest message of each kind and of each step. `count` is its sequence number. */
   messages: ReadonlyMap<string, { count: number; progress: Progress }>;
   end?: { error?: CoveyError };
 }
@@ -36,12 +36,15 @@ export interface ProgressLog {
 }
 
 export function createProgressLog(): ProgressLog {
-  const operations = new Map<string, { app: string; said: Watched<LoggedProgress> }>();
+  const operations = new Map<string, { app: string; log: Watched<LoggedProgress> }>();
 
-  /** The same request again is done once, and says nothing of what it had done. */
-  function keep(id: string, app: string, said: Watched<LoggedProgress>): void {
+  /**
+   * Called only for a plan. A repeated request has none, so it does not replace the progress of the
+   * original request.
+   */
+  function retain(id: string, app: string, log: Watched<LoggedProgress>): void {
     operations.delete(id);
-    operations.set(id, { app, said });
+    operations.set(id, { app, log });
     const [oldest] = operations.keys();
     if (operations.size > MAX_OPERATIONS && oldest !== undefined) operations.delete(oldest);
   }
@@ -51,9 +54,9 @@ export function createProgressLog(): ProgressLog {
       async function* (request, call) {
         if (request.planOnly) return yield* operation(request, call);
         const requestId = requestIdOf(request.requestId);
-        const said = createWatched<LoggedProgress>({ messages: new Map() });
+        const log = createWatched<LoggedProgress>({ messages: new Map() });
         const end = (error?: CoveyError) => {
-          if (!said.get().end) said.set({ ...said.get(), end: error ? { error } : {} });
+          if (!log.get().end) log.set({ ...log.get(), end: error ? { error } : {} });
         };
         let count = 0;
         try {
@@ -61,9 +64,9 @@ export function createProgressLog(): ProgressLog {
             count += 1;
             const { step, warning, plan } = progress;
             const kind = step?.id ?? (warning ? `warning ${count}` : Object.keys(progress).join());
-            const messages = new Map(said.get().messages).set(kind, { count, progress });
-            said.set({ messages });
-            if (plan?.app) keep(requestId, plan.app, said);
+            const messages = new Map(log.get().messages).set(kind, { count, progress });
+            log.set({ messages });
+            if (plan?.app) retain(requestId, plan.app, log);
             yield progress;
           }
         } catch (thrown) {
@@ -80,11 +83,11 @@ export function createProgressLog(): ProgressLog {
           hint: `Run \`covey history ${app}\` to see its outcome.`,
         });
       }
-      let told = 0;
-      for await (const { messages, end } of found.said.changes(signal)) {
-        const fresh = [...messages.values()].filter(({ count }) => count > told);
+      let sentCount = 0;
+      for await (const { messages, end } of found.log.changes(signal)) {
+        const fresh = [...messages.values()].filter(({ count }) => count > sentCount);
         for (const { progress } of fresh.toSorted((a, b) => a.count - b.count)) yield progress;
-        told = Math.max(told, ...fresh.map(({ count }) => count));
+        sentCount = Math.max(sentCount, ...fresh.map(({ count }) => count));
         if (end?.error) throw end.error;
         if (end) return;
         await sleep(BATCH_INTERVAL_MS, signal);
@@ -114,9 +117,9 @@ async function coordinatorOf(
   id: string,
   signal: AbortSignal,
 ): Promise<string> {
-  const past = await loadHistory(kv, app, signal);
-  const ended = past?.findLast((each) => each.id === id);
-  if (ended) return ended.coordinator;
+  const history = await loadHistory(kv, app, signal);
+  const finished = history?.findLast((each) => each.id === id);
+  if (finished) return finished.coordinator;
   const lock = await kv.get(lockKey(app), { signal });
   const holder = lock?.session === undefined ? undefined : readHolder(lock.value);
   if (holder?.requestId === id) return holder.node;

@@ -15,13 +15,13 @@ export interface StepDeps {
   fences: Fences;
   faults: Faults;
   turns: Turns;
-  /** Hears of each step before it is done, and on whose behalf. */
+  /** Called before each step is run or undone. `by` is the name of the caller. */
   watch(app: string, by: string, action: Action, undoes: boolean): void;
 }
 
-/** Does one action of an operation on this node. */
+/** Handles the Peer call `RunStep`, which runs one action of an operation on this node. */
 export function runStep(deps: StepDeps): StreamHandler<StepRequest__Output, StepEvent> {
-  return perform(deps, false, async (action, _result, options) => {
+  return createStepHandler(deps, false, async (action, _result, options) => {
     await deps.faults.reach(`run:${action.kind}`, options.signal);
     const result = await deps.actions.run(action, options);
     await deps.faults.reach(`ran:${action.kind}`, options.signal);
@@ -29,15 +29,15 @@ export function runStep(deps: StepDeps): StreamHandler<StepRequest__Output, Step
   });
 }
 
-/** Undoes one action on this node. */
+/** Handles the Peer call `UndoStep`, which undoes one action on this node. */
 export function undoStep(deps: StepDeps): StreamHandler<StepRequest__Output, StepEvent> {
-  return perform(deps, true, async (action, result, options) => {
+  return createStepHandler(deps, true, async (action, result, options) => {
     await deps.faults.reach(`undo:${action.kind}`, options.signal);
     return deps.actions.undo(action, result, options);
   });
 }
 
-function perform(
+function createStepHandler(
   { fences, turns, watch }: StepDeps,
   undoes: boolean,
   work: (action: Action, result: unknown, options: ActionOptions) => Promise<unknown>,
@@ -47,19 +47,19 @@ function perform(
       const { app, fence, operationId: operation } = request;
       const action = readAction(request.action);
       await fences.pass(app, fence);
-      const given = request.result === '' ? undefined : JSON.parse(request.result);
-      // What is empty nobody passes on.
+      const earlierResult = request.result === '' ? undefined : JSON.parse(request.result);
+      // The heartbeat needs a text, because events with an empty detail are not forwarded.
       let last = { percent: -1, detail: 'still in progress' };
-      const say = () => emit({ ...last, result: '' });
-      const result = await heard(say, (said) =>
+      const emitLast = () => emit({ ...last, result: '' });
+      const result = await heard(emitLast, (resetHeartbeat) =>
         turns.take({ app, fence, undoes }, context.signal, (signal) => {
           watch(app, context.caller.name, action, undoes);
-          return work(action, given, {
+          return work(action, earlierResult, {
             signal,
             report: (percent, detail) => {
               last = { percent, detail };
-              said();
-              say();
+              resetHeartbeat();
+              emitLast();
             },
             mandate: { app, fence, operation },
           });

@@ -15,29 +15,31 @@ const step = (id: string, state: 'RUNNING' | 'DONE', detail = ''): Progress => (
   step: { id, state, detail },
 });
 
-/** Does an operation that says these things, then ends, with the error if there is one. */
-async function done(
-  said: Progress[],
-  { error, spoken = createProgressLog(), planOnly = false, requestId = 'id-1' } = {} as {
+/**
+ * Runs an operation that yields these messages and then throws `error`, if set. Returns the log.
+ */
+async function runOperation(
+  messages: Progress[],
+  { error, log = createProgressLog(), planOnly = false, requestId = 'id-1' } = {} as {
     error?: CoveyError;
-    spoken?: ReturnType<typeof createProgressLog>;
+    log?: ReturnType<typeof createProgressLog>;
     planOnly?: boolean;
     requestId?: string;
   },
 ) {
-  const operation = spoken.remembered(async function* () {
-    yield* said;
+  const operation = log.remembered(async function* () {
+    yield* messages;
     if (error) throw error;
   });
-  const told = Array.fromAsync(operation({ requestId, planOnly }, call));
-  await (error ? expect(told).rejects.toBe(error) : told);
-  return spoken;
+  const progress = Array.fromAsync(operation({ requestId, planOnly }, call));
+  await (error ? expect(progress).rejects.toBe(error) : progress);
+  return log;
 }
 
-test('who follows an operation gets all that counts of it, also from its middle on', async () => {
-  const spoken = createProgressLog();
-  const goOn = Promise.withResolvers<void>();
-  const operation = spoken.remembered(async function* (): AsyncGenerator<Progress> {
+test('a client that joins midway gets the latest state of each step, and then the rest', async () => {
+  const log = createProgressLog();
+  const resume = Promise.withResolvers<void>();
+  const operation = log.remembered(async function* (): AsyncGenerator<Progress> {
     yield* [
       step('fetch', 'DONE'),
       plan,
@@ -45,44 +47,45 @@ test('who follows an operation gets all that counts of it, also from its middle 
       step('build', 'RUNNING', 'line 2'),
     ];
     yield* [{ warning: 'one' }, { warning: 'two' }];
-    await goOn.promise;
+    await resume.promise;
     yield* [step('build', 'DONE'), { outcome: { deployId: 'd' } }];
   });
   const own = operation({ requestId: 'id-1', planOnly: false }, call)[Symbol.asyncIterator]();
   for (let count = 0; count < 6; count += 1) await own.next();
-  const followed = spoken.follow(APP, 'id-1', signal);
+  const followed = log.follow(APP, 'id-1', signal);
   const first: unknown[] = [];
   for (let count = 0; count < 5; count += 1) first.push((await followed.next()).value);
   expect(first).toEqual([
     ...[step('fetch', 'DONE'), plan, step('build', 'RUNNING', 'line 2')],
     ...[{ warning: 'one' }, { warning: 'two' }],
   ]);
-  goOn.resolve();
+  resume.resolve();
   while (!(await own.next()).done);
   expect(await Array.fromAsync(followed)).toEqual([step('build', 'DONE'), { outcome: { deployId: 'd' } }]);
 });
 
-test('it ends with the error of the operation, and tells nobody of another app', async () => {
+test("rethrows the operation's error, and does not find the operation under another app", async () => {
   const error = new CoveyError('failed', 'The build fails');
-  const spoken = await done([plan], { error });
-  await expect(Array.fromAsync(spoken.follow(APP, 'id-1', signal))).rejects.toBe(error);
-  await expect(spoken.follow('blog_main.22222', 'id-1', signal).next()).rejects.toMatchObject({
+  const log = await runOperation([plan], { error });
+  await expect(Array.fromAsync(log.follow(APP, 'id-1', signal))).rejects.toBe(error);
+  await expect(log.follow('blog_main.22222', 'id-1', signal).next()).rejects.toMatchObject({
     code: 'not-found',
     message: 'This peer has no step details for operation id-1.',
   });
 });
 
-test('a plan alone is no operation, and the same request again does not hide what was done', async () => {
-  const spoken = await done([plan], { planOnly: true });
-  await expect(spoken.follow(APP, 'id-1', signal).next()).rejects.toMatchObject({ code: 'not-found' });
-  await done([plan, step('build', 'DONE')], { spoken });
-  await done([{ outcome: { deployId: 'd' } }], { spoken });
-  expect(await Array.fromAsync(spoken.follow(APP, 'id-1', signal))).toEqual([plan, step('build', 'DONE')]);
-  for (let count = 0; count < 100; count += 1) await done([plan], { spoken, requestId: `next-${count}` });
-  await expect(spoken.follow(APP, 'id-1', signal).next()).rejects.toMatchObject({ code: 'not-found' });
+test('retains no dry run, ignores a repeated request, and drops the oldest of 101 operations', async () => {
+  const log = await runOperation([plan], { planOnly: true });
+  await expect(log.follow(APP, 'id-1', signal).next()).rejects.toMatchObject({ code: 'not-found' });
+  await runOperation([plan, step('build', 'DONE')], { log });
+  await runOperation([{ outcome: { deployId: 'd' } }], { log });
+  expect(await Array.fromAsync(log.follow(APP, 'id-1', signal))).toEqual([plan, step('build', 'DONE')]);
+  for (let count = 0; count < 100; count += 1)
+    await runOperation([plan], { log, requestId: `next-${count}` });
+  await expect(log.follow(APP, 'id-1', signal).next()).rejects.toMatchObject({ code: 'not-found' });
 });
 
-test('the node is asked that coordinates it, or did', async () => {
+test('streams the steps from the node that coordinates or coordinated the operation', async () => {
   const past = { id: 'old', coordinator: 'n2', operation: 'deploy', by: 'a', begun: 1, ended: 2 };
   const keys: Record<string, object> = {
     [`${OPERATIONS_PREFIX}${APP}`]: { operations: [{ ...past, outcome: 'done', pending: false }] },
@@ -96,8 +99,8 @@ test('the node is asked that coordinates it, or did', async () => {
       },
     }),
   } as unknown as Deps;
-  const asked = (id: string) => Array.fromAsync(steps(deps)({ app: APP, id }, call));
-  expect(await asked('old')).toEqual([{ warning: 'n2' }]);
-  expect(await asked('new')).toEqual([{ warning: 'n3' }]);
-  await expect(asked('none')).rejects.toMatchObject({ message: `There is no operation none on ${APP}.` });
+  const stepsOf = (id: string) => Array.fromAsync(steps(deps)({ app: APP, id }, call));
+  expect(await stepsOf('old')).toEqual([{ warning: 'n2' }]);
+  expect(await stepsOf('new')).toEqual([{ warning: 'n3' }]);
+  await expect(stepsOf('none')).rejects.toMatchObject({ message: `There is no operation none on ${APP}.` });
 });

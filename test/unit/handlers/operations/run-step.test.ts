@@ -4,12 +4,12 @@ import { createTurns } from '../../../../src/engine/guards/turns.ts';
 import type { StepRequest__Output } from '../../../../src/generated/covey/v1/StepRequest.ts';
 import { runStep, undoStep } from '../../../../src/handlers/operations/run-step.ts';
 
-/** A node whose actions run until they are told to end, and take their time to do so. */
+/** Fakes a node whose actions run until the test ends them, even after an abort. */
 function node() {
   const log: string[] = [];
   const running = new Map<string, { signal: AbortSignal; end: () => void }>();
-  const act = async (what: string, { signal, mandate }: ActionOptions) => {
-    const name = `${what} ${mandate.app} ${mandate.fence}`;
+  const act = async (verb: string, { signal, mandate }: ActionOptions) => {
+    const name = `${verb} ${mandate.app} ${mandate.fence}`;
     log.push(`${name} begins`);
     const { promise, resolve } = Promise.withResolvers<void>();
     running.set(name, { signal, end: resolve });
@@ -43,14 +43,15 @@ function node() {
 }
 
 const never = new AbortController().signal;
-const GIVEN_UP = 'Cancelled: the operation on foo is being undone, or another operation now holds the lock.';
+const CANCELLED_MESSAGE =
+  'Cancelled: the operation on foo is being undone, or another operation now holds the lock.';
 
-describe('what a node does for one app', () => {
+describe('a running step', () => {
   it.each([
-    ['is undone by the same operation', 'undo' as const, 5],
-    ['is undone by who has the lock next', 'undo' as const, 6],
-    ['is followed by a step of who has the lock next', 'run' as const, 6],
-  ])('is aborted, and has ended, before it %s', async (_, next, fence) => {
+    ['an undo by the same operation', 'undo' as const, 5],
+    ['an undo by the next lock holder', 'undo' as const, 6],
+    ['a step of the next lock holder', 'run' as const, 6],
+  ])('is aborted and has finished before %s starts', async (_, next, fence) => {
     const { log, running, has, ...ask } = node();
     const first = ask.run('foo', 5);
     await has('run foo 5');
@@ -58,14 +59,14 @@ describe('what a node does for one app', () => {
     await expect.poll(() => running.get('run foo 5')?.signal.aborted).toBe(true);
     expect(log).toEqual(['run foo 5 begins']);
     running.get('run foo 5')?.end();
-    expect(await first).toBe(GIVEN_UP);
+    expect(await first).toBe(CANCELLED_MESSAGE);
     await has(`${next} foo ${fence}`);
     running.get(`${next} foo ${fence}`)?.end();
     expect(await second).toBe('done');
     expect(log.slice(1, 3)).toEqual(['run foo 5 ends', `${next} foo ${fence} begins`]);
   });
 
-  it('is no affair of another app, nor of a further step of the same operation', async () => {
+  it('is not aborted by another app or by another step of the same operation', async () => {
     const { running, has, ...ask } = node();
     const first = ask.run('foo', 5);
     await has('run foo 5');
@@ -79,7 +80,7 @@ describe('what a node does for one app', () => {
     void first;
   });
 
-  it('is waited for no longer than the caller does, and then nothing is undone', async () => {
+  it("blocks an undo until it has finished, even if the undo's caller gives up and retries", async () => {
     const { log, running, has, ...ask } = node();
     const first = ask.run('foo', 5);
     await has('run foo 5');
@@ -88,23 +89,27 @@ describe('what a node does for one app', () => {
     await expect.poll(() => running.get('run foo 5')?.signal.aborted).toBe(true);
     caller.abort(new Error('nobody waits'));
     expect(await undo).toBe('nobody waits');
-    // The next try still finds what has not ended.
+    // The retry still waits for the unfinished step.
     const again = ask.undo('foo', 6);
     expect(log).toEqual(['run foo 5 begins']);
     running.get('run foo 5')?.end();
     await has('undo foo 6');
     running.get('undo foo 6')?.end();
-    expect([await first, await again]).toEqual([GIVEN_UP, 'done']);
+    expect([await first, await again]).toEqual([CANCELLED_MESSAGE, 'done']);
   });
 });
 
-describe('a step that says nothing for hours', () => {
+describe('the heartbeat of a step', () => {
   afterEach(() => vi.useRealTimers());
 
   /**
-   * The details that whoever asked hears within so many minutes, of a step that says `words` first.
+   * Returns the details that the caller receives within `minutes` from a step that first reports
+   * `words`.
    */
-  const heardWithin = async (minutes: number, words: readonly string[]): Promise<(string | undefined)[]> => {
+  const detailsWithin = async (
+    minutes: number,
+    words: readonly string[],
+  ): Promise<(string | undefined)[]> => {
     vi.useFakeTimers();
     const { promise, resolve } = Promise.withResolvers<void>();
     const script = async (_: unknown, { report }: ActionOptions) => {
@@ -132,12 +137,12 @@ describe('a step that says nothing for hours', () => {
     return details.slice(0, -1);
   };
 
-  it('is said to go on, more often than whoever asked gives up', async () => {
-    expect(await heardWithin(14, [])).toEqual(['still in progress', 'still in progress']);
-    expect(await heardWithin(14, ['dump', 'load'])).toEqual(['dump', 'load', 'load', 'load']);
+  it('repeats the last detail during a long step, so that the caller does not time out', async () => {
+    expect(await detailsWithin(14, [])).toEqual(['still in progress', 'still in progress']);
+    expect(await detailsWithin(14, ['dump', 'load'])).toEqual(['dump', 'load', 'load', 'load']);
   });
 
-  it('says nothing more than it has to say where it is short', async () => {
-    expect(await heardWithin(4, ['dump'])).toEqual(['dump']);
+  it('is not sent during a short step', async () => {
+    expect(await detailsWithin(4, ['dump'])).toEqual(['dump']);
   });
 });
