@@ -46,7 +46,7 @@ export interface Machine {
   compose: { config(): Promise<unknown> };
   /** This node's deploy root. It replaces the common path in the actions of a plan. */
   root: string;
-  perform(filter: Asked): Promise<unknown>;
+  perform(call: Asked): Promise<unknown>;
 }
 
 /** Steps that are skipped, because they need the proxies, git or health checks. */
