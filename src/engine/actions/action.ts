@@ -1,39 +1,39 @@
 import type { Mandate } from '../../volumes/transfer/send.ts';
 import type { Results } from '../results.ts';
 
-/** What a running step says of itself. */
+/** Reports the progress of a running step. `percent` is -1 if it is unknown. */
 export type Report = (percent: number, detail: string) => void;
 
 export interface ActionOptions {
   signal: AbortSignal;
   report: Report;
-  /** On whose behalf it is done: another node asks for it before it takes data. */
+  /** The operation that the step belongs to. Another node requires it before it accepts data. */
   mandate: Mandate;
 }
 
-/** What the coordinator's own steps work with; the operation's app is locked. */
+/** The dependencies of the steps that run on the coordinator. The operation's app is locked. */
 export interface CoordinatorDeps {
-  /** Lets requests wait on `node`, not on `from`; `longer` than usual by so many seconds. */
+  /** Holds requests on `node` instead of `from`, for `longer` seconds more than usual. */
   hold(ends: { node: string; from: string; longer?: number }, signal: AbortSignal): Promise<void>;
-  /** Lets them go on to where they came from. */
+  /** Releases the held requests to the node that served them before. */
   giveBack(signal: AbortSignal): Promise<void>;
-  /** The app's maintenance, as far as the operation of that id has to do with it. */
+  /** Returns functions that start and end the app's maintenance for the operation with this ID. */
   maintained(operation: string): Record<'begin' | 'end', (signal: AbortSignal) => Promise<void>>;
-  /** Takes the lease from its holder, if it was not renewed. Errors: `refused`, `conflict`. */
+  /** Revokes the holder's lease, unless it was renewed. Errors: `refused`, `conflict`. */
   takeLease(
     lease: { holder: string; incarnation: string; counter: number; notBefore: number },
     signal: AbortSignal,
   ): Promise<void>;
-  /** Gives back the lock of the app whose data was taken. */
+  /** Releases the lock of the other app, whose data the operation has copied. */
   unlock(): Promise<void>;
-  /** Writes the record, if it changes, and that it is committed. Errors: `conflict`. */
+  /** Writes the record if it changes, and marks the journal as committed. Errors: `conflict`. */
   commit(options: CoordinatorOptions): Promise<void>;
-  /** Resolves when every live node serves what was committed. Errors: `unavailable`. */
+  /** Resolves when every live node serves the committed record. Errors: `unavailable`. */
   acknowledge(signal: AbortSignal): Promise<void>;
 }
 
 export interface CoordinatorOptions {
-  /** The step that it is, and the node on whose behalf it is done. */
+  /** The step's ID, and the node on whose behalf it runs. */
   step: { id: string; node: string };
   signal: AbortSignal;
   results: Results;
@@ -65,17 +65,20 @@ export function lines(report: Report): (line: string) => void {
   };
 }
 
-/** Percent between two reports of one phase. */
-const PACE = 25;
+/** The minimum progress between two reports of the same phase. */
+const REPORT_INTERVAL_PERCENT = 25;
 
-/** The same for git, which counts up to 100 % in each of its phases: not every one is told. */
+/**
+ * Returns a callback that reports git's output. git counts to 100% in each of its phases, so most
+ * of the percentages are skipped.
+ */
 export function percents(report: Report): (line: string) => void {
   let last = { phase: '', percent: -1 };
   return (line) => {
     const [, phase = '', number] = /^(?:remote: )?([^:]+):\s+(\d+)%/.exec(line) ?? [];
     const percent = Number(number);
     if (number === undefined) return report(-1, line);
-    if (phase === last.phase && percent < last.percent + PACE) return;
+    if (phase === last.phase && percent < last.percent + REPORT_INTERVAL_PERCENT) return;
     last = { phase, percent };
     report(percent, phase);
   };

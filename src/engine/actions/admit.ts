@@ -6,33 +6,36 @@ import { joinSentences } from '../../lib/output-block.ts';
 import { NO_POOL } from './host-ready.ts';
 import { onNode } from './kind.ts';
 
-/** What a node knows of tenants, and does for their apps. */
+/** A node's information about tenants, and the resources that it provides for their apps. */
 export interface Tenants {
-  /** Whose app the records say it is; undefined: the operators', or nobody's yet. */
+  /** Returns the tenant in the app's record. Undefined for an operator's app or a new app. */
   ownerOf(project: string): string | undefined;
-  /** How the cluster has a tenant's containers run. Errors: `invalid`, `unavailable`. */
+  /** Returns the settings for a tenant's containers. Errors: `invalid`, `unavailable`. */
   tenancy(tenant: string, signal: AbortSignal): Promise<Tenancy>;
   /**
-   * The cgroup in which his builds run, with his limits. Undefined where the peer does not see the
-   * node's cgroups. Errors: `failed` where the kernel takes no limits.
+   * Returns the cgroup that limits the tenant's builds, or undefined if the peer cannot access the
+   * node's cgroups. Errors: `failed` if the kernel rejects the limits.
    */
   cgroup(tenant: string, signal: AbortSignal): Promise<string | undefined>;
-  /** Makes his network, and puts Caddy on it. Errors: `failed` where Docker has no room for it. */
+  /**
+   * Creates the tenant's network and connects Caddy to it. Errors: `failed` if Docker has no free
+   * address pool.
+   */
   join(tenant: string, signal: AbortSignal | undefined): Promise<void>;
-  /** Errors: `refused` where what he has on this node is more than his limits. */
+  /** Errors: `refused` if the tenant's disk usage on this node exceeds their limits. */
   assertRoom(tenant: string, signal: AbortSignal): Promise<void>;
 }
 
 /**
- * Gets a node ready for a tenant's app, or refuses it, before anything stops. A step of its own: an
- * older peer does not know it, and would run the app among those of operators. There is nothing to
- * undo, since a network that nobody is on goes by itself.
+ * Prepares the node for a tenant's app, or rejects the app, before anything stops. This is a
+ * separate step so that an older peer fails on it, instead of running the app like an operator's.
+ * It needs no undo, because an unused network is removed automatically.
  */
 export const admit = onNode({
   schema: z.object({
     kind: z.literal('admit'),
     tenant: z.string(),
-    /** It may need more room than before: no rollback, and no takeover. */
+    /** The app may need more disk space than before. False for a rollback or a failover. */
     grows: z.boolean(),
   }),
   run: async ({ engine, tenants }: { engine: Engine; tenants: Tenants }, { tenant, grows }, { signal }) => {
@@ -50,8 +53,8 @@ export const admit = onNode({
     await tenants.join(tenant, signal).catch((thrown) => {
       const { code, message } = asCoveyError(thrown);
       if (code !== 'failed') throw thrown;
-      const what = joinSentences([`Docker cannot create the network of tenant ${tenant}: ${message}`]);
-      throw new CoveyError('refused', what, { cause: thrown, hint: NO_POOL });
+      const description = joinSentences([`Docker cannot create the network of tenant ${tenant}: ${message}`]);
+      throw new CoveyError('refused', description, { cause: thrown, hint: NO_POOL });
     });
   },
   undo: null,

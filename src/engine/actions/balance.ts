@@ -10,65 +10,69 @@ import type { HealthTimes } from './health.ts';
 import { onNode } from './kind.ts';
 
 /**
- * By then every HAProxy has asked this node, in milliseconds: a check begins at least each 0.8 s,
- * and takes no more than 0.75 s (`render/haproxy/balance.ts`).
+ * The time until every HAProxy has checked this node. A check starts at least every 0.8 s and takes
+ * at most 0.75 s (`render/haproxy/balance.ts`).
  */
-const SEEN = 2_000;
+const CHECK_ROUND_MS = 2_000;
 
-/** Polls the check site this often, in milliseconds. */
-const POLL = 100;
+/** The interval for polling the check site. */
+const POLL_INTERVAL_MS = 100;
 
 const schema = z.object({
   kind: z.literal('balance'),
   name: z.string(),
   project: z.string(),
   in: z.boolean(),
-  /** The release that it answers with until that is recorded; empty: the one that is. */
+  /** The record to serve until it is committed. Empty means the current record. */
   record: z.string(),
-  /** Generation of the record as long as which that is so. */
+  /** The generation of the app's record during which `record` overrides it. */
   index: z.int(),
 });
-type Wanted = Omit<z.output<typeof schema>, 'kind' | 'in'>;
+type BalanceTarget = Omit<z.output<typeof schema>, 'kind' | 'in'>;
 
 interface BalanceDeps extends InFlightDeps {
   balance: BalanceControl;
   health: HealthTimes;
 }
 
-/** @param seen until all have asked, in milliseconds; changed by tests */
-export const balanceSeen = (seen: number) => {
-  const set = (
+/** Creates the `balance` step. Tests shorten the time until every HAProxy has checked the node. */
+export const balanceSeen = (checkRoundMs: number) => {
+  const setState = (
     { balance: control, health }: BalanceDeps,
     name: string,
     state: BalanceState | undefined,
     signal: AbortSignal,
-  ) => tellCaddy(name, health, signal, (bounded) => control.set(name, state, bounded));
+  ) => tellCaddy(name, health, signal, (withDeadline) => control.set(name, state, withDeadline));
 
-  const takeOut = async (deps: BalanceDeps, { name, project }: Wanted, options: ActionOptions) => {
+  const takeOut = async (deps: BalanceDeps, { name, project }: BalanceTarget, options: ActionOptions) => {
     const { signal } = options;
-    await set(deps, name, { out: 'leaving' }, signal);
-    // Time itself is meant: nobody tells who has asked.
-    await sleepOrThrow(seen, signal);
-    // Visitors' connections are told to come back by new ones, which other nodes get.
-    await set(deps, name, { out: 'gone' }, signal);
+    await setState(deps, name, { out: 'leaving' }, signal);
+    // The delay is intended: there is no way to find out which HAProxies have checked.
+    await sleepOrThrow(checkRoundMs, signal);
+    // Caddy makes clients reconnect, and the new connections go to other nodes.
+    await setState(deps, name, { out: 'gone' }, signal);
     await untilQuiet(deps, { project }, options);
   };
 
-  const putIn = async (deps: BalanceDeps, { name, record, index }: Wanted, { signal }: ActionOptions) => {
+  const putIn = async (
+    deps: BalanceDeps,
+    { name, record, index }: BalanceTarget,
+    { signal }: ActionOptions,
+  ) => {
     const { balance: control, health } = deps;
     const state = record === '' ? undefined : { record: parseRecord(name, record), index };
-    await set(deps, name, state, signal);
-    const bound = AbortSignal.any([signal, AbortSignal.timeout(health.timeout)]);
+    await setState(deps, name, state, signal);
+    const deadline = AbortSignal.any([signal, AbortSignal.timeout(health.timeout)]);
     while (!(await control.answers(name, 'http', signal))) {
       signal.throwIfAborted();
-      if (bound.aborted) {
+      if (deadline.aborted) {
         const message = `The sites of ${name} did not respond on this node within ${health.timeout / 1000} s.`;
         const hint = "Check the container's logs and the port in CADDYFILE.";
         throw new CoveyError('failed', message, { hint });
       }
-      await sleepOrThrow(POLL, signal);
+      await sleepOrThrow(POLL_INTERVAL_MS, signal);
     }
-    await sleepOrThrow(seen, signal); // as above
+    await sleepOrThrow(checkRoundMs, signal); // Wait until every HAProxy has checked, as in `takeOut`.
   };
 
   return onNode({
@@ -77,35 +81,38 @@ export const balanceSeen = (seen: number) => {
     undo: async (deps, action, _result, options) => {
       if (action.in) return takeOut(deps, action, options);
       try {
-        // What is recorded runs here again.
+        // The recorded release runs here again.
         await putIn(deps, { ...action, record: '' }, options);
       } catch (thrown) {
         options.signal.throwIfAborted();
-        options.report(-1, asCoveyError(thrown).message); // it is in as soon as it answers
+        options.report(-1, asCoveyError(thrown).message); // The node rejoins as soon as the app responds.
       }
     },
   });
 };
 
-/** Takes the node out of an app's balance, or puts it in again, until all know. Undo: the other. */
-export const balance = balanceSeen(SEEN);
+/**
+ * Removes the node from an app's load balancing or adds it again, and waits until every HAProxy has
+ * noticed. Undo: does the opposite.
+ */
+export const balance = balanceSeen(CHECK_ROUND_MS);
 
 /**
- * Has Caddy here take something of an app: one that does not answer is given up. Errors: those of
- * `tell`, and `unavailable` when its time is over.
+ * Runs `update`, which changes Caddy's configuration for an app, within `health.timeout`. Errors:
+ * those of `update`, and `unavailable` on a timeout.
  */
 export async function tellCaddy(
   app: string,
   { timeout }: HealthTimes,
   signal: AbortSignal,
-  tell: (signal: AbortSignal) => Promise<void>,
+  update: (signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
-  const bound = AbortSignal.timeout(timeout);
+  const deadline = AbortSignal.timeout(timeout);
   try {
-    await tell(AbortSignal.any([signal, bound]));
+    await update(AbortSignal.any([signal, deadline]));
   } catch (cause) {
     signal.throwIfAborted();
-    if (!bound.aborted) throw cause;
+    if (!deadline.aborted) throw cause;
     const message = `Caddy on this node did not load the sites of ${app} within ${timeout / 1000} s.`;
     const hint = 'Check the logs of the peer and of Caddy on this node.';
     throw new CoveyError('unavailable', message, { cause, hint });

@@ -24,13 +24,16 @@ interface ClearDeps extends VolumeDeps {
 
 const clearResult = z.object({
   left: z.array(z.object({ place: z.string(), mounted: z.array(z.string()).optional() })),
-  /** What has become of volumes of Docker's own driver, for people. */
+  /** Messages about what happened to volumes of Docker's `local` driver. */
   local: z.array(z.string()).default([]),
-  /** The same as `local`, with fields. */
+  /** The same warnings as `local`, in structured form. */
   warningDetails: warningDetailsSchema,
 });
 
-/** Removes what an app no longer needs. Live volumes leave snapshots. Result: `clearResult`. */
+/**
+ * Removes the containers, volumes and directories that an app no longer needs on this node. A live
+ * volume is saved as a snapshot first. Result: `clearResult`.
+ */
 export const clear = onNode({
   schema: z.object({
     ...deployment,
@@ -41,19 +44,21 @@ export const clear = onNode({
     /** Replicated volumes to remove. */
     volumes: z.array(z.string()),
     /**
-     * The node that took over without this one: data that it lacks is put aside. Empty: none did.
+     * The node that took over while this one was unreachable, or empty. Data that it does not have
+     * is saved in a safety snapshot.
      */
     leftTo: z.string(),
     /**
-     * Folders of releases to which one may go back: what git keeps of them stays. Null: it is not
-     * known which, and all stay. Absent: none, as in version 0.1.0.
+     * The directories of the releases that a rollback may return to. Their git data is retained.
+     * Null means that they are unknown, so all are retained. Absent means none, as in version
+     * 0.1.0.
      */
     past: z.array(z.string()).nullable().optional(),
-    /** Volumes that another app has too: they stay, whoever Docker thinks they were made for. */
+    /** Volumes that another app also uses. They stay, whichever project Docker assigns them to. */
     spared: z.array(z.string()).optional(),
-    /** The volumes that nobody has named go too. */
+    /** Also remove the app's anonymous volumes. */
     unnamed: z.boolean().optional(),
-    /** Nobody has asked for the end of the data: volumes of Docker's own driver leave a copy. */
+    /** The user did not ask to delete the data, so save `local` volumes as snapshots first. */
     copies: z.boolean().optional(),
   }),
   app: 'leaves',
@@ -63,7 +68,7 @@ export const clear = onNode({
     { signal, report },
   ) => {
     const { engine, store, registration, deployRoot } = deps;
-    const nameless = unnamed ? ownUnnamed(await engine.containers({ signal }), project) : [];
+    const anonymous = unnamed ? ownUnnamed(await engine.containers({ signal }), project) : [];
     if (everything) {
       report(-1, 'removing the containers');
       await removeContainers(engine, project, signal);
@@ -74,29 +79,33 @@ export const clear = onNode({
     }
     const present = new Set(await engine.volumes({ signal }));
     const provisional = await store.provisional();
-    const own = provisional.filter((volume) => volume.startsWith(`${project}_`));
-    const others = everything ? [...(await engine.volumes({ project, signal })), ...own] : [];
+    const ownProvisional = provisional.filter((volume) => volume.startsWith(`${project}_`));
+    const others = everything ? [...(await engine.volumes({ project, signal })), ...ownProvisional] : [];
     const local: Problem[] = [];
-    for (const volume of new Set([...volumes, ...others, ...nameless])) {
+    for (const volume of new Set([...volumes, ...others, ...anonymous])) {
       if (spared.includes(volume)) continue;
       report(-1, `removing volume ${volume}`);
       const isData = (await store.exists(volume)) && !provisional.includes(volume);
-      // Docker lets go of no volume that a container names, be it stopped.
-      const holders = present.has(volume) ? await engine.containers({ volume, signal }) : [];
-      if (isData) await keepState(deps, volume, { leftTo, isHeld: holders.length > 0, signal });
-      if (holders.length > 0) throw heldBy(volume, holders);
-      const copied = copies && !isData ? await keepCopy(deps, volume, signal) : undefined;
+      // Docker cannot remove a volume that a container references, even a stopped one.
+      const users = present.has(volume) ? await engine.containers({ volume, signal }) : [];
+      if (isData) await saveVolumeState(deps, volume, { leftTo, isHeld: users.length > 0, signal });
+      if (users.length > 0) throw volumeInUseError(volume, users);
+      const copied = copies && !isData ? await saveLocalVolume(deps, volume, signal) : undefined;
       if (copied) local.push(copied.warning);
       if (copied?.stays) continue;
       if (present.has(volume)) await removeKept(volume, () => engine.removeVolume(volume, { signal }));
       await store.remove(volume, { signal });
     }
     report(-1, 'removing old release directories');
-    const left = await removeFolders(deployRoot, name, { keep: folder, past }, signal);
-    return { left, local: local.map(problemText), ...(local.length > 0 && { warningDetails: local }) };
+    const leftovers = await removeFolders(deployRoot, name, { keep: folder, past }, signal);
+    return {
+      left: leftovers,
+      local: local.map(problemText),
+      ...(local.length > 0 && { warningDetails: local }),
+    };
   },
-  undo: null, // it comes after the commit
-  // A peer of version 0.1.0 gives no result.
+  undo: null, // The step runs after the commit.
+  // A peer of version 0.1.0 returns no result.
   warnings: (result, node) => {
     const { left = [], local, warningDetails } = clearResult.safeParse(result).data ?? {};
     const warnings = [
@@ -122,21 +131,22 @@ function keptDirectoryWarning({ place, mounted }: Left): Problem {
 }
 
 /**
- * Copies a volume of Docker's own driver into the store: it may be the only copy of a database
- * whose driver was forgotten. One that can't be copied stays. Undefined: nothing is to keep.
+ * Copies a `local` volume into the store, because it may be the only copy of a database whose
+ * compose file omits the driver. If the copy fails, the volume stays. Returns undefined if there is
+ * nothing to save.
  */
-async function keepCopy(
+async function saveLocalVolume(
   { engine, store }: VolumeDeps,
   volume: string,
   signal: AbortSignal,
 ): Promise<{ warning: Problem; stays: boolean } | undefined> {
-  const found = await engine.localVolume(volume, { signal });
-  if (found === undefined || wantsNoSnapshots(found.labels)) return undefined;
+  const localVolume = await engine.localVolume(volume, { signal });
+  if (localVolume === undefined || wantsNoSnapshots(localVolume.labels)) return undefined;
   try {
-    const kept = await store.keepFolder(volume, found.folder, { label: REMOVED, signal });
-    if (kept === null) return undefined;
-    const message = `Volume ${volume} did not move with the app. Its data is saved in snapshot ${kept}.`;
-    return { warning: createWarning('volume-saved', { volume, subject: kept, message }), stays: false };
+    const snapshot = await store.keepFolder(volume, localVolume.folder, { label: REMOVED, signal });
+    if (snapshot === null) return undefined;
+    const message = `Volume ${volume} did not move with the app. Its data is saved in snapshot ${snapshot}.`;
+    return { warning: createWarning('volume-saved', { volume, subject: snapshot, message }), stays: false };
   } catch (thrown) {
     signal.throwIfAborted();
     const warning = createWarning('volume-not-saved', {
@@ -151,8 +161,8 @@ async function keepCopy(
   }
 }
 
-function heldBy(volume: string, holders: readonly { name: string }[]): CoveyError {
-  const names = holders.map(({ name }) => name).join(' ');
+function volumeInUseError(volume: string, users: readonly { name: string }[]): CoveyError {
+  const names = users.map(({ name }) => name).join(' ');
   return new CoveyError(
     'conflict',
     `Cannot remove volume ${volume}, because a container still uses it: ${names}.`,
@@ -163,26 +173,28 @@ function heldBy(volume: string, holders: readonly { name: string }[]): CoveyErro
 }
 
 /**
- * Keeps a snapshot of the volume, unless one has that state. Where another node has taken over,
- * that one has to have it too: else it is put aside, since somebody must hear of it. This may be
- * tried again and again: while the volume is held, one snapshot of it is enough.
+ * Takes a snapshot of the volume, unless one already has its current state. After a failover, the
+ * new master must have that snapshot too. Otherwise the data is saved in a safety snapshot, so that
+ * the user is notified. The step is retried while a container uses the volume, and one
+ * snapshot is enough during that time.
  */
-async function keepState(
+async function saveVolumeState(
   { store, isShared }: ClearDeps,
   volume: string,
   { leftTo, isHeld, signal }: { leftTo: string; isHeld: boolean; signal: AbortSignal },
 ): Promise<void> {
-  const isState = (name: string) => isUnchangedSince(store, volume, name, { signal });
-  const isEnough = (name: string) => (isHeld ? isMadeOf(store, volume, name, { signal }) : isState(name));
+  const hasCurrentState = (name: string) => isUnchangedSince(store, volume, name, { signal });
+  const isEnough = (name: string) =>
+    isHeld ? isMadeOf(store, volume, name, { signal }) : hasCurrentState(name);
   const newest = await store.newest(volume);
   if (leftTo === '') {
     if (newest === null || !(await isEnough(newest.name))) await store.snapshot(volume, { signal });
     return;
   }
-  if (newest !== null && isShared(newest.name, leftTo) && (await isState(newest.name))) return;
-  const aside = (await store.snapshots(volume)).findLast(
+  if (newest !== null && isShared(newest.name, leftTo) && (await hasCurrentState(newest.name))) return;
+  const safetySnapshot = (await store.snapshots(volume)).findLast(
     ({ kind, mark }) => kind === 'aside' && mark === DIVERGED,
   );
-  if (aside === undefined || !(await isEnough(aside.name)))
+  if (safetySnapshot === undefined || !(await isEnough(safetySnapshot.name)))
     await store.snapshot(volume, { signal, label: DIVERGED });
 }

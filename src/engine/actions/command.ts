@@ -4,35 +4,35 @@ import { runInService } from '../../docker/run-in-service.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { onNode } from './kind.ts';
 
-const within = { service: z.string(), command: z.array(z.string()) };
+const commandFields = { service: z.string(), command: z.array(z.string()) };
 
-/** In milliseconds. No other operation on the app begins meanwhile. */
-const LONGEST = 3_600_000;
+/** No other operation on the app can start while the command runs. */
+const COMMAND_TIMEOUT_MS = 3_600_000;
 
-/** Of what ends it, in an undo: less than that may take. */
-const LONGEST_END = 5 * 60_000;
+/** The timeout of the `ends` command. It is shorter than the timeout of an undo. */
+const END_COMMAND_TIMEOUT_MS = 5 * 60_000;
 
 /**
- * Runs a command of the app in a container that runs, and fails as that does. Undo: runs `ends`,
- * whatever had become of the command. One that fails is told of, and not tried for ever: nothing
- * else could be done to the app until it works.
+ * Runs one of the app's commands in a running container, and fails if the command fails.
+ * Undo: runs `ends`, whatever the outcome of the command was. If `ends` fails, the failure is
+ * reported and not retried, because retrying would block all other operations on the app.
  */
 export const command = onNode({
   schema: z.object({
     kind: z.literal('command'),
     project: z.string(),
-    /** How people call it. */
+    /** The command's name in messages. */
     name: z.string(),
-    ...within,
-    ends: z.object({ name: z.string(), ...within }).optional(),
+    ...commandFields,
+    ends: z.object({ name: z.string(), ...commandFields }).optional(),
   }),
-  run: async ({ engine }: { engine: Engine }, { kind: _, ends: __, ...what }, { signal }) => {
-    await runInService(engine, what, { signal, timeoutMs: LONGEST });
+  run: async ({ engine }: { engine: Engine }, { kind: _, ends: __, ...job }, { signal }) => {
+    await runInService(engine, job, { signal, timeoutMs: COMMAND_TIMEOUT_MS });
   },
   undo: async ({ engine }, { project, ends }, _result, { signal }) => {
     if (ends === undefined) return [];
     try {
-      await runInService(engine, { project, ...ends }, { signal, timeoutMs: LONGEST_END });
+      await runInService(engine, { project, ...ends }, { signal, timeoutMs: END_COMMAND_TIMEOUT_MS });
       return [];
     } catch (thrown) {
       const { code, message } = asCoveyError(thrown);

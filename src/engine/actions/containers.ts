@@ -39,10 +39,12 @@ interface ScriptDeps extends ComposeDeps, VolumeDeps {
   dockerConfig: string;
 }
 
-/** Containers and images are named as version 1 of compose did: `hasUnderscores`. */
+/** Containers and images are named in the style of Compose v1. See `hasUnderscores`. */
 const underscores = z.boolean().optional();
 
-/** The release before ran here too, and is to have again what its containers held: `takeBack`. */
+/**
+ * The previous release also ran here and needs its anonymous volumes back. See `undoReleaseStart`.
+ */
 const inherits = z.boolean().optional();
 
 const hookResult = z.object({ warnings: z.array(z.string()), warningDetails: warningDetailsSchema });
@@ -51,12 +53,12 @@ const hookResult = z.object({ warnings: z.array(z.string()), warningDetails: war
 export const hookWarnings = (result: unknown, node: string): Problem[] =>
   readWarnings(hookResult.safeParse(result).data ?? {}).map((warning) => warningOnNode(node, warning));
 
-/** Stops what runs; the containers stay for an undo, which starts them if they ran. */
+/** Stops the app's containers without removing them. Undo: starts them if they were running. */
 export const stop = onNode({
   schema: z.object({
     kind: z.literal('stop'),
     ...deployment,
-    /** What runs, by name, for peers of version 0.1.0: they give the names back first. */
+    /** The running images by name. A peer of version 0.1.0 restores these names before the undo. */
     images,
     running: z.boolean(),
     underscores,
@@ -70,17 +72,20 @@ export const stop = onNode({
   undo: async (deps, { folder, project, running, underscores, services }, _result, { signal, report }) => {
     if (!running) return;
     const { engine } = deps;
-    // What is still ending would not be started. To ask again is to wait for it.
-    const ending = await engine.ending(project, { signal });
-    const containers = ending.length === 0 ? [] : await engine.containers({ project, signal });
-    const still = containers.filter(({ id }) => ending.includes(id));
-    await stopAll(engine, still, { signal });
+    // A container that is still stopping would not be started. Stopping it again waits for it.
+    const stoppingIds = await engine.ending(project, { signal });
+    const containers = stoppingIds.length === 0 ? [] : await engine.containers({ project, signal });
+    const stopping = containers.filter(({ id }) => stoppingIds.includes(id));
+    await stopAll(engine, stopping, { signal });
     const release = { folder, project, underscores, services };
     await bringUp(deps, release, { signal, onLine: lines(report) });
   },
 });
 
-/** Starts a release, and removes services that it has no more. Undo: removes what is new. */
+/**
+ * Starts a release, and removes the containers of services that it no longer has. Undo: removes the
+ * containers and the new volumes.
+ */
 export const start = onNode({
   schema: z.object({
     kind: z.literal('start'),
@@ -96,13 +101,16 @@ export const start = onNode({
     { kind: _, newVolumes: __, inherits: ___, ...release },
     { signal, report },
   ) => {
-    await removeGone(deps, release, signal);
+    await removeDroppedServices(deps, release, signal);
     await bringUp(deps, release, { signal, onLine: lines(report) });
   },
   undo: async (deps, action, _result, { signal }) => takeBack(deps, action, signal),
 });
 
-/** Runs a script, if it is there. Undo: removes what is new; the snapshots undo the rest. */
+/**
+ * Runs a release's script if it exists. Undo: removes the containers and the new volumes. The
+ * snapshots undo everything else.
+ */
 export const script = onNode({
   schema: z.object({
     ...deployment,
@@ -126,8 +134,8 @@ export const script = onNode({
 });
 
 /**
- * Runs a script of a tenant, if it is there, in a container of the release that has just started.
- * The undo of that start ends it, and snapshots undo what it did.
+ * Runs a tenant's script, if it exists, in a container of the release that has just started. The
+ * undo of the `start` step terminates the script, and the snapshots revert its changes.
  */
 export const inside = onNode({
   schema: z.object({
@@ -145,38 +153,41 @@ export const inside = onNode({
     if (text === undefined) return;
     const service = scriptService(await readSealed(folder));
     const containers = await engine.containers({ project, signal });
-    const found = containers.find(
+    const container = containers.find(
       (each) => each.service === service && !each.oneOff && each.state === 'running',
     );
-    if (found === undefined) {
+    if (container === undefined) {
       throw new CoveyError('failed', `Cannot run ${name}, because service ${service} is not running.`, {
         hint: 'Make the service keep running even if its data is not updated yet, or choose another service with `x-covey: { scripts: SERVICE }`.',
       });
     }
-    const about = { script: name, text, args, timeoutMs: SCRIPT_WITHIN };
-    await runInside(found.id, about, { signal, onLine: lines(report) });
+    const scriptRun = { script: name, text, args, timeoutMs: SCRIPT_WITHIN };
+    await runInside(container.id, scriptRun, { signal, onLine: lines(report) });
   },
   undo: null,
 });
 
-/** Compose leaves alone what has gone behind a profile, and that would count as broken. */
-async function removeGone(
+/**
+ * Removes the containers of services that the release no longer runs. Compose ignores a service
+ * that has moved into a profile, and the `health` step would treat its container as failed.
+ */
+async function removeDroppedServices(
   { compose, engine }: ComposeDeps,
   { folder, project }: { folder: string; project: string },
   signal: AbortSignal,
 ): Promise<void> {
-  const stay = unconditional(await readSealed(folder));
+  const alwaysStarted = unconditional(await readSealed(folder));
   const others = (await engine.containers({ project, signal })).filter(
-    ({ workingDir, service }) => workingDir !== folder && !stay.includes(service),
+    ({ workingDir, service }) => workingDir !== folder && !alwaysStarted.includes(service),
   );
-  // To ask compose takes a process, and people wait.
+  // Avoid starting a Compose process if possible, because requests are held.
   if (others.length === 0) return;
   const declared = await compose.images(folder, project, { signal });
   for (const { id, service } of others)
     if (!(service in declared)) await engine.removeContainer(id, { signal });
 }
 
-/** Stops all containers of a project; they stay. Returns a warning for each failed hook. */
+/** Stops all containers of a project without removing them. Returns a warning per failed hook. */
 export async function stopContainers(
   engine: Engine,
   project: string,
@@ -208,13 +219,15 @@ export async function runPreStopHooks(
   return [createWarning('hook-failed', { subject: name, message })];
 }
 
-/** In seconds, for what is taken back: people wait for the release before. */
-const SHORT_GRACE = 2;
+/** The stop timeout during an undo. It is short because clients wait for the previous release. */
+const UNDO_GRACE_SECONDS = 2;
 
 /**
- * Removes a release's containers and new volumes. A volume without a name is found by its container
- * alone, and compose hands it on to the one that it makes in its place: so that one stays, stopped,
- * where the release before comes back. Resolves with what `remarksOf` reads.
+ * Removes a release's containers and new volumes, and returns remarks for `undoRemarksOf`.
+ *
+ * An anonymous volume can only be found through its container, and Compose passes it on to that
+ * container's replacement. So if the previous release returns to this node (`inherits`), such a
+ * container is only stopped.
  */
 export async function takeBack(
   deps: VolumeDeps,
@@ -227,15 +240,17 @@ export async function takeBack(
 ): Promise<string[]> {
   const { engine } = deps;
   const containers = await engine.containers({ project, signal });
-  const options = { graceSeconds: SHORT_GRACE, signal };
+  const options = { graceSeconds: UNDO_GRACE_SECONDS, signal };
   await Promise.all(containers.map(({ id }) => engine.stopContainer(id, options)));
-  const hasNew = ({ mounts }: Container) => mounts.some(({ name = '' }) => newVolumes.includes(name));
-  const isHeir = (one: Container) => unnamedVolumes([one]).length > 0 && !hasNew(one);
-  await removeContainers(engine, project, signal, inherits ? isHeir : undefined);
+  const mountsNewVolume = ({ mounts }: Container) =>
+    mounts.some(({ name = '' }) => newVolumes.includes(name));
+  const carriesAnonymousVolume = (container: Container) =>
+    unnamedVolumes([container]).length > 0 && !mountsNewVolume(container);
+  await removeContainers(engine, project, signal, inherits ? carriesAnonymousVolume : undefined);
   return removeAdded(deps, newVolumes, await engine.volumes({ signal }), signal);
 }
 
-/** Removes all containers of a project, running or not, but those that are to stay: stopped. */
+/** Stops all containers of a project and removes them, except those for which `stays` is true. */
 export async function removeContainers(
   engine: Engine,
   project: string,
@@ -244,46 +259,49 @@ export async function removeContainers(
 ): Promise<void> {
   const containers = await engine.containers({ project, signal });
   await stopAll(engine, containers, { signal });
-  for (const one of containers) if (!stays(one)) await engine.removeContainer(one.id, { signal });
+  for (const container of containers)
+    if (!stays(container)) await engine.removeContainer(container.id, { signal });
 }
 
-/** What a release is started with. */
-interface Node {
+/** The dependencies for starting a release. */
+interface StartReleaseDeps {
   compose: Compose;
   regainImage: RegainImage;
   engine: Pick<Engine, 'containers' | 'logs' | 'renameContainer' | 'imageId' | 'tagImage'>;
 }
 
-/** A release in its folder. */
-interface Deployed {
+/** A release that has been fetched into its directory. */
+interface FetchedRelease {
   folder: string;
   project: string;
-  /** Containers and images are named as version 1 of compose did. */
+  /** Containers and images are named in the style of Compose v1. */
   underscores?: boolean | undefined;
-  /** Those that are meant; absent: all. */
+  /** The services to start. Absent means all. */
   services?: readonly string[] | undefined;
 }
 
 /**
- * Starts what of a release does not run, with the images of its deploy. Version 0.1.0 went by their
- * names, which may mean others by now: of its releases the containers are started that are there,
- * and none is made anew unless one lacks.
+ * Starts the services of a release that are not running, with the images of its deploy.
+ *
+ * Releases of version 0.1.0 refer to images by name, and those names may point to other images by
+ * now. Their existing containers are therefore started as they are, unless one is missing.
  */
 export async function bringUp(
-  deps: Node,
-  release: Deployed,
+  deps: StartReleaseDeps,
+  release: FetchedRelease,
   options: { signal: AbortSignal; onLine?: (line: string) => void },
 ): Promise<void> {
   const { compose, engine } = deps;
   const { folder, project, services, underscores } = release;
   const { signal } = options;
-  const isAsItWas = !(await isSealed(folder)) && (await hasContainers({ compose, engine }, release, signal));
-  const anew = await areOthers(engine, release, signal);
+  const reusesContainers =
+    !(await isSealed(folder)) && (await hasAllContainers({ compose, engine }, release, signal));
+  const forceRecreate = await hasContainersOfOtherRelease(engine, release, signal);
   await withFailedContainerLogs(engine, { project, signal }, async () => {
-    if (isAsItWas) return compose.start(folder, project, { ...options, services });
-    const up = () => compose.up(folder, project, { ...options, services, underscores, anew });
+    if (reusesContainers) return compose.start(folder, project, { ...options, services });
+    const up = () => compose.up(folder, project, { ...options, services, underscores, anew: forceRecreate });
     await up().catch(async (thrown) => {
-      // Only then: to look costs time, and visitors wait.
+      // Check for lost images only after a failure: it takes time, and requests are held.
       if (asCoveyError(thrown).code !== 'failed' || !(await regainImages(deps, release, signal)))
         throw thrown;
       await up();
@@ -293,34 +311,42 @@ export async function bringUp(
 }
 
 /**
- * Whether services that run beside the master have containers of another release. Who looks what
- * runs there goes by their folder, which compose would leave as it was for the same commit.
+ * Returns whether the selected services have containers of another release. On nodes other than the
+ * master, covey identifies the running release by the containers' working directory, and Compose
+ * would not recreate them for the same commit.
  */
-async function areOthers(
+async function hasContainersOfOtherRelease(
   engine: Pick<Engine, 'containers'>,
-  { folder, project, services }: Deployed,
+  { folder, project, services }: FetchedRelease,
   signal: AbortSignal,
 ): Promise<boolean> {
   if (services === undefined) return false;
   const containers = await engine.containers({ project, signal });
-  return containers.some((one) => services.includes(one.service) && one.workingDir !== folder);
+  return containers.some(
+    (container) => services.includes(container.service) && container.workingDir !== folder,
+  );
 }
 
-/** Whether images were lost that nobody used, and are back. Errors: `not-found`: one is nowhere. */
+/**
+ * Recovers the release's images that were removed while unused, and returns whether any were
+ * missing. Errors: `not-found` if no node has one of them.
+ */
 async function regainImages(
-  { compose, engine, regainImage }: Node,
-  { folder, project, services }: Deployed,
+  { compose, engine, regainImage }: StartReleaseDeps,
+  { folder, project, services }: FetchedRelease,
   signal: AbortSignal,
 ): Promise<boolean> {
   let wasLost = false;
   const declared = await compose.images(folder, project, { signal });
   for (const [service, { sealed: name }] of Object.entries(declared)) {
-    const isMeant = services?.includes(service) ?? true;
-    if (!name || !isMeant || (await engine.imageId(name, { signal })) !== undefined) continue;
+    const isSelected = services?.includes(service) ?? true;
+    if (!name || !isSelected || (await engine.imageId(name, { signal })) !== undefined) continue;
     wasLost = true;
-    // Only its name may be gone.
-    const isHere = await engine.tagImage(keptId(name) ?? name, name, { signal }).then(() => true, isMissing);
-    if (isHere || (await regainImage(name, signal))) continue;
+    // The image may still exist and have lost only its tag.
+    const isRetagged = await engine
+      .tagImage(keptId(name) ?? name, name, { signal })
+      .then(() => true, isMissing);
+    if (isRetagged || (await regainImage(name, signal))) continue;
     const message = `Image ${name} of service ${service} is missing on this node, and no other node can send it.`;
     const hint =
       'Deploy the app again, or run `covey rollback APP`. Avoid `docker image prune -a`, which removes the images of stopped apps.';
@@ -329,9 +355,9 @@ async function regainImages(
   return wasLost;
 }
 
-async function hasContainers(
+async function hasAllContainers(
   { compose, engine }: { compose: Compose; engine: Pick<Engine, 'containers'> },
-  { folder, project, services }: Deployed,
+  { folder, project, services }: FetchedRelease,
   signal: AbortSignal,
 ): Promise<boolean> {
   const containers = await engine.containers({ project, signal });
@@ -342,10 +368,11 @@ async function hasContainers(
 }
 
 /**
- * Stops containers, what needs others before these, and all else at once. After a failure, or the
- * signal, nothing further is stopped, but what is being stopped is waited for: Docker goes on with
- * a stop that nobody waits for, and what would be started again meanwhile still runs, and then
- * ends.
+ * Stops each container before the containers that it depends on, and unrelated ones in parallel.
+ *
+ * After a failure or an abort, no further stop starts, but those in progress are awaited. Docker
+ * completes a stop even if its caller has gone, so an undo would find the container still running,
+ * and it would exit afterwards.
  */
 export async function stopAll(
   engine: Pick<Engine, 'stopContainer'>,
@@ -355,23 +382,23 @@ export async function stopAll(
   const order = stopOrder(containers);
   const stops = new Map<string, Promise<void>>();
   const failures: unknown[] = [];
-  const begin = (id: string): Promise<void> => {
-    const stopping = stops.get(id) ?? stopAfter(id);
+  const stopOnce = (id: string): Promise<void> => {
+    const stopping = stops.get(id) ?? stopAfterDependents(id);
     stops.set(id, stopping);
     return stopping;
   };
-  const stopAfter = async (id: string): Promise<void> => {
-    await Promise.all((order.get(id) ?? []).map(begin));
+  const stopAfterDependents = async (id: string): Promise<void> => {
+    await Promise.all((order.get(id) ?? []).map(stopOnce));
     if (failures.length > 0) return;
     try {
       signal.throwIfAborted();
-      const container = containers.find((one) => one.id === id);
+      const container = containers.find((container) => container.id === id);
       if (container) await beforeStop?.(container);
       await engine.stopContainer(id);
     } catch (thrown) {
-      failures.push(thrown); // thrown below, once the others have ended
+      failures.push(thrown); // Thrown below, once the other stops have finished.
     }
   };
-  await Promise.all(containers.map(({ id }) => begin(id)));
+  await Promise.all(containers.map(({ id }) => stopOnce(id)));
   if (failures.length > 0) throw failures[0];
 }

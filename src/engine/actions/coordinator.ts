@@ -2,28 +2,28 @@ import { z } from 'zod';
 import { byCoordinator } from './kind.ts';
 
 /**
- * Lets requests wait on the node `to`, not on the step's, which serves them. Undo: lets them go on
- * to the step's node, which has the old release again by then.
+ * Holds requests on the node `to`, instead of sending them to the step's node, which serves them
+ * now. Undo: releases them to the step's node, which runs the previous release again by then.
  */
 export const hold = byCoordinator({
   schema: z.object({
     kind: z.literal('hold'),
     to: z.string(),
-    /** How much longer than `cutover.hold` they may wait for a slow stop, in seconds. */
+    /** The seconds to add to `cutover.hold` for containers that stop slowly. */
     longer: z.int().positive().optional(),
   }),
   run: ({ hold }, { to: node, longer }, { step, signal }) =>
     hold({ node, from: step.node, ...(longer && { longer }) }, signal),
   undo: ({ giveBack }, _action, signal) => giveBack(signal),
-  // Where requests wait on another node than the one that served them, they need not wait for the
-  // undo of its other steps: none of those changes data. Where the app stays they must, since a
-  // snapshot that is put back later would take what visitors have written.
+  // In a move, requests are held on another node, and need not wait for the undo of the old
+  // master's other steps, because none of those changes data. If the app stays on its node they
+  // must wait, because restoring a snapshot afterwards would discard the clients' writes.
   undoneAlone: ({ to }, node) => to !== node,
 });
 
 /**
- * Puts the app into maintenance, unless it is in it, or ends what that operation has begun. Undo:
- * ends it. Done on behalf of the node whose undo must come first.
+ * Starts maintenance unless the app is already in maintenance, or ends the maintenance that
+ * `operation` started. Undo: ends it. The step's node is the one whose undo must finish first.
  */
 export const maintenance = byCoordinator({
   schema: z.object({ kind: z.literal('maintenance'), on: z.boolean(), operation: z.string() }),
@@ -32,18 +32,21 @@ export const maintenance = byCoordinator({
 });
 
 /**
- * Takes the lease of a lost master, if it was not renewed since: its peer can't renew it any more,
- * and finds when it is back that it is not to run what it had.
+ * Revokes the lease of a lost master, unless it was renewed in the meantime. The master's peer can
+ * then no longer renew it, and learns on its return that it must not run its apps.
  */
 export const fence = byCoordinator({
   schema: z.object({
     kind: z.literal('fence'),
-    /** Node whose lease it is. */
+    /** The node that holds the lease. */
     holder: z.string(),
-    /** Life of its peer, and which renewal of that one was the last. */
+    /** The run of the holder's peer, and the number of the last renewal in that run. */
     incarnation: z.string(),
     counter: z.number(),
-    /** When the master has stopped all, by the coordinator's clock `whileAwake`: it is awaited. */
+    /**
+     * The time on the coordinator's `whileAwake` clock by which the master has stopped its apps.
+     * The step waits until then.
+     */
     notBefore: z.number(),
   }),
   run: ({ takeLease }, lease, { signal }) => takeLease(lease, signal),
@@ -51,18 +54,18 @@ export const fence = byCoordinator({
 });
 export type FenceAction = z.output<typeof fence.schema>;
 
-/** Gives back the lock of another app, whose data this operation has taken. */
+/** Releases the lock of another app, whose data this operation has copied. */
 export const unlock = byCoordinator({
   schema: z.object({ kind: z.literal('unlock'), app: z.string() }),
   run: ({ unlock }) => unlock(),
   undo: null,
 });
 
-/** Compare-and-set of the record, if the operation changes it, and of the journal. */
+/** Updates the journal, and the record if the operation changes it, with compare-and-set. */
 export const commit = byCoordinator({
   schema: z.object({ kind: z.literal('commit') }),
   run: ({ commit }, _action, options) => commit(options),
-  undo: null, // one that failed changed nothing
+  undo: null, // A failed commit has changed nothing.
 });
 
 /** Waits until every live node serves the new generation. */
@@ -70,5 +73,5 @@ export const acknowledge = byCoordinator({
   schema: z.object({ kind: z.literal('acknowledge') }),
   run: ({ acknowledge }, _action, { signal }) => acknowledge(signal),
   undo: null,
-  leftToOthers: true, // nodes that are silent follow the record when they can
+  leftToOthers: true, // Unreachable nodes apply the record when they can.
 });

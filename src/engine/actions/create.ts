@@ -8,22 +8,23 @@ import { deployment, onNode, withSnapshots } from './kind.ts';
 import type { IncomingVolumeDeps } from './restore.ts';
 
 /**
- * Creates the containers of an app before it comes from its master, so that `start` only has to
- * start them. Docker mounts volumes at that: those that are to come have provisional ones in their
- * place, which only this step may mount. Undo: removes the containers, volumes that are provisional
- * still, and new ones.
+ * Creates an app's containers before the app moves here, so that `start` only has to start them.
+ * Docker mounts volumes when it creates a container, so provisional volumes replace those that have
+ * yet to arrive. Only this step may mount them.
+ *
+ * Undo: removes the containers, the volumes that are still provisional, and the new volumes.
  */
 export const create = onNode({
   schema: z.object({
     kind: z.literal('create'),
     ...deployment,
-    /** None of them is on the node. */
+    /** The volumes that will arrive. None of them exists on the node yet. */
     volumes: z.array(z.string()),
-    /** Volume -> snapshot that it is made of; filled in from the step `from`, if one is named. */
+    /** Volume -> the snapshot to create it from. Filled in from the step `from`, if that is set. */
     snapshots: z.record(z.string(), z.string()),
     from: z.string(),
     newVolumes: z.array(z.string()),
-    /** update.sh may make later what is missing: so a failure is told, and no more. */
+    /** update.sh may still create missing files, so a failure is only reported. */
     scripted: z.boolean(),
   }),
   fill: withSnapshots,
@@ -35,7 +36,7 @@ export const create = onNode({
     const { folder, project, volumes, snapshots, scripted } = action;
     const provisional = await store.provisional();
     for (const [volume, snapshot] of Object.entries(snapshots)) {
-      // What has come since the plan was made is somebody's data.
+      // A volume that has appeared since the plan was made contains real data.
       if ((await store.exists(volume)) && !provisional.includes(volume)) continue;
       await store.restore(volume, snapshot, { provisional: true, signal });
     }
@@ -46,19 +47,19 @@ export const create = onNode({
       const { code, message } = asCoveyError(thrown);
       if (!scripted || code !== 'failed') throw thrown;
       report(-1, `cannot create the containers until update.sh has run: ${message}`);
-      await removeAll({ engine, store }, action, signal);
+      await removeCreated({ engine, store }, action, signal);
     } finally {
       mounts.revoke(volumes);
     }
   },
   undo: async ({ engine, store, mounts }, action, _result, { signal }) => {
     mounts.revoke(action.volumes);
-    return removeAll({ engine, store }, action, signal);
+    return removeCreated({ engine, store }, action, signal);
   },
 });
 
-/** What has been put in the place of a provisional volume is not ours to remove. */
-async function removeAll(
+/** Removes the containers and new volumes, but no volume that has replaced a provisional one. */
+async function removeCreated(
   { engine, store }: VolumeDeps,
   {
     project,

@@ -24,199 +24,215 @@ export interface InFlightDeps {
   caddyRequests(signal: AbortSignal): Promise<Requests[]>;
 }
 
-/** From one look to the next, in milliseconds. */
-const POLL = 50;
+const POLL_INTERVAL_MS = 50;
 
 /**
- * In milliseconds. `held`: so long after requests are held back what Caddy had taken before has
- * reached its site, and is counted. `closing`: so long nothing may be under way, since what comes
- * over a connection that was just being closed is still served.
+ * The minimum waits before an app is treated as drained.
+ * - `held`: the time from the start of a hold until the requests that Caddy had already accepted
+ *   have reached their site and are counted.
+ * - `closing`: the time for which nothing may be in flight, because Caddy still serves a request
+ *   that arrives on a connection that is being closed.
  */
-const QUIET = { held: 200, closing: 300 };
+const QUIET_MS = { held: 200, closing: 300 };
 
-/** @param network on which Caddy reaches the containers; changed by tests */
+/** Creates the `drain` step. Tests change `network`, on which Caddy reaches the containers. */
 export const drainOn = (network: string) =>
   onNode({
     schema: z.object({
       kind: z.literal('drain'),
       project: z.string(),
       sites,
-      /** The kernel writes volumes out meanwhile: a snapshot after the stop would wait for it. */
+      /**
+       * Flush the volumes to disk meanwhile, or the snapshot after the stop would wait for that.
+       */
       flush: z.boolean().optional(),
-      /** For how long requests are held back, in ms; filled in, but not by version 0.1.0. */
+      /** How long requests have been held, in ms. Coordinators after version 0.1.0 fill it in. */
       aside: z.number().nonnegative().optional(),
     }),
     light: true,
-    // Without a hold requests go on coming, and to wait for their end would only take time.
+    // Without a hold, new requests keep arriving, and waiting would only waste time.
     fill: (action, { heldFor }) => (heldFor === undefined ? undefined : { ...action, aside: heldFor }),
     run: async (
       deps: InFlightDeps & HealthDeps & { store: Store },
       { project, flush, aside: heldFor = 0 },
       options,
     ) => {
-      const ended = new AbortController();
-      if (flush) flushMeanwhile(deps.store, options, ended.signal);
+      const finished = new AbortController();
+      if (flush) flushInBackground(deps.store, options, finished.signal);
       try {
-        await untilAnswered(deps, { project, network, heldFor }, options);
+        await waitForRequests(deps, { project, network, heldFor }, options);
       } finally {
-        ended.abort();
+        finished.abort();
       }
     },
     undo: async (deps, action, _result, options) => {
       try {
-        // The very containers ran before.
+        // These same containers were running before.
         await untilUp(deps, { ...action, isKnown: () => true, isUrgent: true }, options, network);
       } catch (thrown) {
         options.signal.throwIfAborted();
-        options.report(-1, asCoveyError(thrown).message); // those who wait must get an answer, whatever it is
+        // The held requests must be released even if the app is down.
+        options.report(-1, asCoveyError(thrown).message);
       }
     },
   });
 
 /**
- * Waits, no longer than its bound, until Caddy has nothing under way to the project. Requests are
- * held by then; who takes longer is cut off by the stop. Undo: waits until the release before
- * answers its `sites` again, so that those who wait do not come too early.
+ * Waits at most `cutover.drain` until Caddy has no requests in flight to the project. New requests
+ * are held by then, and the stop interrupts any that take longer.
+ *
+ * Undo: waits until the previous release responds on its `sites` again, so that the held requests
+ * do not arrive too early.
  */
 export const drain = drainOn(CLUSTER_NETWORK);
 
-/** Nobody waits for its end: the less is left when the stop comes the better. */
-function flushMeanwhile(
+/** Starts a flush without waiting for it. Even a partial flush leaves less to write at the stop. */
+function flushInBackground(
   store: Store,
   { signal, report }: Pick<ActionOptions, 'signal' | 'report'>,
-  ended: AbortSignal,
+  finished: AbortSignal,
 ): void {
-  const stopped = AbortSignal.any([signal, ended]);
+  const stopped = AbortSignal.any([signal, finished]);
   store.flush({ signal: stopped }).catch((thrown: unknown) => {
     if (!stopped.aborted) report(-1, asCoveyError(thrown).message);
   });
 }
 
 /**
- * Waits, no longer than `cutover.drain`, until Caddy has nothing under way to the containers, but
- * for streams: they would go on for hours, and open again by themselves. Caddy's configuration has
- * to be the one that asks for them.
+ * Waits at most `cutover.drain` until Caddy has no requests in flight to the containers. Streams
+ * are ignored, because they can last for hours and reconnect automatically. Caddy's current
+ * configuration must still route to the containers.
  */
-async function untilAnswered(
+async function waitForRequests(
   { engine, caddyRequests, cutover }: InFlightDeps,
   { project, network, heldFor }: { project: string; network: string; heldFor: number },
   options: Pick<ActionOptions, 'signal' | 'report'>,
 ): Promise<void> {
   const since = performance.now() - heldFor;
   let hosts: string[] | undefined;
-  const underWay = async (signal: AbortSignal) => {
+  const countInFlight = async (signal: AbortSignal) => {
     hosts ??= (await engine.containers({ project, signal })).flatMap((each) => namesOf(each, network));
     return requestsFor(hosts, await caddyRequests(signal));
   };
-  await untilNone(underWay, { within: cutover.drain, quiet: QUIET.held, since }, options);
+  await pollUntilZero(countInFlight, { within: cutover.drain, quiet: QUIET_MS.held, since }, options);
 }
 
 /**
- * The same where Caddy has another configuration by now, for the ids in `only`, or for all: until
- * it has no connection to them either. Those that it keeps it closes with the configuration before.
+ * Like `waitForRequests`, for use after Caddy has loaded another configuration. It also waits until
+ * Caddy has no connections to the containers: those in `only`, or all of them. Caddy closes its
+ * idle connections when it releases the previous configuration.
  */
 export async function untilQuiet(
   { engine, caddyContainer, proxiesIdle, caddyRequests, cutover }: InFlightDeps,
-  about: { project: string; network?: string; only?: readonly string[] },
+  target: { project: string; network?: string; only?: readonly string[] },
   options: Pick<ActionOptions, 'signal' | 'report'>,
 ): Promise<void> {
-  const { project, only, network = CLUSTER_NETWORK } = about;
-  const underWay = async (signal: AbortSignal): Promise<number> => {
+  const { project, only, network = CLUSTER_NETWORK } = target;
+  const countInFlight = async (signal: AbortSignal): Promise<number> => {
     const all = await engine.containers({ project, signal });
     const containers = all.filter(({ id }) => only?.includes(id) ?? true);
     const addresses = containers.flatMap(({ networks }) => networks[proxiedOn(networks, network)] ?? []);
-    // There is no file for IPv6 where the kernel has none.
+    // The IPv6 file is missing if the kernel has no IPv6.
     const argv = ['cat', '/proc/net/tcp', '/proc/net/tcp6'];
     const { stdout } = await engine.exec(caddyContainer, argv, { signal });
     const connections = connectionsTo(stdout, addresses);
     if (connections === 0) return 0;
-    const requests = await caddyRequests(signal).catch(() => []); // then it waits for streams as well
+    const requests = await caddyRequests(signal).catch(() => []); // On failure, wait for streams too.
     const hosts = containers.flatMap(({ id, name }) => [name, upstreamName(id)]);
     return withoutStreams(connections, requests, hosts);
   };
-  // The servers of the configuration before still send to the app what reaches them.
-  await untilNone(underWay, { within: cutover.drain, quiet: QUIET.closing, idle: proxiesIdle }, options);
+  // The servers of the previous configuration still forward the requests that reach them.
+  await pollUntilZero(
+    countInFlight,
+    { within: cutover.drain, quiet: QUIET_MS.closing, idle: proxiesIdle },
+    options,
+  );
 }
 
 /**
- * @param underWay what there is now
- * @param about how long it may take, and there has to be nothing, in milliseconds; `since`: nothing
- * new has come since then; `idle`: until this has resolved there may be more
+ * Polls until nothing is in flight, or until the timeout. Throws only if `signal` is aborted.
+ * @param timing.within the timeout, in milliseconds
+ * @param timing.quiet how long the count must stay at 0, in milliseconds
+ * @param timing.since the time since which no new request has arrived, if known
+ * @param timing.idle more requests may arrive until this has resolved
  */
-async function untilNone(
-  underWay: (signal: AbortSignal) => Promise<number>,
-  about: { within: number; quiet: number; since?: number; idle?: () => Promise<void> },
+async function pollUntilZero(
+  countInFlight: (signal: AbortSignal) => Promise<number>,
+  timing: { within: number; quiet: number; since?: number; idle?: () => Promise<void> },
   { signal, report }: Pick<ActionOptions, 'signal' | 'report'>,
 ): Promise<void> {
-  const { within, quiet, since, idle } = about;
+  const { within, quiet, since, idle } = timing;
   if (within === 0) return;
-  const bounded = AbortSignal.any([signal, AbortSignal.timeout(within)]);
-  let told = 0;
+  const withDeadline = AbortSignal.any([signal, AbortSignal.timeout(within)]);
+  let lastCount = 0;
   try {
     let isIdle = idle === undefined;
     idle?.().then(
       () => {
         isIdle = true;
       },
-      () => undefined, // then it waits until its time is over
+      () => undefined, // The loop then runs until its timeout.
     );
     let quietSince: number | undefined;
     for (;;) {
-      const looked = performance.now();
-      const isLast = isIdle;
-      const count = await underWay(bounded);
-      quietSince = count === 0 ? (quietSince ?? since ?? looked) : undefined;
-      if (isLast && quietSince !== undefined && looked - quietSince >= quiet) return;
-      if (count > 0 && count !== told) report(-1, `${count} in flight`);
-      told = count;
-      const left = quietSince === undefined || !isLast ? POLL : quietSince + quiet - performance.now();
-      await sleepOrThrow(Math.max(1, Math.min(POLL, left)), bounded);
+      const polledAt = performance.now();
+      const wasIdle = isIdle;
+      const count = await countInFlight(withDeadline);
+      quietSince = count === 0 ? (quietSince ?? since ?? polledAt) : undefined;
+      if (wasIdle && quietSince !== undefined && polledAt - quietSince >= quiet) return;
+      if (count > 0 && count !== lastCount) report(-1, `${count} in flight`);
+      lastCount = count;
+      const remainingMs =
+        quietSince === undefined || !wasIdle ? POLL_INTERVAL_MS : quietSince + quiet - performance.now();
+      await sleepOrThrow(Math.max(1, Math.min(POLL_INTERVAL_MS, remainingMs)), withDeadline);
     }
   } catch (thrown) {
     signal.throwIfAborted();
-    // The time is over, or nobody can look: what is stopped next has to be stopped all the same.
-    if (!bounded.aborted) report(-1, asCoveyError(thrown).message);
-    else if (told > 0) report(-1, `timed out with ${told} still in flight`);
+    // The wait timed out, or counting failed. The containers must be stopped in either case.
+    if (!withDeadline.aborted) report(-1, asCoveyError(thrown).message);
+    else if (lastCount > 0) report(-1, `timed out with ${lastCount} still in flight`);
   }
 }
 
-/**
- * All by which Docker's DNS knows a container on that network, or on its tenant's, and its address.
- */
-export function namesOf({ id, name, service, networks, aliases }: Named, common: string): string[] {
-  const network = proxiedOn(networks, common);
+/** Returns a container's DNS names and its address on the common network or on its tenant's. */
+export function namesOf(
+  { id, name, service, networks, aliases }: NamedContainer,
+  commonNetwork: string,
+): string[] {
+  const network = proxiedOn(networks, commonNetwork);
   const address = networks[network];
   return [name, upstreamName(id), service, ...(aliases[network] ?? []), ...(address ? [address] : [])];
 }
 
-type Named = Pick<Container, 'id' | 'name' | 'service' | 'networks' | 'aliases'>;
+type NamedContainer = Pick<Container, 'id' | 'name' | 'service' | 'networks' | 'aliases'>;
 
-/** How many requests Caddy has under way to these hosts, as it tells itself, without streams. */
+/** Returns the number of requests in flight to these hosts according to Caddy, without streams. */
 export function requestsFor(hosts: readonly string[], requests: readonly Requests[]): number {
-  const { asked, streams, both } = countsOf(hosts, requests);
-  return Math.max(asked, both - streams);
+  const { plain, streams, both } = countsOf(hosts, requests);
+  return Math.max(plain, both - streams);
 }
 
 /**
- * How much of what leads to containers has to come to its end, without streams. Two counts have to
- * agree, of which each sees what the other one may not: connections of the kernel's, of which each
- * stream has one, and requests as Caddy counts them. Where they do not, it is the higher one.
- * @param connections to the containers
- * @param hosts by which Caddy may ask for them
+ * Returns how many connections or requests still have to finish, without streams.
+ *
+ * It uses the higher of two counts, because each can miss something: the kernel's connections minus
+ * one per stream, and the requests that Caddy reports.
+ * @param connections the number of connections to the containers
+ * @param hosts the names by which Caddy may address the containers
  */
 export function withoutStreams(
   connections: number,
   requests: readonly Requests[],
   hosts: readonly string[],
 ): number {
-  const { asked, streams } = countsOf(hosts, requests);
-  return Math.max(asked, connections - streams);
+  const { plain, streams } = countsOf(hosts, requests);
+  return Math.max(plain, connections - streams);
 }
 
 function countsOf(hosts: readonly string[], requests: readonly Requests[]) {
   const names = new Set(hosts.map((host) => host.toLowerCase()));
   const own = requests.filter(({ host }) => host === undefined || names.has(host));
-  const sum = (of: Requests['kind']) =>
-    own.filter(({ kind }) => kind === of).reduce((total, { count }) => total + count, 0);
-  return { asked: sum('requests'), streams: sum('streams'), both: sum('both') };
+  const sum = (counted: Requests['kind']) =>
+    own.filter(({ kind }) => kind === counted).reduce((total, { count }) => total + count, 0);
+  return { plain: sum('requests'), streams: sum('streams'), both: sum('both') };
 }

@@ -33,49 +33,49 @@ const schema = z.object({
   kind: z.literal('fetch'),
   repo: z.string(),
   branch: z.string(),
-  /** Empty: what the branch points to, which only git knows. */
+  /** Empty means the branch's current commit, which is looked up in the repository. */
   commit: z.string(),
-  /** The node whose folder of the same name is taken; empty: git. */
+  /** The node to copy the release from. Empty means that it is fetched from the repository. */
   from: z.string(),
-  /** Name of the folder that is taken there, where it is another one. */
+  /** The name of the release's directory on that node, if it differs from the name here. */
   release: z.string().optional(),
-  /** A release of a commit, and nodes that may have it: git is asked only if none does. */
+  /** An earlier release of a commit and the nodes that may have it. They are tried before git. */
   ran: z.object({ commit: z.string(), release: z.string(), nodes: z.array(z.string()) }).optional(),
-  /** Of a tenant's app: what it may be made of, but for commits that have run. */
+  /** For a tenant's app: the allowed repositories, and the commits that have run and are exempt. */
   bounds: z.object({ repositories: z.array(z.string()), ran: z.array(z.string()) }).optional(),
-  /** Of a try-out: each host of the app that it is a copy of -> its own. */
+  /** For a preview: each host of the original app -> the preview's host. */
   hosts: z.record(z.string(), z.string()).optional(),
 });
 
-type Fetch = z.output<typeof schema>;
+type FetchAction = z.output<typeof schema>;
 
 export const fetchResult = z.object({
   commit: z.string(),
-  /** The node whose release it is; not there: it was made anew, from git. */
+  /** The node from which the release in `ran` was copied. Absent if that release was not used. */
   takenFrom: z.string().optional(),
-  /** It has kept to `bounds`, which a peer of an older version does not know. */
+  /** The node has enforced `bounds`. Older peers ignore that field. */
   isBounded: z.boolean().optional(),
 });
 
-type Fetched = z.output<typeof fetchResult>;
+type FetchResult = z.output<typeof fetchResult>;
 
 /**
- * Puts a commit into its folder, from a node or git. Undo: removes it, but what the release has
- * written there. Result: `fetchResult`.
+ * Fetches a commit into a release directory, from another node or from the repository. Undo:
+ * removes the directory, but saves the files that the release wrote there. Result: `fetchResult`.
  */
 export const fetch = onNode({
   schema,
   beforePlan: true,
-  run: async (deps: FetchDeps, action, options): Promise<Fetched> => {
-    const found = await obtained(deps, action, options);
+  run: async (deps: FetchDeps, action, options): Promise<FetchResult> => {
+    const fetched = await fetchRelease(deps, action, options);
     if (action.hosts) await markTrial(action.folder, action.hosts);
-    return { ...found, ...(action.bounds && { isBounded: true }) };
+    return { ...fetched, ...(action.bounds && { isBounded: true }) };
   },
 
   undo: async ({ deployRoot }, { folder }, _result, { signal }) => {
-    const left = await removeGivenUp(deployRoot, folder, signal);
-    if (left === undefined) return [];
-    const { place, mounted } = left;
+    const leftovers = await removeGivenUp(deployRoot, folder, signal);
+    if (leftovers === undefined) return [];
+    const { place, mounted } = leftovers;
     return [
       mounted === undefined
         ? `saved the files that the release wrote to its directory in ${place}`
@@ -84,62 +84,75 @@ export const fetch = onNode({
   },
 });
 
-async function obtained(deps: FetchDeps, action: Fetch, options: ActionOptions): Promise<Fetched> {
-  // Whoever gives it has kept to the bounds.
-  if (action.from !== '') return take(deps, action, options);
+async function fetchRelease(
+  deps: FetchDeps,
+  action: FetchAction,
+  options: ActionOptions,
+): Promise<FetchResult> {
+  // The source node has already enforced `bounds`.
+  if (action.from !== '') return copyFromNode(deps, action, options);
   const { repo, branch, folder, bounds } = action;
   const { signal, report } = options;
   const commit = action.commit || (await deps.git.resolve(repo, branch, { signal }));
-  const taken = await takeRan(deps, { ...action, commit }, options);
-  if (taken) return taken;
-  const isBound = bounds !== undefined && !bounds.ran.includes(commit);
-  const allows = isBound ? (url: string) => isRepositoryAllowed(url, bounds.repositories) : undefined;
-  const wasThere = await isAt(deps.git, folder, commit);
+  const copied = await copyEarlierRelease(deps, { ...action, commit }, options);
+  if (copied) return copied;
+  const isRestricted = bounds !== undefined && !bounds.ran.includes(commit);
+  const allows = isRestricted ? (url: string) => isRepositoryAllowed(url, bounds.repositories) : undefined;
+  const wasCheckedOut = await isCheckedOutAt(deps.git, folder, commit);
   await deps.git.checkout(repo, branch, commit, folder, { signal, onLine: percents(report), allows });
-  // What was there may run. In what is new such a file is the repository's, and no seal.
-  if (!wasThere || !(await isSealed(folder))) await dropOwnLines(folder);
+  // An existing pinned release may be running. In a new checkout, a pinned file can only come from
+  // the repository, and must not be trusted.
+  if (!wasCheckedOut || !(await isSealed(folder))) await dropOwnLines(folder);
   return { commit };
 }
 
-/** From the first node that has a release of the commit; undefined: none has. */
-async function takeRan(deps: FetchDeps, action: Fetch, options: ActionOptions): Promise<Fetched | undefined> {
+/** Copies the commit's release from the first node that has it. Returns undefined if none does. */
+async function copyEarlierRelease(
+  deps: FetchDeps,
+  action: FetchAction,
+  options: ActionOptions,
+): Promise<FetchResult | undefined> {
   const { ran, commit } = action;
   if (ran?.commit !== commit) return undefined;
   for (const from of ran.nodes) {
     try {
-      return { ...(await take(deps, { ...action, from, release: ran.release }, options)), takenFrom: from };
+      return {
+        ...(await copyFromNode(deps, { ...action, from, release: ran.release }, options)),
+        takenFrom: from,
+      };
     } catch (thrown) {
       options.signal.throwIfAborted();
-      options.report(-1, `cannot copy the release from ${from}: ${asCoveyError(thrown).message}`); // git has it, most likely
+      // The repository probably still has the commit.
+      options.report(-1, `cannot copy the release from ${from}: ${asCoveyError(thrown).message}`);
     }
   }
   return undefined;
 }
 
 /**
- * What git keeps of another node's release, and the folder made anew of that: what ran there may
- * have written into its own. Git holds all that comes against the commit.
+ * Copies the git data of another node's release and recreates the directory from it, because the
+ * app may have written to the original. git verifies the received data against the commit.
  */
-async function take(
+async function copyFromNode(
   { git, takeRelease }: FetchDeps,
-  { branch, commit, folder, from, release = basename(folder) }: Fetch,
+  { branch, commit, folder, from, release = basename(folder) }: FetchAction,
   options: ActionOptions,
-): Promise<Fetched> {
+): Promise<FetchResult> {
   if (commit === '')
     throw new CoveyError('invalid', `Cannot copy a release from ${from}: no commit was specified.`);
-  if (await isAt(git, folder, commit)) return { commit };
+  if (await isCheckedOutAt(git, folder, commit)) return { commit };
   await placeDeployment(folder, async (staging) => {
-    const own = join(staging, '.git');
-    for (const each of [staging, own]) {
+    const gitDir = join(staging, '.git');
+    for (const each of [staging, gitDir]) {
       await mkdir(each);
-      await chmod(each, 0o755); // whatever is usual here: the folder is the same on every node
+      await chmod(each, 0o755); // Override the umask, so that the directory is the same on every node.
     }
-    const given = join(own, 'given');
-    await takeRelease(from, { app: options.mandate.app, folder: release }, given, options);
-    // A peer of version 0.1.0 gives all of the folder.
-    const whole = join(given, '.git');
-    const kept = (await exists(whole)) ? whole : given;
-    await git.restore(kept, { branch, commit }, staging, { signal: options.signal }).catch((thrown) => {
+    const received = join(gitDir, 'given');
+    await takeRelease(from, { app: options.mandate.app, folder: release }, received, options);
+    // A peer of version 0.1.0 sends the complete directory.
+    const nestedGitDir = join(received, '.git');
+    const gitData = (await exists(nestedGitDir)) ? nestedGitDir : received;
+    await git.restore(gitData, { branch, commit }, staging, { signal: options.signal }).catch((thrown) => {
       const cause = asCoveyError(thrown);
       if (cause.code !== 'not-found') throw cause;
       throw new CoveyError(
@@ -150,13 +163,13 @@ async function take(
         },
       );
     });
-    await rm(given, { recursive: true });
+    await rm(received, { recursive: true });
     await dropOwnLines(staging);
   });
   return { commit };
 }
 
-async function isAt(git: Git, folder: string, commit: string): Promise<boolean> {
+async function isCheckedOutAt(git: Git, folder: string, commit: string): Promise<boolean> {
   try {
     return (await git.commitOf(folder)) === commit;
   } catch (thrown) {

@@ -12,16 +12,19 @@ export interface VolumeDeps {
   store: Store;
 }
 
-/** What people have to know of an undo, to be read behind the name of its node. */
+/** Returns the remarks for the user in an undo's result. Each is printed after the node's name. */
 export const remarksOf = (result: unknown): string[] => z.array(z.string()).safeParse(result).data ?? [];
 
-/** A container would go on writing to the volume that is replaced. Errors: `refused`. */
+/**
+ * Checks that no running container uses the volumes, because it would keep writing to the data that
+ * is replaced. Errors: `refused`.
+ */
 export async function assertUnused(
   deps: VolumeDeps,
   volumes: readonly string[],
   signal: AbortSignal,
 ): Promise<void> {
-  for (const { volume, users } of await usersOf(deps, volumes, signal)) {
+  for (const { volume, users } of await findVolumeUsers(deps, volumes, signal)) {
     const message = `Volume ${volume} is still in use by ${namesOf(users)}, which covey does not stop with the app.`;
     const hint = `Run \`docker stop ${namesOf(users, ' ')}\`, then run the command again.`;
     throw new CoveyError('refused', message, { hint });
@@ -29,21 +32,22 @@ export async function assertUnused(
 }
 
 /**
- * The same before an undo, which is tried again until they have ended. Who only reads loses nothing
- * by it, and is what it resolves with, for `remarksOf`. Errors: `refused`.
+ * Like `assertVolumesUnused`, for an undo, which is retried until the containers have stopped. A
+ * read-only container loses nothing, so it only gets a remark for `undoRemarksOf`, unless
+ * `readersToo` is set. Errors: `refused`.
  */
-async function awaitUsers(
+async function checkUsersBeforeUndo(
   deps: VolumeDeps,
   volumes: readonly string[],
   { signal, readersToo }: { signal: AbortSignal; readersToo: boolean },
 ): Promise<string[]> {
-  const used = await usersOf(deps, volumes, signal);
+  const used = await findVolumeUsers(deps, volumes, signal);
   for (const { volume, users } of used) {
-    const awaited = readersToo ? users : users.filter((user) => !onlyReads(deps, volume, user));
-    if (awaited.length === 0) continue;
+    const blocking = readersToo ? users : users.filter((user) => !onlyReads(deps, volume, user));
+    if (blocking.length === 0) continue;
     throw new CoveyError(
       'refused',
-      `Volume ${volume} is in use outside the app, by ${namesOf(awaited)}. To let the undo continue, run \`docker stop ${namesOf(awaited, ' ')}\`.`,
+      `Volume ${volume} is in use outside the app, by ${namesOf(blocking)}. To let the undo continue, run \`docker stop ${namesOf(blocking, ' ')}\`.`,
     );
   }
   return used.map(
@@ -53,9 +57,9 @@ async function awaitUsers(
 }
 
 /**
- * Puts snapshots back in the place of volumes. What these have got since is kept. Errors: `refused`
- * while others write to one.
- * @param app where this node is its master, of whose snapshots `covey restore` takes one
+ * Reverts volumes to snapshots, after saving the data written since. Returns remarks for the user.
+ * Errors: `refused` while another container writes to one of the volumes.
+ * @param app the app, if this node is its master, so that `covey restore` can use the saved data
  */
 export async function putBack(
   deps: VolumeDeps,
@@ -63,53 +67,57 @@ export async function putBack(
   { signal, app }: { signal: AbortSignal; app?: string },
 ): Promise<string[]> {
   const volumes = snapshots.map(([volume]) => volume);
-  const remarks = await awaitUsers(deps, volumes, { signal, readersToo: false });
+  const remarks = await checkUsersBeforeUndo(deps, volumes, { signal, readersToo: false });
   for (const [volume, snapshot] of snapshots) {
-    const kept = await keepOnlyCopy(deps.store, volume, UNDONE, { signal });
+    const saved = await keepOnlyCopy(deps.store, volume, UNDONE, { signal });
     await deps.store.restore(volume, snapshot, { keep: false, signal });
-    if (kept === null) continue;
+    if (saved === null) continue;
     remarks.push(
       app === undefined
-        ? keptAs(volume, kept)
-        : `saved volume ${volume} before the undo. To get that data back, run \`covey restore ${app} --snapshot ${kept}\``,
+        ? savedRemark(volume, saved)
+        : `saved volume ${volume} before the undo. To get that data back, run \`covey restore ${app} --snapshot ${saved}\``,
     );
   }
   return remarks;
 }
 
 /**
- * Removes volumes that were not there before what is undone. What they have got is kept. Errors:
- * `refused` while others have one mounted.
- * @param known those that Docker has to forget too, once no container has them any more
+ * Removes the volumes that the undone step added, after saving their data. Returns remarks for the
+ * user. Errors: `refused` while another container has one of them mounted.
+ * @param dockerVolumes volumes to remove from Docker too, which no container may still reference
  */
 export async function removeAdded(
   deps: VolumeDeps,
   volumes: readonly string[],
-  known: readonly string[],
+  dockerVolumes: readonly string[],
   signal: AbortSignal,
 ): Promise<string[]> {
   const { engine, store } = deps;
-  const remarks = await awaitUsers(deps, volumes, { signal, readersToo: true });
+  const remarks = await checkUsersBeforeUndo(deps, volumes, { signal, readersToo: true });
   for (const volume of volumes) {
-    const kept = await keepOnlyCopy(store, volume, UNDONE, { signal });
-    if (kept !== null) remarks.push(keptAs(volume, kept));
-    if (known.includes(volume)) await removeKept(volume, () => engine.removeVolume(volume, { signal }));
+    const saved = await keepOnlyCopy(store, volume, UNDONE, { signal });
+    if (saved !== null) remarks.push(savedRemark(volume, saved));
+    if (dockerVolumes.includes(volume))
+      await removeKept(volume, () => engine.removeVolume(volume, { signal }));
     await store.remove(volume, { signal });
   }
   return remarks;
 }
 
-const keptAs = (volume: string, snapshot: string) =>
+const savedRemark = (volume: string, snapshot: string) =>
   `saved volume ${volume} before the undo, as snapshot ${snapshot}. See docs/guides/volumes.md`;
 
-/** Volume -> the running containers that may write to it: an undo waits for those of others. */
+/**
+ * Returns the running containers that can write to each volume. An undo waits for those that do not
+ * belong to the app.
+ */
 export async function writersOf(
   deps: VolumeDeps,
   volumes: readonly string[],
   signal: AbortSignal,
 ): Promise<Map<string, Container[]>> {
   const stored = await deps.store.list();
-  const used = await usersOf(
+  const used = await findVolumeUsers(
     deps,
     volumes.filter((volume) => stored.includes(volume)),
     signal,
@@ -119,8 +127,8 @@ export async function writersOf(
   );
 }
 
-/** The containers that run with the volumes, by Docker's name of it or by its path. */
-async function usersOf(
+/** Returns the running containers that mount each volume, by its Docker name or by its path. */
+async function findVolumeUsers(
   { engine, store }: VolumeDeps,
   volumes: readonly string[],
   signal: AbortSignal,
@@ -130,11 +138,14 @@ async function usersOf(
   const found: { volume: string; users: Container[] }[] = [];
   let all: readonly Container[] | undefined;
   for (const volume of volumes) {
-    const users = new Map((await engine.containers({ volume, signal })).map((one) => [one.name, one]));
-    // What is about to get its data has no path that anybody could know.
+    const users = new Map(
+      (await engine.containers({ volume, signal })).map((container) => [container.name, container]),
+    );
+    // A provisional volume is still waiting for its data, so no container can know its path.
     if (!provisional.includes(volume) && (await store.exists(volume))) {
       all ??= await engine.containers({ signal });
-      for (const one of all) if (mountsIn(store.volumePath(volume), one).length > 0) users.set(one.name, one);
+      for (const container of all)
+        if (mountsIn(store.volumePath(volume), container).length > 0) users.set(container.name, container);
     }
     const running = [...users.values()].filter(({ state }) => !['created', 'exited', 'dead'].includes(state));
     if (running.length > 0) found.push({ volume, users: running });
@@ -142,13 +153,13 @@ async function usersOf(
   return found;
 }
 
-const mountsIn = (folder: string, { mounts }: Container) =>
-  mounts.filter(({ source }) => source === folder || source.startsWith(`${folder}/`));
+const mountsIn = (directory: string, { mounts }: Container) =>
+  mounts.filter(({ source }) => source === directory || source.startsWith(`${directory}/`));
 
 function onlyReads({ store }: Pick<VolumeDeps, 'store'>, volume: string, container: Container): boolean {
   const mounts = mountsIn(store.volumePath(volume), container);
   return mounts.length > 0 && mounts.every(({ writable }) => !writable);
 }
 
-const namesOf = (containers: readonly Container[], between = ', ') =>
-  containers.map(({ name }) => name).join(between);
+const namesOf = (containers: readonly Container[], separator = ', ') =>
+  containers.map(({ name }) => name).join(separator);

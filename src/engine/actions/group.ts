@@ -1,12 +1,12 @@
 import type { ActionSchema, NodeKind } from './kind.ts';
 
-/** Kinds of steps, together with the dependencies that they run with on this node. */
+/** Step kinds, together with the dependencies that they run with on this node. */
 export interface BoundSteps {
   kinds: readonly object[];
   deps: unknown;
 }
 
-/** Kinds of steps that get their dependencies from the same place. */
+/** Step kinds that are bound to the same dependencies. */
 interface StepGroup<Kinds extends readonly AnyNodeKind[]> {
   kinds: Kinds;
   bind: (deps: DepsOf<Kinds>) => BoundSteps;

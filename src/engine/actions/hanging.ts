@@ -3,73 +3,81 @@ import type { Used } from '../../docker/controls.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { sleepOrThrow } from '../../lib/sleep.ts';
 
-/** To end the new release and have the one before answer again takes so long, in milliseconds. */
-const UNDO = 12_000;
+/** The time needed to stop the new release and get the previous one responding again. */
+const UNDO_DURATION_MS = 12_000;
 
-/** So long a release has done nothing when it is said to hang, in milliseconds. */
-const IDLE = 5_000;
+/** A release must be idle for this long before it is considered to hang. */
+const IDLE_MS = 5_000;
 
-/** From one look to the next, in milliseconds. */
-const POLL = 500;
-
-/** Less of a processor's time is nothing: servers that nobody asks wake up now and then. */
-const NOTHING = 0.02;
-
-/** The same for disks, in bytes a second: logs are written. Who waits for a slow disk works. */
-const A_LITTLE = 50_000;
+const POLL_INTERVAL_MS = 500;
 
 /**
- * How long a release may hang while requests wait for it, so that the one before can still answer
- * those; in milliseconds. Undefined: none wait, or it would come too late.
- * @param hold how long a request waits at most
- * @param waited how long the first one has waited
+ * The share of one CPU that is still treated as idle, because idle servers wake up occasionally.
  */
-export function patienceOf(hold: number, waited: number | undefined): number | undefined {
-  if (waited === undefined) return undefined;
-  const left = hold - waited - UNDO;
-  // Where a little is lacking, those who came a moment later are answered all the same.
-  return left >= 0 ? Math.max(left, IDLE) : undefined;
+const MAX_IDLE_CPU_SHARE = 0.02;
+
+/**
+ * The disk traffic that is still treated as idle. It allows for logging, and is low enough that a
+ * release that waits for a slow disk is treated as busy.
+ */
+const MAX_IDLE_BYTES_PER_SECOND = 50_000;
+
+/**
+ * Returns how many milliseconds a release may hang, so that the previous release can still serve
+ * the held requests. Returns undefined if no requests are held, or if an undo would be too late.
+ * @param holdMs the maximum time for which a request is held
+ * @param waitedMs the time for which the first request has been held
+ */
+export function patienceOf(holdMs: number, waitedMs: number | undefined): number | undefined {
+  if (waitedMs === undefined) return undefined;
+  const remainingMs = holdMs - waitedMs - UNDO_DURATION_MS;
+  // If `IDLE_MS` is too late for the first requests, the later ones are still served.
+  return remainingMs >= 0 ? Math.max(remainingMs, IDLE_MS) : undefined;
 }
 
 /**
- * Resolves when a release hangs: `patience` is over, and it has made use of neither a processor nor
- * a disk for a while, so that it neither starts nor brings its data up to date. Never for one of
- * which a healthcheck says how far it is, nor where Docker cannot measure.
- * @param about `isSilent`: whether there is a container that does not answer what a site would ask
- * it
- * @param pace of looking; changed by tests
+ * Resolves when a release hangs: the timeout has passed, and it has used neither CPU nor disk for a
+ * while, so it is not starting or migrating its data. Never resolves while a healthcheck is
+ * starting or failing, or if Docker cannot measure the usage.
+ * @param options.patience the timeout, in milliseconds
+ * @param options.isSilent returns whether a container fails to respond on the port of a site
+ * @param idle like `poll`, a duration in milliseconds that tests shorten
  */
 export async function untilHanging(
   engine: Pick<Engine, 'containers' | 'usage'>,
-  about: { project: string; except: readonly string[]; patience: number; isSilent: () => boolean },
+  options: { project: string; except: readonly string[]; patience: number; isSilent: () => boolean },
   signal: AbortSignal,
-  { idle, poll } = { idle: IDLE, poll: POLL },
+  { idle, poll } = { idle: IDLE_MS, poll: POLL_INTERVAL_MS },
 ): Promise<void> {
-  const begun = performance.now();
+  const startedAt = performance.now();
   let samples: Sample[] = [];
   for (;;) {
-    const now = await measure(engine, about, signal).catch(() => undefined); // the gate itself asks Docker, and tells
-    samples = now === undefined ? [] : [...samples.filter(({ of }) => of === now.of), now];
-    // The last one that is old enough is what it is compared with.
-    const before = samples.findLast(({ at }) => now !== undefined && now.at - at >= idle);
-    if (now !== undefined && before !== undefined) {
-      const span = now.at - before.at;
+    // The `health` step also queries Docker, and reports any error.
+    const sample = await measure(engine, options, signal).catch(() => undefined);
+    samples = sample === undefined ? [] : [...samples.filter(({ of }) => of === sample.of), sample];
+    // Compare with the newest sample that is old enough.
+    const baseline = samples.findLast(({ at }) => sample !== undefined && sample.at - at >= idle);
+    if (sample !== undefined && baseline !== undefined) {
+      const span = sample.at - baseline.at;
       const isIdle =
-        now.cpu - before.cpu <= NOTHING * span && now.moved - before.moved <= (A_LITTLE * span) / 1000;
-      if (isIdle && about.isSilent() && now.at - begun >= about.patience) return;
-      samples = samples.slice(samples.indexOf(before));
+        sample.cpu - baseline.cpu <= MAX_IDLE_CPU_SHARE * span &&
+        sample.moved - baseline.moved <= (MAX_IDLE_BYTES_PER_SECOND * span) / 1000;
+      if (isIdle && options.isSilent() && sample.at - startedAt >= options.patience) return;
+      samples = samples.slice(samples.indexOf(baseline));
     }
     await sleepOrThrow(poll, signal);
   }
 }
 
-/** Of which containers, when, in milliseconds, and what they had used by then. */
+/** The total usage of a set of containers at the time `at`, in milliseconds. */
 interface Sample extends Omit<Used, 'memory'> {
   of: string;
   at: number;
 }
 
-/** Undefined where nobody can say, or somebody else does. */
+/**
+ * Returns undefined if the usage is unknown, a container is not running, or a healthcheck decides.
+ */
 async function measure(
   engine: Pick<Engine, 'containers' | 'usage'>,
   { project, except }: { project: string; except: readonly string[] },
@@ -77,15 +85,15 @@ async function measure(
 ): Promise<Sample | undefined> {
   const found = await engine.containers({ project, signal });
   const containers = found.filter((each) => !except.includes(each.id) && !isDone(each));
-  const isKnown = ({ state, health }: Container) =>
+  const isMeasurable = ({ state, health }: Container) =>
     state === 'running' && health !== 'starting' && health !== 'unhealthy';
-  if (!containers.every(isKnown)) return undefined;
+  if (!containers.every(isMeasurable)) return undefined;
   const at = performance.now();
-  const all = await Promise.all(containers.map(({ id }) => engine.usage(id, { signal })));
-  const known = all.filter((each) => each !== undefined);
-  if (known.length < all.length) return undefined;
-  const sum = (key: 'cpu' | 'moved') => known.reduce((total, each) => total + each[key], 0);
-  // Docker counts anew when it has started one again.
+  const usages = await Promise.all(containers.map(({ id }) => engine.usage(id, { signal })));
+  const measured = usages.filter((each) => each !== undefined);
+  if (measured.length < usages.length) return undefined;
+  const sum = (key: 'cpu' | 'moved') => measured.reduce((total, each) => total + each[key], 0);
+  // Docker resets a container's counters when it restarts the container.
   return {
     of: containers.map(({ id, restarts }) => `${id} ${restarts}`).join(),
     at,

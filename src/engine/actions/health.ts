@@ -15,7 +15,7 @@ import { patienceOf, untilHanging } from './hanging.ts';
 import { deployment, onNode } from './kind.ts';
 import { firstName } from './names.ts';
 
-/** In milliseconds. */
+/** The durations for readiness checks, in milliseconds. */
 export interface HealthTimes {
   /** How long containers may take to become healthy. */
   timeout: number;
@@ -23,7 +23,7 @@ export interface HealthTimes {
   steady: number;
 }
 
-/** In milliseconds. 0 disables the wait. */
+/** The durations for a cutover, in milliseconds. 0 disables the wait. */
 export interface CutoverTimes {
   /** How long new requests are held while an app is stopped. */
   hold: number;
@@ -36,101 +36,112 @@ export interface HealthDeps {
   health: HealthTimes;
 }
 
-/** Polls Docker this often, in milliseconds. */
-const POLL = 100;
+/** The interval for polling Docker. */
+const POLL_INTERVAL_MS = 100;
 
-/** A service may end some times until another one that it needs is there. */
-const PATIENCE = 5;
+/** A service may exit a few times until a service that it needs is up. */
+const MAX_RESTARTS = 5;
 
-/** What ends at once has ended by then, in milliseconds. */
-const AT_ONCE = 300;
+/** The shorter wait for a container that has run before. An immediate crash happens within it. */
+const KNOWN_STEADY_MS = 300;
 
-/** Where the app's sites send requests. */
+/** The containers and ports to which the app's sites send requests. */
 export const sites = z.array(upstreamSchema);
 
-/** Service -> id of the image with which it is known to run; null: with whichever it has now. */
-const known = z.record(z.string(), z.string().nullable());
-export type Known = z.output<typeof known>;
+/** Service -> the ID of the image with which it is known to run. Null matches any image. */
+const knownImagesSchema = z.record(z.string(), z.string().nullable());
+export type Known = z.output<typeof knownImagesSchema>;
 
-/** `service:/path` of what the containers write to in volumes without a name. */
+/** `unnamed` lists the containers' writable anonymous volumes, as `service:/path`. */
 export const healthResult = z.object({ unnamed: z.array(z.string()) });
 
 /**
- * Waits until containers are healthy, and those without a healthcheck answer their `sites`. One
- * that hangs while requests wait is given up in time for them. Result: `healthResult`.
+ * Waits until the containers are healthy, and those without a healthcheck respond on their `sites`.
+ * If the release hangs while requests are held, the step fails early enough for the previous
+ * release to serve them. Result: `healthResult`.
  */
 export const health = onNode({
   schema: z.object({
     kind: z.literal('health'),
     ...deployment,
     sites,
-    /** Ids of containers that do not count. */
+    /** The IDs of containers to ignore. */
     except: z.array(z.string()).optional(),
-    /** Those without a healthcheck need not run for as long as others. */
-    known: known.optional(),
-    /** Where requests wait: for how long, in milliseconds. Filled in by the coordinator. */
+    /** Services that have run before. Without a healthcheck, they get a shorter wait. */
+    known: knownImagesSchema.optional(),
+    /** How long requests have been held, in milliseconds. The coordinator fills it in. */
     waited: z.number().nonnegative().optional(),
   }),
   light: true,
   fill: (action, { waited }) => (waited === undefined ? action : { ...action, waited }),
-  run: async (deps: HealthDeps & { cutover: CutoverTimes }, { waited, known = {}, ...action }, options) => {
+  run: async (
+    deps: HealthDeps & { cutover: CutoverTimes },
+    { waited, known: knownImages = {}, ...action },
+    options,
+  ) => {
     const { hold } = deps.cutover;
-    const patience = patienceOf(hold, waited);
+    const hangTimeoutMs = patienceOf(hold, waited);
     const holdEnds = waited === undefined ? undefined : performance.now() + hold - waited;
     const isKnown = ({ service, imageId }: Container) =>
-      known[service] === null || known[service] === imageId;
-    const up = await untilUp(deps, { ...action, isKnown, patience, holdEnds }, options);
+      knownImages[service] === null || knownImages[service] === imageId;
+    const up = await untilUp(deps, { ...action, isKnown, patience: hangTimeoutMs, holdEnds }, options);
     return { unnamed: unnamedVolumes(up) };
   },
   undo: null,
 });
 
 /**
- * Waits until all containers of a project are up: healthy where they say so, answering where a site
- * sends requests there, else running without a restart, for a moment where they are known to run.
- * As long as `health.timeout`, or as a healthcheck itself allows. Gives all that there are, but for
- * those that others replace.
- * @param network on which Caddy reaches them; changed by tests
- * @throws CoveyError `failed` where one has ended, is not up in time, or hangs while requests wait
+ * Waits until all containers of a project are up. A container is up if its healthcheck passes.
+ * Without a healthcheck, it must respond if a site sends requests to it, and otherwise keep running
+ * for `health.steady`, or briefly if it has run before. The timeout is `health.timeout`, or longer
+ * if a healthcheck allows more.
+ *
+ * Returns the project's containers, without those that are being replaced.
+ * @param network the network on which Caddy reaches the containers; tests change it
+ * @throws CoveyError `failed` if a container exits, times out, or hangs while requests are held
  */
 export async function untilUp(
   { engine, health: { timeout, steady } }: HealthDeps,
-  awaited: Awaited,
+  target: ReadinessTarget,
   { signal, report }: Pick<ActionOptions, 'signal' | 'report'>,
   network = CLUSTER_NETWORK,
 ): Promise<Container[]> {
-  const { project, sites, except = [], isKnown, patience, isUrgent = false } = awaited;
-  const { holdEnds = Number.POSITIVE_INFINITY } = awaited;
-  const begun = performance.now();
-  using bounds = newBounds(timeout);
-  const { late } = bounds;
-  const hangs = new AbortController();
-  const ended = new AbortController();
-  const bound = AbortSignal.any([late, hangs.signal]);
-  const asking = AbortSignal.any([signal, bound]);
-  const silent = new Set<string>();
-  if (patience !== undefined) {
-    const about = { project, except, patience, isSilent: () => silent.size > 0 };
-    untilHanging(engine, about, AbortSignal.any([signal, ended.signal])).then(
-      () => hangs.abort(),
-      () => undefined, // it ends with the gate
+  const { project, sites, except = [], isKnown, patience: hangTimeoutMs, isUrgent = false } = target;
+  const { holdEnds = Number.POSITIVE_INFINITY } = target;
+  const waitStartedAt = performance.now();
+  using deadline = createDeadline(timeout);
+  const { late: timedOut } = deadline;
+  const hanging = new AbortController();
+  const finished = new AbortController();
+  const expired = AbortSignal.any([timedOut, hanging.signal]);
+  const probeSignal = AbortSignal.any([signal, expired]);
+  const unresponsive = new Set<string>();
+  if (hangTimeoutMs !== undefined) {
+    const options = { project, except, patience: hangTimeoutMs, isSilent: () => unresponsive.size > 0 };
+    untilHanging(engine, options, AbortSignal.any([signal, finished.signal])).then(
+      () => hanging.abort(),
+      () => undefined, // The watch is aborted when this function returns.
     );
   }
-  let told = '';
+  let lastMessage = '';
   try {
     for (;;) {
       signal.throwIfAborted();
-      // How a task ends that somebody runs by hand says nothing of the release.
+      // The outcome of a one-off container (`docker compose run`) is irrelevant to the release.
       const all = (await engine.containers({ project, signal })).filter(({ oneOff }) => !oneOff);
       const containers = all.filter(({ id }) => !except.includes(id));
-      if (!isUrgent) bounds.extend(containers);
+      if (!isUrgent) deadline.extend(containers);
       const broken = containers.find((each) => isBroken(each, sites));
-      if (broken) throw await broke(engine, broken, { isAsked: sitesOf(broken, sites).length > 0, signal });
+      if (broken)
+        throw await containerFailedError(engine, broken, {
+          isAsked: sitesOf(broken, sites).length > 0,
+          signal,
+        });
       const steadyOf = (container: Container) =>
-        isKnown?.(container) && container.restarts === 0 ? Math.min(steady, AT_ONCE) : steady;
-      const about = { sites, network, steadyOf, silent, signal: asking };
-      const waits = await Promise.all(containers.map((container) => waitsFor(container, about)));
-      const waiting = waits.flatMap((wait) => wait ?? []);
+        isKnown?.(container) && container.restarts === 0 ? Math.min(steady, KNOWN_STEADY_MS) : steady;
+      const options = { sites, network, steadyOf, silent: unresponsive, signal: probeSignal };
+      const results = await Promise.all(containers.map((container) => checkReadiness(container, options)));
+      const waiting = results.flatMap((pending) => pending ?? []);
       if (containers.length > 0 && waiting.length === 0) {
         const replaced = new Set(containers.map(({ service }) => service));
         return [
@@ -140,185 +151,197 @@ export async function untilUp(
       }
       signal.throwIfAborted();
       const names = waiting.map(({ container }) => container).join(', ') || 'the first container';
-      const unanswered = waiting.find(({ port }) => port !== undefined);
-      if (bound.aborted) {
-        const after = late.aborted ? bounds.within() : performance.now() - begun;
-        throw tooLate(names, unanswered, { after, isEarly: !late.aborted, containers });
+      const notResponding = waiting.find(({ port }) => port !== undefined);
+      if (expired.aborted) {
+        const after = timedOut.aborted ? deadline.within() : performance.now() - waitStartedAt;
+        throw timeoutError(names, notResponding, { after, isEarly: !timedOut.aborted, containers });
       }
-      const now = `waiting for ${names}${performance.now() >= holdEnds ? OVER : ''}`;
-      if (now !== told) report(-1, now);
-      told = now;
-      await sleepOrThrow(POLL, signal);
+      const message = `waiting for ${names}${performance.now() >= holdEnds ? HOLD_EXPIRED_SUFFIX : ''}`;
+      if (message !== lastMessage) report(-1, message);
+      lastMessage = message;
+      await sleepOrThrow(POLL_INTERVAL_MS, signal);
     }
   } finally {
-    ended.abort();
+    finished.abort();
   }
 }
 
-/** What visitors get by now. */
-const OVER = '; held requests have timed out and now get the maintenance page';
+/** Appended to the progress message once the hold has timed out. */
+const HOLD_EXPIRED_SUFFIX = '; held requests have timed out and now get the maintenance page';
 
-/** What has to be up, and by which sites it is asked. */
-interface Awaited {
+/** The project to wait for, and the sites that send requests to it. */
+interface ReadinessTarget {
   project: string;
   sites: readonly Upstream[];
-  /** Ids of containers that do not count. */
+  /** The IDs of containers to ignore. */
   except?: readonly string[] | undefined;
-  /** Whether the same has run before, so that it will now; absent: none has. */
+  /**
+   * Returns whether a container has run before, and so is expected to work. Absent means none has.
+   */
   isKnown?: ((container: Container) => boolean) | undefined;
-  /** Where requests wait: how long it may hang, in ms, and when they get the maintenance page. */
+  /**
+   * These two are set if requests are held. `patience` is how long the release may hang, in
+   * milliseconds, and `holdEnds` is the time at which the requests get the maintenance page.
+   */
   patience?: number | undefined;
   holdEnds?: number | undefined;
-  /** `health.timeout` is the limit, whatever healthchecks allow. */
+  /** Time out after `health.timeout`, even if a healthcheck allows more. */
   isUrgent?: boolean;
 }
 
-async function waitsFor(
+async function checkReadiness(
   container: Container,
-  about: {
+  options: {
     sites: readonly Upstream[];
     network: string;
-    /** How long it has to run, in milliseconds. */
+    /** Returns how long a container must have been running, in milliseconds. */
     steadyOf: (container: Container) => number;
-    /** Ids of those that have been asked, and have not answered. */
+    /** The IDs of the containers that were probed and have not responded. */
     silent: Set<string>;
     signal: AbortSignal;
   },
-): Promise<Wait | undefined> {
-  const { id, name, state, health: said, networks, startedAt, exitCode } = container;
-  const wait = { container: name };
-  const own = sitesOf(container, about.sites);
-  if (state === 'exited' && exitCode === 0) return undefined; // a task that did its work
-  if (state !== 'running') return wait;
-  if (said !== 'none') return said === 'healthy' ? undefined : wait;
-  if (own.length === 0)
-    return Date.now() - startedAt.getTime() >= about.steadyOf(container) ? undefined : wait;
-  const address = networks[proxiedOn(networks, about.network)];
-  about.silent.add(id);
-  for (const { port, http } of own) {
-    const isUp = address !== undefined && (await answers({ address, port, http }, about.signal));
-    if (!isUp) return { ...wait, port };
+): Promise<PendingContainer | undefined> {
+  const { id, name, state, health: healthStatus, networks, startedAt, exitCode } = container;
+  const pending = { container: name };
+  const ownSites = sitesOf(container, options.sites);
+  if (state === 'exited' && exitCode === 0) return undefined; // A task that has completed.
+  if (state !== 'running') return pending;
+  if (healthStatus !== 'none') return healthStatus === 'healthy' ? undefined : pending;
+  if (ownSites.length === 0)
+    return Date.now() - startedAt.getTime() >= options.steadyOf(container) ? undefined : pending;
+  const address = networks[proxiedOn(networks, options.network)];
+  options.silent.add(id);
+  for (const { port, http } of ownSites) {
+    const isUp = address !== undefined && (await responds({ address, port, http }, options.signal));
+    if (!isUp) return { ...pending, port };
   }
-  about.silent.delete(id);
+  options.silent.delete(id);
   return undefined;
 }
 
-/** Those that send requests to the container. */
+/** Returns the sites that send requests to the container. */
 function sitesOf(container: Container, sites: readonly Upstream[]): Upstream[] {
   return sites.filter((site) => site.container === firstName(container));
 }
 
 function isBroken(container: Container, sites: readonly Upstream[]): boolean {
   const { state, exitCode, restarts } = container;
-  // What has done its work is no server.
-  if (hasEnded(container)) return exitCode !== 0 || state === 'dead' || sitesOf(container, sites).length > 0;
-  return restarts > PATIENCE;
+  // Exit status 0 is a failure only if a site needs the container.
+  if (hasExited(container)) return exitCode !== 0 || state === 'dead' || sitesOf(container, sites).length > 0;
+  return restarts > MAX_RESTARTS;
 }
 
-/** In milliseconds; then it is asked anew, since what came too early may never be answered. */
-const LONGEST = 30_000;
+/** A probe is repeated after this time, because one that was sent too early may get no response. */
+const PROBE_TIMEOUT_MS = 30_000;
 
-/** `http`: it has to answer a request, with whatever status, else to take a connection. */
-interface Asked {
+/** With `http`, the target must respond with any status. Otherwise it must accept a connection. */
+interface ProbeTarget {
   address: string;
   port: number;
   http: boolean;
 }
 
-/** Whether something answers there; false also when the signal ends the question. */
-async function answers({ address: host, port, http }: Asked, signal: AbortSignal): Promise<boolean> {
-  // No agent: a connection that stays would be one more under way to the container.
-  const asked = http ? request({ host, port, path: '/', agent: false }).end() : connect({ host, port });
-  asked.on('error', () => undefined); // the first one ends the waiting below; that nobody wants the rest of the answer is none
+/** Returns whether the target responds. Also returns false if `signal` aborts the probe. */
+async function responds({ address: host, port, http }: ProbeTarget, signal: AbortSignal): Promise<boolean> {
+  // Use no agent: a keep-alive connection to the container would look like traffic in flight.
+  const probe = http ? request({ host, port, path: '/', agent: false }).end() : connect({ host, port });
+  // The first error rejects `once` below. Later ones only come from discarding the response.
+  probe.on('error', () => undefined);
   try {
-    const bounded = AbortSignal.any([signal, AbortSignal.timeout(LONGEST)]);
-    await once(asked, http ? 'response' : 'connect', { signal: bounded });
+    const withDeadline = AbortSignal.any([signal, AbortSignal.timeout(PROBE_TIMEOUT_MS)]);
+    await once(probe, http ? 'response' : 'connect', { signal: withDeadline });
     return true;
   } catch {
-    return false; // refused, cut or silent: all that is asked is whether it answers
+    return false; // The reason does not matter: refused, reset or timed out.
   } finally {
-    asked.destroy();
+    probe.destroy();
   }
 }
 
-/** By when containers have to be up. */
-interface Bounds extends Disposable {
-  /** Aborted when the time is over. */
+/** The deadline for the containers to be up. */
+interface ReadinessDeadline extends Disposable {
+  /** Aborted when the deadline passes. */
   late: AbortSignal;
-  /** One that starts has the time of its healthcheck, and what waits for it all of its own then. */
+  /**
+   * Extends the deadline to the time that a starting container's healthcheck allows. Once it is
+   * healthy, the containers that waited for it get the full timeout.
+   */
   extend(containers: readonly Container[]): void;
-  /** How long it is in all, in milliseconds. */
+  /** Returns the total time allowed, in milliseconds. */
   within(): number;
 }
 
-/** @param timeout of those that say nothing themselves, in milliseconds */
-function newBounds(timeout: number): Bounds {
-  const begun = performance.now();
-  const late = new AbortController();
-  const end = () => late.abort();
-  let within = timeout;
-  let timer = setTimeout(end, within);
+/** @param timeoutMs the time allowed unless a healthcheck allows more */
+function createDeadline(timeoutMs: number): ReadinessDeadline {
+  const waitStartedAt = performance.now();
+  const expiry = new AbortController();
+  const expire = () => expiry.abort();
+  let totalMs = timeoutMs;
+  let timer = setTimeout(expire, totalMs);
   let isStarting = false;
-  const until = (longer: number) => {
-    if (late.signal.aborted || longer <= within) return;
-    within = longer;
+  const extendTo = (newTotalMs: number) => {
+    if (expiry.signal.aborted || newTotalMs <= totalMs) return;
+    totalMs = newTotalMs;
     clearTimeout(timer);
-    timer = setTimeout(end, Math.max(0, within - (performance.now() - begun)));
+    timer = setTimeout(expire, Math.max(0, totalMs - (performance.now() - waitStartedAt)));
   };
   return {
-    late: late.signal,
-    within: () => within,
+    late: expiry.signal,
+    within: () => totalMs,
     extend: (containers) => {
-      const now = performance.now() - begun;
-      const own = containers
+      const elapsedMs = performance.now() - waitStartedAt;
+      const healthDeadlines = containers
         .filter(({ state, health }) => state === 'running' && health === 'starting')
-        .map(({ startedAt, healthWithin }) => now + startedAt.getTime() + healthWithin - Date.now())
-        .filter((due) => due > now);
-      if (own.length > 0) until(Math.max(...own));
+        .map(({ startedAt, healthWithin }) => elapsedMs + startedAt.getTime() + healthWithin - Date.now())
+        .filter((due) => due > elapsedMs);
+      if (healthDeadlines.length > 0) extendTo(Math.max(...healthDeadlines));
       else if (isStarting && containers.every(({ health }) => ['healthy', 'none'].includes(health)))
-        until(now + timeout);
-      isStarting = own.length > 0;
+        extendTo(elapsedMs + timeoutMs);
+      isStarting = healthDeadlines.length > 0;
     },
     [Symbol.dispose]: () => clearTimeout(timer),
   };
 }
 
-/** What is not up yet; with the port, where it runs and does not answer there. */
-interface Wait {
+/** A container that is not up yet. `port` is set if it runs but does not respond on that port. */
+interface PendingContainer {
   container: string;
   port?: number;
 }
 
-const hasEnded = ({ state }: Container): boolean => state === 'exited' || state === 'dead';
+const hasExited = ({ state }: Container): boolean => state === 'exited' || state === 'dead';
 
-/** Of a container that will not come up. `isAsked`: a site sends requests there. */
-async function broke(
+/** Returns the error for a failed container. `isAsked` is true if a site sends requests to it. */
+async function containerFailedError(
   engine: Pick<Engine, 'logs'>,
   container: Container,
   { isAsked, signal }: { isAsked: boolean; signal: AbortSignal },
 ): Promise<CoveyError> {
   const { id, name, exitCode, restarts } = container;
-  const said = await logTail(engine, id, { signal });
-  const how = hasEnded(container)
+  const logs = await logTail(engine, id, { signal });
+  const how = hasExited(container)
     ? `exited with status ${exitCode}`
     : `keeps exiting (Docker restarted it ${restarts} times)`;
   const why =
-    hasEnded(container) && exitCode === 0 && isAsked
+    hasExited(container) && exitCode === 0 && isAsked
       ? 'A site sends requests to this container, so it must keep running. '
       : '';
-  return new CoveyError('failed', withOutput(`Container ${name} ${how}.`, said), {
+  return new CoveyError('failed', withOutput(`Container ${name} ${how}.`, logs), {
     hint: `${why}Fix the release and deploy again.`,
   });
 }
 
-/** Of what is not up `after` so many ms. `isEarly`: it hangs while requests wait. */
-function tooLate(
+/**
+ * Returns the error for containers that are not up after `after` milliseconds. `isEarly` is true if
+ * the release hangs while requests are held.
+ */
+function timeoutError(
   names: string,
-  silent: Wait | undefined,
+  unresponsive: PendingContainer | undefined,
   { after, isEarly, containers }: { after: number; isEarly: boolean; containers: readonly Container[] },
 ): CoveyError {
   const seconds = isEarly ? Math.round(after / 1000) : Math.round(after / 100) / 10;
-  if (silent === undefined) {
+  if (unresponsive === undefined) {
     const message =
       containers.length === 0
         ? `No container started within ${seconds} s.`
@@ -327,19 +350,19 @@ function tooLate(
       hint: "Check the container's healthcheck and logs. If it needs longer to start, set `start_period` in the healthcheck.",
     });
   }
-  const look =
+  const portHint =
     "A site sends requests to this port. Check the container's logs, the port in CADDYFILE, and that the app listens on all addresses.";
-  const { container, port } = silent;
+  const { container, port } = unresponsive;
   if (isEarly) {
     const message = `Container ${container} did not respond on port ${port} within ${seconds} s, and is idle while requests are held.`;
-    const hint = `${look} If the container only needs longer to start, give it a healthcheck, or increase \`cutover.hold\`.`;
+    const hint = `${portHint} If the container only needs longer to start, give it a healthcheck, or increase \`cutover.hold\`.`;
     return new CoveyError('failed', message, { hint });
   }
   return new CoveyError(
     'failed',
     `Container ${container} did not respond on port ${port} within ${seconds} s.`,
     {
-      hint: look,
+      hint: portHint,
     },
   );
 }

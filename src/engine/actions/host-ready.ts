@@ -6,17 +6,18 @@ import { quoted } from '../../lib/command.ts';
 import { CoveyError, type ErrorReason } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 
-/** What a node knows of itself besides Docker. */
+/** Information about the node that does not come from the Docker API. */
 export interface Host {
-  /** The sockets on which programs of the host listen. */
+  /** Returns the sockets on which the host's programs listen. */
   listeners(): Promise<readonly Listener[]>;
-  /** Inodes of the sockets that covey's HAProxy has. */
+  /** Returns the inodes of the sockets of covey's HAProxy. */
   haproxySockets(signal: AbortSignal): Promise<ReadonlySet<string>>;
-  /** Docker's disk: its folder, free bytes, and free files; undefined: without a limit. */
+  /** Returns Docker's data directory, free bytes and free inodes (undefined if unlimited). */
   dockerDisk(): Promise<{ root: string; free: number; files: number | undefined }>;
   /**
-   * Those of an app's secrets that are not kept. Errors: as where it starts with the others.
-   * @param first whose an app is to be that is not there yet
+   * Returns the secrets among `names` that are not set. Errors: those of reading the other secrets
+   * when the app starts.
+   * @param first the future owner, if the app does not exist yet
    */
   missingSecrets(
     app: string,
@@ -26,14 +27,14 @@ export interface Host {
   ): Promise<string[]>;
 }
 
-interface About {
+interface AppIdentity {
   name: string;
   project: string;
-  /** Where it comes from, if there is none yet. */
+  /** The app's source and owner, if this is its first deploy. */
   first?: { repo: string; branch: string; owner?: string | undefined } | undefined;
 }
 
-interface Node {
+interface HostReadyDeps {
   engine: Pick<
     Engine,
     'containers' | 'isInSwarm' | 'networks' | 'networkProblem' | 'publishedPorts' | 'volumes'
@@ -41,34 +42,35 @@ interface Node {
   host: Host;
 }
 
-/** Less is none: a container has some small files of its own, and what Docker writes down of it. */
-const LEAST = { free: 16 * 1024 ** 2, files: 100 };
+/** The minimum free bytes and inodes: a container needs a few small files and Docker's metadata. */
+const MIN_DISK = { free: 16 * 1024 ** 2, files: 100 };
 
 /**
- * Refuses what Docker would refuse only when the release before is stopped: a node without the
- * ports, networks or room that is needed. What the app's own containers have counts as free.
- * @throws CoveyError `refused`, with everything that is in the way, and what to do
+ * Checks that the node has the ports, networks, volumes, secrets and disk space that a release
+ * needs. Docker would find this out only after the previous release has stopped. Resources of the
+ * app's own containers are treated as free.
+ * @throws CoveyError `refused`, with every obstacle and its fix
  */
 export async function assertHostReady(
-  { engine, host }: Node,
-  { name, project, first }: About,
+  { engine, host }: HostReadyDeps,
+  { name, project, first }: AppIdentity,
   needs: HostNeeds,
   signal: AbortSignal,
 ): Promise<void> {
-  const found = [
+  const obstacles = [
     ...(await fullDisk(host)),
-    ...(await takenPorts({ engine, host }, project, needs.ports, signal)),
-    ...(await missing(engine, needs.external, signal)),
+    ...(await portsInUse({ engine, host }, project, needs.ports, signal)),
+    ...(await missingExternals(engine, needs.external, signal)),
     ...(await missingSecrets(host, { name, first }, needs.external, signal)),
-    ...(await noNetworks(engine, needs.networks, signal)),
+    ...(await networkObstacles(engine, needs.networks, signal)),
   ];
-  if (found.length === 0) return;
+  if (obstacles.length === 0) return;
   const message = joinSentences([
-    `The app cannot start on this node: ${found.map(({ what }) => what).join('; ')}`,
+    `The app cannot start on this node: ${obstacles.map(({ what }) => what).join('; ')}`,
   ]);
   throw new CoveyError('refused', message, {
-    hint: [...new Set(found.map(({ cure }) => cure))].join('\n'),
-    reason: found.every(({ reason }) => reason === 'missing-secret') ? 'missing-secret' : undefined,
+    hint: [...new Set(obstacles.map(({ cure: fix }) => fix))].join('\n'),
+    reason: obstacles.every(({ reason }) => reason === 'missing-secret') ? 'missing-secret' : undefined,
   });
 }
 
@@ -80,111 +82,115 @@ interface Obstacle {
 
 async function fullDisk(host: Host): Promise<Obstacle[]> {
   const { root, free, files = Number.POSITIVE_INFINITY } = await host.dockerDisk();
-  if (free >= LEAST.free && files >= LEAST.files) return [];
-  const cure =
+  if (free >= MIN_DISK.free && files >= MIN_DISK.files) return [];
+  const fix =
     'Free disk space on the node. Run `docker system df` to see the usage, and `docker builder prune` to delete the build cache.';
-  return [{ what: `Docker's disk is full (${root})`, cure }];
+  return [{ what: `Docker's disk is full (${root})`, cure: fix }];
 }
 
-async function takenPorts(
-  { engine, host }: Node,
+async function portsInUse(
+  { engine, host }: HostReadyDeps,
   project: string,
-  wanted: readonly PublishedPort[],
+  required: readonly PublishedPort[],
   signal: AbortSignal,
 ): Promise<Obstacle[]> {
-  if (wanted.length === 0) return [];
+  if (required.length === 0) return [];
   const published = await engine.publishedPorts({ signal });
   const own = await engine.containers({ project, signal });
-  // One in the host's network may be who listens, and goes; whose socket is whose nothing tells.
+  // A listener may be the app's own container on the host network, which will be stopped. The owner
+  // of a socket is unknown, so all listeners are ignored in that case.
   const isOnHost = own.some(({ hostNetwork, state }) => hostNetwork && state === 'running');
   const listeners = isOnHost ? [] : await host.listeners();
-  const taken: Obstacle[] = [];
-  for (const { service, from, to, protocol, address } of wanted) {
+  const obstacles: Obstacle[] = [];
+  for (const { service, from, to, protocol, address } of required) {
     const ports = Array.from({ length: to - from + 1 }, (_, index) => from + index);
     const holders = ports.map((port) => {
       const containers = published.filter((each) => each.port === port && each.protocol === protocol);
-      const wants = { from: port, protocol, address };
+      const binding = { from: port, protocol, address };
       const other = containers.find(
-        (each) => each.project !== project && isSamePort({ ...each, from: port }, wants),
+        (each) => each.project !== project && isSamePort({ ...each, from: port }, binding),
       );
       if (other) return { container: other.container };
-      // Docker itself listens for those.
+      // Docker itself listens on published ports.
       if (containers.length > 0) return undefined;
-      // The kernel's table does not tell who has IPv6 alone.
+      // The kernel's table does not show whether a socket is IPv6-only.
       if (address.includes(':')) return undefined;
       return listeners.find(
         (each) => each.port === port && each.protocol === protocol && isInTheWay(each, address),
       );
     });
     const [holder] = holders;
-    // One free port of several is enough.
+    // One free port in a range is enough.
     if (holder === undefined || holders.includes(undefined)) continue;
-    const which = from === to ? `port ${from}` : `every port from ${from} to ${to}`;
-    const who =
+    const portText = from === to ? `port ${from}` : `every port from ${from} to ${to}`;
+    const holderText =
       'container' in holder
         ? `container ${holder.container}`
         : (await host.haproxySockets(signal)).has(holder.inode)
           ? "covey's HAProxy, for an app with that port in HAPROXY"
           : `a process on the node (see \`ss -lnp 'sport = :${from}'\`)`;
-    taken.push({
-      what: `${which} of service ${service} is already used by ${who}`,
+    obstacles.push({
+      what: `${portText} of service ${service} is already used by ${holderText}`,
       cure: 'Publish another port, or stop the program that uses this one.',
     });
   }
-  return taken;
+  return obstacles;
 }
 
 async function missingSecrets(
   host: Host,
-  { name: app, first }: Pick<About, 'name' | 'first'>,
+  { name: app, first }: Pick<AppIdentity, 'name' | 'first'>,
   external: HostNeeds['external'],
   signal: AbortSignal,
 ): Promise<Obstacle[]> {
   const names = external.flatMap(({ kind, name }) => (kind === 'secret' ? [name] : []));
-  const lacking = names.length === 0 ? [] : await host.missingSecrets(app, names, signal, first);
-  // Which app is meant does not depend on who fetches it, and a password would be covered.
-  const [of, branch] = first ? [withoutUsers(first.repo), ` --branch ${quoted(first.branch)}`] : [app, ''];
-  return lacking.map((name) => ({
+  const absent = names.length === 0 ? [] : await host.missingSecrets(app, names, signal, first);
+  // The user in the URL does not affect the app's identity, and a password would be masked.
+  const [appArgument, branch] = first
+    ? [withoutUsers(first.repo), ` --branch ${quoted(first.branch)}`]
+    : [app, ''];
+  return absent.map((name) => ({
     what: `external secret ${name} is not set`,
-    cure: `Run \`covey secret set ${quoted(of)} ${quoted(name)}${branch}\`.`,
+    cure: `Run \`covey secret set ${quoted(appArgument)} ${quoted(name)}${branch}\`.`,
     reason: 'missing-secret',
   }));
 }
 
-async function missing(
-  engine: Node['engine'],
+async function missingExternals(
+  engine: HostReadyDeps['engine'],
   external: HostNeeds['external'],
   signal: AbortSignal,
 ): Promise<Obstacle[]> {
-  const wanted = external.flatMap(({ kind, name }) => (kind === 'secret' ? [] : [{ kind, name }]));
-  if (wanted.length === 0) return [];
-  const there = {
+  const required = external.flatMap(({ kind, name }) => (kind === 'secret' ? [] : [{ kind, name }]));
+  if (required.length === 0) return [];
+  const existing = {
     network: await engine.networks({ signal }),
     volume: await engine.volumes({ signal }),
   };
-  const lacking = wanted.filter(({ kind, name }) => !there[kind].includes(name));
-  // A swarm's network comes to a node with the first container that joins it.
-  const isHidden = lacking.some(({ kind }) => kind === 'network') && (await engine.isInSwarm({ signal }));
-  return lacking
-    .filter(({ kind }) => !(kind === 'network' && isHidden))
+  const absent = required.filter(({ kind, name }) => !existing[kind].includes(name));
+  // A swarm network appears on a node only when the first container joins it.
+  const mayBeSwarmNetwork =
+    absent.some(({ kind }) => kind === 'network') && (await engine.isInSwarm({ signal }));
+  return absent
+    .filter(({ kind }) => !(kind === 'network' && mayBeSwarmNetwork))
     .map(({ kind, name }) => ({
       what: `external ${kind} ${name} does not exist`,
       cure: `Run \`docker ${kind} create ${quoted(name)}\` on the node, or remove \`external\` from the compose file.`,
     }));
 }
 
-async function noNetworks(
-  engine: Node['engine'],
-  wanted: HostNeeds['networks'],
+async function networkObstacles(
+  engine: HostReadyDeps['engine'],
+  required: HostNeeds['networks'],
   signal: AbortSignal,
 ): Promise<Obstacle[]> {
-  if (wanted.length === 0) return [];
-  const there = await engine.networks({ signal });
-  const lacking = wanted.filter(({ name }) => !there.includes(name));
-  if (lacking.length === 0) return [];
-  const problem = await engine.networkProblem(lacking, { signal });
+  if (required.length === 0) return [];
+  const existing = await engine.networks({ signal });
+  const absent = required.filter(({ name }) => !existing.includes(name));
+  if (absent.length === 0) return [];
+  const problem = await engine.networkProblem(absent, { signal });
   if (problem === undefined) return [];
-  const names = lacking.map(({ name }) => name).join(', ');
+  const names = absent.map(({ name }) => name).join(', ');
   return [{ what: `Docker cannot create network ${names}: ${problem}`, cure: NO_POOL }];
 }
 

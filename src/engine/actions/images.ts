@@ -16,9 +16,9 @@ import type { Tenants } from './admit.ts';
 import { deployment, onNode, services } from './kind.ts';
 
 /**
- * Takes images from another node, by the names that they have there; only layers that this node
- * lacks cross. Resolves with the bytes that came. Errors: `not-found` the other node lacks one,
- * `refused` no room on Docker's disk, `unavailable`, `failed`.
+ * Copies images from another node, by their names on that node. Only the layers that this node does
+ * not have are transferred. Returns the number of bytes received. Errors: `not-found` if the other
+ * node does not have an image, `refused` if Docker's disk is too full, `unavailable`, `failed`.
  */
 export type TakeImages = (
   node: string,
@@ -40,101 +40,106 @@ interface BuildDeps {
   logBounds: LogBounds | undefined;
 }
 
-/** The images of a release: by their names in the compose files, and by service. */
+/** The image IDs of a release, by name in the compose files (`images`) and by service. */
 export const buildResult = z.object({
   images,
   services: images,
-  /** Of those that were pulled or built, what they came from: see `Origins`. */
+  /** The sources of the images that were pulled or built. See `ImageOrigins`. */
   origins: originsSchema.optional(),
   /** The node's CPU architecture. Absent before version 0.3.0. */
   architecture: z.string().optional(),
-  /** The names that they did not have before. */
+  /** The tags that this step added. */
   added: z.array(z.string()),
-  /** Names that nobody needs once the release is recorded: `prune` takes them. */
+  /** Tags that are no longer needed after the commit. The `prune` step removes them. */
   left: z.array(z.string()).optional(),
 });
 
-/** What the repository says of the images of a release: by service. */
-type Declared = Awaited<ReturnType<Compose['images']>>;
-/** Service -> id. */
-type Ids = Readonly<Record<string, string>>;
+/** The images that a release's compose files declare, by service. */
+type DeclaredImages = Awaited<ReturnType<Compose['images']>>;
+/** Service -> image ID. */
+type ImageIds = Readonly<Record<string, string>>;
 
 const schema = z.object({
   kind: z.literal('build'),
   ...deployment,
-  /** Those that run now, by name: they are kept though the release takes their names. */
+  /** The running images, by name. They are retained even if the release reuses their names. */
   images,
-  /** Those that the release is to have, by name. All others are pulled or built. */
+  /** The images that the release should use, by name. All others are pulled or built. */
   reuse: images,
-  /** The same by service, which goes before; filled in from the step `from`, if one is named. */
+  /** Like `reuse`, but by service, and with priority. Filled in from the step `from`, if set. */
   ids: images.optional(),
   from: z.string().optional(),
   /** The CPU architecture of the node that ran the images of `reuse` and `ids`, if known. */
   sourceArchitecture: z.string().optional(),
-  /** The node that gives those which are not here. */
+  /** The node from which to copy the images that are missing here. */
   giver: z.string().optional(),
-  /** They are to be the very images that run: what the giver cannot give is an error. */
+  /** The images must be identical to the running ones, so fail if `giver` cannot send them. */
   giverOnly: z.boolean().optional(),
-  /** Images that are here are not pulled: a takeover must not wait for a registry. */
+  /** Pull only missing images, because a failover must not wait for a registry. */
   missing: z.boolean().optional(),
-  /** Registries are asked for what images are built upon, and for all others, though it is here. */
+  /** Pull base images and all other images, even if they are already on the node. */
   newest: z.boolean().optional(),
   services,
-  /** The tenant whose app it is; absent: the one that the record names, if any. */
+  /** The tenant who owns the app. Absent means the owner in the record, if any. */
   owner: z.string().optional(),
-  /** Services whose members have to reach each other, and the nodes that have them. */
+  /** The services whose members must reach each other, and the nodes that run them. */
   members: z.object({ services: z.array(z.string()), nodes: z.array(z.string()) }).optional(),
 });
 
 /**
- * Sees to it that a release has its images, and seals it: it is started with just these, whatever
- * their names come to mean. Undo: takes new names away. Result: `buildResult`; none from a peer of
- * version 0.1.0, which knows `reuse` alone.
+ * Copies, pulls or builds a release's images and pins the release, so that it always starts with
+ * exactly these images, even if their names later point to others. Undo: removes the new tags.
+ *
+ * Result: `buildResult`. A peer of version 0.1.0 returns no result and supports only `reuse`.
  */
 export const build = onNode({
   schema,
-  leftToOthers: true, // what a slave could not get, it gets when it takes over
+  leftToOthers: true, // A slave gets any missing images when it takes over.
   fill: (action, { results }) => {
-    const made = action.from === undefined ? undefined : buildResult.safeParse(results.get(action.from)).data;
-    if (!made) return action;
-    const source = made.architecture && { sourceArchitecture: made.architecture };
-    return { ...action, ids: { ...made.services, ...action.ids }, ...source };
+    const sourceResult =
+      action.from === undefined ? undefined : buildResult.safeParse(results.get(action.from)).data;
+    if (!sourceResult) return action;
+    const source = sourceResult.architecture && { sourceArchitecture: sourceResult.architecture };
+    return { ...action, ids: { ...sourceResult.services, ...action.ids }, ...source };
   },
   run: async (deps: BuildDeps, action, options) => {
     const { compose, engine, logBounds } = deps;
     const { folder, project, reuse } = action;
     const { signal } = options;
     const added: string[] = [];
-    /** Whether the image is here, and has the name that keeps it. */
-    const keep = async (id: string): Promise<boolean> => {
+    /** Tags the image so that it is retained. Returns false if it is not on this node. */
+    const retainImage = async (id: string): Promise<boolean> => {
       const name = keptName(project, id);
       if ((await engine.imageId(name, { signal })) !== undefined) return true;
-      const isHere = await engine.tagImage(id, name, { signal }).then(() => true, isMissing);
-      if (isHere) added.push(name);
-      return isHere;
+      const isTagged = await engine.tagImage(id, name, { signal }).then(() => true, isMissing);
+      if (isTagged) added.push(name);
+      return isTagged;
     };
     const containers = await engine.containers({ project, signal });
-    // By name alone one would be missed where two services have different images of one name.
+    // `action.images` is keyed by name, so it misses one of two different images with the same
+    // name.
     const running = containers.map(({ imageId }) => imageId);
-    for (const id of new Set([...Object.values(action.images), ...running])) await keep(id);
+    for (const id of new Set([...Object.values(action.images), ...running])) await retainImage(id);
 
     const declared = await compose.images(folder, project, { signal });
-    const isMeant = (service: string) => action.services?.includes(service) ?? true;
-    /** Service -> id, of those that are here; the others are away. */
+    const isSelected = (service: string) => action.services?.includes(service) ?? true;
+    /** Service -> image ID, for the images on this node. The others are listed in `absent`. */
     const ids: Record<string, string> = {};
-    const away: [service: string, id: string][] = [];
+    const absent: [service: string, id: string][] = [];
     for (const [service, { name }] of Object.entries(declared)) {
       const id = action.ids?.[service] ?? reuse[name];
       if (id === undefined) continue;
-      if (await keep(id)) ids[service] = id;
-      else if (isMeant(service)) away.push([service, id]);
+      if (await retainImage(id)) ids[service] = id;
+      else if (isSelected(service)) absent.push([service, id]);
     }
-    const taken = await take(deps, action, away, options);
-    for (const [service, id] of taken) ids[service] = id;
-    added.push(...new Set(taken.map(([, id]) => keptName(project, id))));
+    const copied = await copyFromSource(deps, action, absent, options);
+    for (const [service, id] of copied) ids[service] = id;
+    added.push(...new Set(copied.map(([, id]) => keptName(project, id))));
     const unusable = await unusableServices(engine, action, { declared, ids }, options);
     for (const service of unusable) delete ids[service];
-    const others = Object.keys(declared).filter((service) => isMeant(service) && ids[service] === undefined);
+    const others = Object.keys(declared).filter(
+      (service) => isSelected(service) && ids[service] === undefined,
+    );
 
     let origins: Origins = {};
     const result = () => {
@@ -150,46 +155,48 @@ export const build = onNode({
     };
     const nameOf = (service: string) => ids[service] && keptName(project, ids[service]);
     const owner = action.owner ?? deps.tenants.ownerOf(project);
-    // The app may run from this very folder.
+    // Do not pin again if nothing has changed, because the app may be running from this directory.
     if (
       others.length === 0 &&
       Object.entries(declared).every(([service, { sealed }]) => sealed === nameOf(service)) &&
-      // A peer of an older version has sealed a tenant's as one of operators.
+      // An older peer may have pinned a tenant's release as if it were an operator's.
       tenantOf(await readSealed(folder)) === owner
     )
       return result();
-    if (action.giverOnly) assertPinned(declared, others);
-    // Else another driver was chosen for the node, and with it how long logs are kept.
-    const isDefault = (await engine.loggingDriver({ signal })) === 'json-file';
+    if (action.giverOnly) assertNamedByDigest(declared, others);
+    // Any other logging driver was chosen by the node's admin, along with its log retention.
+    const hasDefaultLogging = (await engine.loggingDriver({ signal })) === 'json-file';
     await dropOwnLines(folder);
-    const making = { declared, others, tenant: owner };
-    const fresh = await made(deps, action, making, options);
+    const request = { declared, others, tenant: owner };
+    const fresh = await pullOrBuild(deps, action, request, options);
     origins = fresh.origins;
     for (const [service, id] of Object.entries(fresh.ids)) {
       ids[service] = id;
-      await keep(id);
+      await retainImage(id);
       // A multi-platform image can have the same ID, and so the same name, as the unusable one.
       if (unusable.includes(service)) await engine.tagImage(id, keptName(project, id), { signal });
     }
     const named = Object.fromEntries(
       Object.entries(ids).map(([service, id]) => [service, keptName(project, id)]),
     );
-    // Not cut off: what runs from there would be started by names again.
+    // Pinning takes no signal. If it were aborted, an app that runs from this directory would be
+    // started by image names again.
     const tenant = owner === undefined ? undefined : await deps.tenants.tenancy(owner, signal);
-    const bounds = isDefault ? logBounds : undefined;
-    const members = action.members && (await membersAt(deps, action.members));
-    await compose.seal(folder, project, { images: named, logBounds: bounds, tenant, members });
+    const logLimits = hasDefaultLogging ? logBounds : undefined;
+    const members = action.members && (await locateMembers(deps, action.members));
+    await compose.seal(folder, project, { images: named, logBounds: logLimits, tenant, members });
     for (const service of others) await engine.untagImage(aliasOf(project, service), { signal });
-    const spare = await spareNames(engine, { project, declared, ids, signal });
-    if (spare.length > 0 && (await goByNames(containers))) return { ...result(), left: spare };
-    for (const name of spare) await engine.untagImage(name, { signal });
+    const redundant = await findRedundantTags(engine, { project, declared, ids, signal });
+    if (redundant.length > 0 && (await hasUnpinnedContainers(containers)))
+      return { ...result(), left: redundant };
+    for (const name of redundant) await engine.untagImage(name, { signal });
     return result();
   },
   undo: async ({ engine }, { project }, result, { signal }) => {
     for (const name of buildResult.safeParse(result).data?.added ?? [])
       await engine.untagImage(name, { signal });
-    // A build that failed, or was ended, has left those of the services that were done.
-    const isNeeded = await goByNames(await engine.containers({ project, signal }));
+    // A failed or aborted build leaves tags for the services that it had completed.
+    const isNeeded = await hasUnpinnedContainers(await engine.containers({ project, signal }));
     for (const alias of await engine.imageNames(keptRepository(project), { signal })) {
       if (!alias.startsWith(aliasOf(project, ''))) continue;
       const name = builtName(project, alias.slice(aliasOf(project, '').length));
@@ -201,55 +208,57 @@ export const build = onNode({
   },
 });
 
-/** Where members are. One whose node Consul has forgotten nobody reaches. */
-async function membersAt(
+/** Returns the members' placement. A node that Consul no longer lists gets no address. */
+async function locateMembers(
   { node, address }: BuildDeps,
   { services, nodes }: { services: string[]; nodes: string[] },
 ): Promise<Members> {
-  const known = await Promise.all(nodes.map(async (each) => [each, await address(each)] as const));
-  const addresses = Object.fromEntries(known.flatMap(([each, ip]) => (ip === undefined ? [] : [[each, ip]])));
+  const lookups = await Promise.all(nodes.map(async (each) => [each, await address(each)] as const));
+  const addresses = Object.fromEntries(
+    lookups.flatMap(([each, ip]) => (ip === undefined ? [] : [[each, ip]])),
+  );
   return { services, node, nodes, addresses };
 }
 
-/** The names that compose gave to what it built: nobody needs them beside those that keep it. */
-async function spareNames(
+/** Returns the tags that Compose gave to built images. The retention tags make them redundant. */
+async function findRedundantTags(
   engine: Engine,
-  about: { project: string; declared: Declared; ids: Ids; signal: AbortSignal },
+  options: { project: string; declared: DeclaredImages; ids: ImageIds; signal: AbortSignal },
 ): Promise<string[]> {
-  const { project, declared, ids, signal } = about;
-  const known = await engine.builtNames(project, { signal });
-  const spare: string[] = [];
+  const { project, declared, ids, signal } = options;
+  const builtNames = await engine.builtNames(project, { signal });
+  const redundant: string[] = [];
   for (const [service, { name, isBuilt, isNamed }] of Object.entries(declared)) {
     if (!isBuilt || isNamed) continue;
-    // Another app may call its image so; and the classic builder does not say for whom it built.
-    const isOwn = service in known || (await engine.imageId(name, { signal })) === ids[service];
-    if (isOwn) spare.push(name);
+    // Another app may use the same image name, and the classic builder does not label the project.
+    const isOwn = service in builtNames || (await engine.imageId(name, { signal })) === ids[service];
+    if (isOwn) redundant.push(name);
   }
-  return spare;
+  return redundant;
 }
 
-/** What is built has this name until it has the one that keeps it: nobody else gives it away. */
+/** Returns a built image's temporary tag, until it is retained. No other app can reassign it. */
 const aliasOf = (project: string, service: string) => `${keptRepository(project)}:built-${service}`;
 
-/** Whether there are containers of version 0.1.0, which makes one anew by its image's name. */
-async function goByNames(containers: readonly Pick<Container, 'workingDir'>[]): Promise<boolean> {
+/** Returns whether any container is from version 0.1.0, which recreates it by its image's name. */
+async function hasUnpinnedContainers(containers: readonly Pick<Container, 'workingDir'>[]): Promise<boolean> {
   for (const { workingDir } of containers)
     if (workingDir !== '' && !(await isSealed(workingDir))) return true;
   return false;
 }
 
-/** Takes images from the giver, if that has any to give. Gives those that came. */
-async function take(
+/** Copies the images from the node `giver`, if possible. Returns those that were copied. */
+async function copyFromSource(
   { takeImages }: BuildDeps,
   { project, giver, giverOnly }: z.output<typeof schema>,
-  wanted: readonly (readonly [service: string, id: string])[],
+  requested: readonly (readonly [service: string, id: string])[],
   options: ActionOptions,
-): Promise<typeof wanted> {
-  if (takeImages === undefined || giver === undefined || wanted.length === 0) return [];
-  const names = new Set(wanted.map(([, id]) => keptName(project, id)));
+): Promise<typeof requested> {
+  if (takeImages === undefined || giver === undefined || requested.length === 0) return [];
+  const names = new Set(requested.map(([, id]) => keptName(project, id)));
   try {
     await takeImages(giver, [...names], options);
-    return wanted;
+    return requested;
   } catch (thrown) {
     const { code, message } = asCoveyError(thrown);
     if (code !== 'not-found' || giverOnly) throw thrown;
@@ -260,12 +269,12 @@ async function take(
 
 /**
  * Returns the services whose image is for another CPU architecture, and has to be built or pulled.
- * @throws CoveyError `not-found` if only the giver's own images will do
+ * @throws CoveyError `not-found` if `giverOnly` is set and there is such an image
  */
 async function unusableServices(
   engine: Engine,
   { project, giverOnly, sourceArchitecture }: z.output<typeof schema>,
-  { declared, ids }: { declared: Declared; ids: Ids },
+  { declared, ids }: { declared: DeclaredImages; ids: ImageIds },
   { signal, report }: ActionOptions,
 ): Promise<string[]> {
   // An image that ran on a node of this architecture also runs here, possibly by emulation.
@@ -287,8 +296,11 @@ async function unusableServices(
   return unusable;
 }
 
-/** What is named by its digest is the same from any registry. Errors: `not-found` for the rest. */
-function assertPinned(declared: Declared, services: readonly string[]): void {
+/**
+ * Checks that the services name their images by digest, which gives the same image from any
+ * registry. Errors: `not-found`.
+ */
+function assertNamedByDigest(declared: DeclaredImages, services: readonly string[]): void {
   const unknown = services.filter((service) => !declared[service]?.name.includes('@'));
   if (unknown.length === 0) return;
   throw new CoveyError('not-found', `This release does not record the image of ${unknown.join(', ')}.`, {
@@ -297,16 +309,20 @@ function assertPinned(declared: Declared, services: readonly string[]): void {
 }
 
 /** Pulls or builds the images of these services. */
-async function made(
+async function pullOrBuild(
   { compose, engine, tenants }: BuildDeps,
   { folder, project, missing, newest }: z.output<typeof schema>,
-  { declared, others, tenant }: { declared: Declared; others: readonly string[]; tenant: string | undefined },
+  {
+    declared,
+    others,
+    tenant,
+  }: { declared: DeclaredImages; others: readonly string[]; tenant: string | undefined },
   { signal, report }: ActionOptions,
-): Promise<{ ids: Ids; origins: Origins }> {
+): Promise<{ ids: ImageIds; origins: Origins }> {
   if (others.length === 0) return { ids: {}, origins: {} };
   let cgroup: string | undefined;
   if (tenant !== undefined && others.some((service) => declared[service]?.isBuilt)) {
-    await assertBuildsStrictly(engine, signal);
+    await assertBuildPolicySupported(engine, signal);
     cgroup = await tenants.cgroup(tenant, signal);
     if (cgroup === undefined)
       report(
@@ -332,38 +348,40 @@ async function made(
     }
     ids[service] = id;
     const from = isBuilt ? Object.entries(bases[service] ?? {}) : [[name, ''] as const];
-    const known = from.map(async ([each, digest]) => [each, digest || (await digestOf(each))]);
-    origins[id] = { ...origins[id], ...Object.fromEntries(await Promise.all(known)) };
+    const digests = from.map(async ([each, digest]) => [each, digest || (await digestOf(each))]);
+    origins[id] = { ...origins[id], ...Object.fromEntries(await Promise.all(digests)) };
   }
   return { ids, origins };
 }
 
-/** The first version of Docker whose builds keep to a policy of what they may load. */
-const STRICT_SINCE = 24;
+/** The first Docker version whose builds enforce a policy on the sources that they may load. */
+const MIN_DOCKER_FOR_TENANT_BUILDS = 24;
 
-/** @throws CoveyError `refused` where a build could ask what only the node reaches */
-async function assertBuildsStrictly(engine: Engine, signal: AbortSignal): Promise<void> {
+/** @throws CoveyError `refused` if a build could access addresses that only the node can reach */
+async function assertBuildPolicySupported(engine: Engine, signal: AbortSignal): Promise<void> {
   const { version } = await engine.version({ signal });
-  if (Number.parseInt(version, 10) >= STRICT_SINCE) return;
+  if (Number.parseInt(version, 10) >= MIN_DOCKER_FOR_TENANT_BUILDS) return;
   const message = `Cannot build a tenant's image on this node, because Docker ${version} lets a build access addresses that only the node can reach.`;
   throw new CoveyError('refused', message, {
-    hint: `Install Docker ${STRICT_SINCE} or later on the node, choose another node, or use a prebuilt image in the compose file.`,
+    hint: `Install Docker ${MIN_DOCKER_FOR_TENANT_BUILDS} or later on the node, choose another node, or use a prebuilt image in the compose file.`,
   });
 }
 
-/** For what is no error where there is no such image. @throws anything else as it is */
+/** A rejection handler that returns false for a `not-found` error and rethrows any other. */
 export function isMissing(thrown: unknown): false {
   if (asCoveyError(thrown).code === 'not-found') return false;
   throw thrown;
 }
 
-/** Says which images the project's containers have. Only peers of version 0.1.0 ask for it. */
+/**
+ * Returns the images of the project's containers. Only peers of version 0.1.0 request this step.
+ */
 export const retain = onNode({
   schema: z.object({
     kind: z.literal('retain'),
     project: z.string(),
     images,
-    /** Ids of containers that do not count. */
+    /** The IDs of containers to ignore. */
     except: z.array(z.string()).optional(),
     names: z.array(z.string()).optional(),
   }),
@@ -379,28 +397,31 @@ export const retain = onNode({
 });
 
 /**
- * Takes the names that keep images from all but those in `keep` and in use. Docker removes what has
- * no other name: what another app may have built upon keeps the repository's, and stays.
+ * Removes the retention tags of all images that are neither in `keep` nor in use. Docker then
+ * deletes the images that have no other tag. An image that another app may use as a base still has
+ * its repository's tag, and stays.
  */
 export const prune = onNode({
   schema: z.object({
     kind: z.literal('prune'),
     project: z.string(),
     keep: z.array(z.string()),
-    /** Steps `build`: what they have made or taken stays too, also where no container uses it. */
+    /** The IDs of `build` steps. Their images are retained too, even if no container uses them. */
     from: z.array(z.string()).optional(),
-    /** Further names that go; those that the steps `from` have left are filled in. */
+    /** Further tags to remove. Filled in from `left` in the results of the steps in `from`. */
     names: z.array(z.string()).optional(),
-    /** The app has no part in the node any more: names that compose gave go too. */
+    /** The app no longer has a role on this node, so also remove the tags that Compose created. */
     everything: z.boolean().optional(),
   }),
-  leftToOthers: true, // the next deploy lets go of them
+  leftToOthers: true, // The next deploy removes the images.
   fill: (action, { results }) => {
-    const made = (action.from ?? []).flatMap((id) => buildResult.safeParse(results.get(id)).data ?? []);
-    const left = made.flatMap((each) => each.left ?? []);
+    const buildResults = (action.from ?? []).flatMap(
+      (id) => buildResult.safeParse(results.get(id)).data ?? [],
+    );
+    const left = buildResults.flatMap((each) => each.left ?? []);
     return {
       ...action,
-      keep: [...action.keep, ...made.flatMap(({ services }) => Object.values(services))],
+      keep: [...action.keep, ...buildResults.flatMap(({ services }) => Object.values(services))],
       ...(left.length > 0 && { names: left }),
     };
   },
@@ -410,13 +431,13 @@ export const prune = onNode({
     { signal, report },
   ) => {
     const used = (await engine.containers({ project, signal })).map(({ imageId }) => imageId);
-    const kept = new Set([...keep, ...used].map((id) => keptName(project, id)));
+    const retained = new Set([...keep, ...used].map((id) => keptName(project, id)));
     const built = everything ? Object.values(await engine.builtNames(project, { signal })) : [];
     const all = await engine.imageNames(keptRepository(project), { signal });
-    for (const name of [...all.filter((each) => !kept.has(each)), ...names, ...built]) {
-      const isGone = await engine.untagImage(name, { signal });
-      report(-1, isGone ? `removed ${name}` : `${name} is in use`);
+    for (const name of [...all.filter((each) => !retained.has(each)), ...names, ...built]) {
+      const isRemoved = await engine.untagImage(name, { signal });
+      report(-1, isRemoved ? `removed ${name}` : `${name} is in use`);
     }
   },
-  undo: null, // no release needs them
+  undo: null, // No release needs the removed images.
 });

@@ -15,7 +15,7 @@ const schema = z.object({
   label: z.string(),
   /** Only check that the copy is possible. The app may still be running. */
   checkOnly: z.boolean().optional(),
-  /** The data is not the app's: it stays in the snapshot, and no live volume is made of it. */
+  /** The data is not the app's, so it is only saved as a snapshot, without a live volume. */
   snapshotOnly: z.boolean().optional(),
 });
 
@@ -36,7 +36,7 @@ export const importVolumes = onNode({
     const { engine, store } = deps;
     for (const { name, copyOnWrite } of action.volumes) {
       const local = await engine.localVolume(name, { signal });
-      if (local === undefined) continue; // an earlier attempt has finished it
+      if (local === undefined) continue; // An earlier attempt has already imported it.
       if (!(await isImported(deps, name, action))) {
         const containers = await ownContainers(deps, name, action, signal);
         await assertReplaceable(local.folder, store.root, signal).catch((thrown) => {
@@ -111,7 +111,7 @@ async function removeLocal(
   volume: string,
   signal: AbortSignal,
 ): Promise<void> {
-  // The store's volume must survive a power cut before the original goes.
+  // The store's volume must be on disk before the original is removed.
   await store.flush({ signal });
   await engine.removeVolume(volume, { signal });
 }

@@ -33,8 +33,8 @@ interface InspectDeps {
 }
 
 /**
- * Reads the fetched release, and finds everything that is wrong with it; beside the release in the
- * folder `before`, if one is named, which runs there. Result: `releaseSchema`.
+ * Reads and validates the fetched release. If `before` is set, the release is also compared with
+ * the running release in that directory. Result: `releaseSchema`.
  */
 export const inspect = onNode({
   schema: z.object({
@@ -43,27 +43,32 @@ export const inspect = onNode({
     commit: z.string(),
     before: z.string().optional(),
     /**
-     * It ran already: what its sites and checks say was taken by the rules of its time. Absent: so
-     * does the coordinator, which is older than the others.
+     * The commit has already run, so its sites and checks are validated by the rules under which
+     * they were accepted. Defaults to true, because an older coordinator knows only those rules.
      */
     isOld: z.boolean().optional(),
-    /** Addresses of the cluster's nodes. */
+    /** The addresses of the cluster's nodes. */
     nodes: z.array(z.string()).optional(),
-    /** Whose app it is, and what he may have. `ran`: this commit did, so it is only told. */
+    /**
+     * The app's tenant and their limits. `taken` lists the container names of other owners' apps.
+     * If the commit has already run (`ran`), violations are only warnings.
+     */
     owned: z
       .object({ name: z.string(), limits: limitsSchema, taken: z.array(z.string()), ran: z.boolean() })
       .optional(),
   }),
   run: async ({ compose, engine, driver }: InspectDeps, step, { signal }) => {
     const { folder, project, commit, before, owned, nodes, isOld = true } = step;
-    const warnings = owned ? await judged(compose, { folder, project, driver, owned, signal }) : [];
+    const warnings = owned
+      ? await checkTenantPolicy(compose, { folder, project, driver, owned, signal })
+      : [];
     const serviceJson = await readServiceJson(folder);
     if (serviceJson !== undefined) assertServiceJson(serviceJson, { isOld });
     const onWarning = (warning: Problem) => void warnings.push(warning);
     const config = await compose.config(folder, project, { signal, onWarning });
     const release = describeRelease({
       config,
-      before: before === undefined ? undefined : await readBefore(compose, before, project, signal),
+      before: before === undefined ? undefined : await readPreviousConfig(compose, before, project, signal),
       project,
       commit,
       folder,
@@ -110,19 +115,19 @@ async function checkEngineVersion(
   throw new CoveyError('refused', message, { hint });
 }
 
-/** Whether it has one that runs in a container, for which a service has to be known. */
+/** Returns whether the release has a script. A tenant's script needs a service to run in. */
 async function hasScript(folder: string): Promise<boolean> {
   const texts = ['update.sh', 'post_migrate.sh'].map((name) => readReleaseFile(folder, name));
   return (await Promise.all(texts)).some((text) => text !== undefined);
 }
 
 /**
- * Checks a tenant's release, and returns warnings if it has already run.
- * @throws CoveyError `denied` with all that it may not have
+ * Validates a tenant's release. Returns the violations as warnings if it has already run.
+ * @throws CoveyError `denied` with all violations
  */
-async function judged(
+async function checkTenantPolicy(
   compose: Compose,
-  about: {
+  options: {
     folder: string;
     project: string;
     driver: string;
@@ -130,18 +135,21 @@ async function judged(
     signal: AbortSignal;
   },
 ): Promise<Problem[]> {
-  const { folder, project, driver, owned, signal } = about;
+  const { folder, project, driver, owned, signal } = options;
   const { name, limits, taken, ran } = owned;
-  // Else a repository could bring the file that is read in the place of all others.
+  // Otherwise a repository could supply the pinned file, which Compose reads instead of all others.
   await dropOwnLines(folder);
-  const reading = openCheckout(folder, () => compose.config(folder, project, { signal, whole: true }));
-  const { refusals } = await examineOwned(reading, { limits, project, folder, driver, taken });
+  const checkout = openCheckout(folder, () => compose.config(folder, project, { signal, whole: true }));
+  const { refusals } = await examineOwned(checkout, { limits, project, folder, driver, taken });
   if (refusals.length > 0 && !ran) throw refusedTo(name, refusals);
   return refusals.map((refusal) => noLongerAllowedWarning(formatRefusal(refusal)));
 }
 
-/** Undefined where nobody can read it any more: then nothing is known of what has changed. */
-async function readBefore(
+/**
+ * Returns the running release's compose model, or undefined if it can no longer be read. The
+ * changes are then unknown.
+ */
+async function readPreviousConfig(
   compose: Compose,
   folder: string,
   project: string,
@@ -151,6 +159,6 @@ async function readBefore(
     return await compose.config(folder, project, { signal });
   } catch {
     signal.throwIfAborted();
-    return undefined; // the new release can do without
+    return undefined; // The new release can be deployed without the comparison.
   }
 }

@@ -3,86 +3,97 @@ import type { Problem } from '../../lib/problem.ts';
 import { type Results, snapshotsOf } from '../results.ts';
 import type { ActionOptions, CoordinatorDeps, CoordinatorOptions } from './action.ts';
 
-/** A deployment of an app on a node: a folder below the deploy root, and its compose project. */
+/** The fields that locate a release on a node: its directory and its Compose project. */
 export const deployment = { folder: z.string(), project: z.string() };
 
-/** Those that a node has which is not the app's master, or that a deploy replaces; absent: all. */
+/**
+ * The services that run on a node other than the master, or that a deploy replaces. Absent means
+ * all.
+ */
 export const services = z.array(z.string()).optional();
 
-/** An action is plain data, which its `kind` tells from others. */
+/** The schema of an action, which is plain data with a `kind` as its discriminator. */
 export type ActionSchema = z.ZodObject<{ kind: z.ZodLiteral<string> }>;
 
-/** What is to be known of a kind besides how it is done. What does not hold is left out. */
+/** Optional properties of a step kind that tell the engine how to treat it. */
 interface Traits<A> {
   /**
-   * It begins together with the step before it, without a write: to undo one that has never run
-   * changes nothing, whatever had become of those before it.
+   * The journal marks the step as started together with the previous step, which saves a write.
+   * Undoing the step must be harmless if it never ran, whatever happened to the earlier steps.
    */
   light?: true;
-  /** Where it fails after the commit it is not tried again: somebody else sees to it. */
+  /** The step is not retried if it fails after the commit, because another mechanism catches up. */
   leftToOthers?: true;
-  /** `starts`: from then on the app may run there, until it is undone. `leaves`: it does not. */
+  /**
+   * With `starts`, the app may run on the node from this step until its undo. With `leaves`, it no
+   * longer runs there.
+   */
   app?: 'starts' | 'leaves';
-  /** It is done before there is a plan too, and leaves something to undo. */
+  /** The step also runs before a plan exists, and leaves something to undo. */
   beforePlan?: true;
-  /** Whether it is undone though an earlier undo on its node has failed, or that is away. */
+  /** Returns whether to undo the step even if its node is unreachable or an earlier undo failed. */
   undoneAlone?(action: A, node: string): boolean;
-  /** Whether its result is snapshots that people want to know the names of. */
+  /** Returns whether the names of the snapshots in the step's result are shown to the user. */
   names?(action: A): boolean;
-  /** Returns the warnings in its result. `node` ran the step. */
+  /** Returns the warnings in the step's result. `node` is the node that ran it. */
   warnings?(result: unknown, node: string): Problem[];
-  /** How much of volumes went to another node, by its result. */
+  /** Returns the bytes of volume data sent to another node, according to the step's result. */
   bytes?(result: unknown): number;
 }
 
-/** A kind of step that a node does. `run` and `undo` may be called twice without harm. */
+/** A step kind that runs on a node. `run` and `undo` must be idempotent. */
 export interface NodeKind<A, Deps = unknown> extends Traits<A> {
   by: 'node';
-  /** Its result is plain data, which the journal keeps and later steps are filled in from. */
+  /** Returns plain data, which is stored in the journal and used to fill in later steps. */
   run: (deps: Deps, action: A, options: ActionOptions) => Promise<unknown>;
-  /** Undoes what `run` did, began or never did; resolves with what `remarksOf` reads. */
+  /**
+   * Reverts `run`, whether it finished, failed midway or never started. May return remarks for
+   * `undoRemarksOf`.
+   */
   undo: ((deps: Deps, action: A, result: unknown, options: ActionOptions) => Promise<unknown>) | null;
-  /** Completes it when its turn comes. Undefined: it is left out. Errors: `failed`. */
+  /** Completes the action just before it runs. Returns undefined to skip it. Errors: `failed`. */
   fill?(action: A, given: Given): A | undefined;
-  /** An app can do without it: an older peer does not know it, and refuses it. */
+  /** The app works without this step, so it is skipped if an older peer does not support it. */
   optional?: true;
 }
 
-/** A kind of step that the coordinator does itself. */
+/** A step kind that runs on the coordinator. */
 export interface CoordinatorKind<A> extends Traits<A> {
   by: 'coordinator';
   run(deps: CoordinatorDeps, action: A, options: CoordinatorOptions): Promise<void>;
   undo: ((deps: CoordinatorDeps, action: A, signal: AbortSignal) => Promise<void>) | null;
 }
 
-/** What is known only when the turn of a step comes. */
+/** The information that is available only when a step is about to run. */
 export interface Given {
   results: Results;
-  /** For how long requests have waited, in milliseconds; undefined: they do not wait. */
+  /** How long requests have been held, in milliseconds. Undefined if there is no hold. */
   waited: number | undefined;
-  /** For how long new ones are held back by both nodes, in ms; undefined: they are not. */
+  /** How long both nodes have been holding new requests, in ms. Undefined if there is no hold. */
   heldFor: number | undefined;
-  /** The operation, where the step is about another app. */
+  /** The operation's own app and fencing number, if the step works on another app. */
   landsFor: { app: string; fence: number } | undefined;
 }
 
-type Defined<S, K> = { schema: S } & K;
+type WithSchema<S, K> = { schema: S } & K;
 
-/** Defines a kind of step that runs on a node. The first parameter of `run` declares its needs. */
+/**
+ * Defines a step kind that runs on a node. `run` declares the dependencies in its first parameter.
+ */
 export function onNode<S extends ActionSchema, Deps>(
-  kind: Defined<S, Omit<NodeKind<z.output<S>, Deps>, 'by'>>,
-): Defined<S, NodeKind<z.output<S>, Deps>> {
+  kind: WithSchema<S, Omit<NodeKind<z.output<S>, Deps>, 'by'>>,
+): WithSchema<S, NodeKind<z.output<S>, Deps>> {
   return { by: 'node', ...kind };
 }
 
-/** Defines a kind of step that the coordinator does itself. */
+/** Defines a step kind that runs on the coordinator. */
 export function byCoordinator<S extends ActionSchema>(
-  kind: Defined<S, Omit<CoordinatorKind<z.output<S>>, 'by'>>,
-): Defined<S, CoordinatorKind<z.output<S>>> {
+  kind: WithSchema<S, Omit<CoordinatorKind<z.output<S>>, 'by'>>,
+): WithSchema<S, CoordinatorKind<z.output<S>>> {
   return { by: 'coordinator', ...kind };
 }
 
-/** The `fill` of actions whose `snapshots` are those that the step `from` gives, if any. */
+/** A `fill` function that copies `snapshots` from the result of the step `from`, if that is set. */
 export function withSnapshots<A extends { from?: string | undefined }>(action: A, { results }: Given): A {
   return action.from ? { ...action, snapshots: snapshotsOf(results, action.from) } : action;
 }

@@ -1,14 +1,18 @@
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 
-/** A container's name as the only one of its service: compose numbers those beside others. */
+/**
+ * Returns the name that a container would have as the only one of its service. Compose gives higher
+ * numbers to additional containers.
+ */
 export function firstName({ name, number }: Pick<Container, 'name' | 'number'>): string {
   return isNumbered({ name, number }) ? `${name.slice(0, -`${number}`.length)}1` : name;
 }
 
 /**
- * Gives containers that are alone in their service the first one's name, which routes and people
- * know: one that came beside another has its number, and what compose makes in its place too.
+ * Renames each service's only container to number 1, which is the name that routes and users
+ * expect. A start-first container has a higher number, and Compose passes that number on to the
+ * container's replacement.
  */
 export async function settleNames(
   engine: Pick<Engine, 'containers' | 'renameContainer'>,
@@ -18,14 +22,14 @@ export async function settleNames(
   const containers = await engine.containers({ project, signal });
   for (const container of containers) {
     const name = firstName(container);
-    // Those of `docker compose run` are called otherwise, and several of a service one each.
+    // Containers of `docker compose run` are not numbered. Several replicas keep their own numbers.
     const others = containers.filter((each) => each !== container && each.service === container.service);
     const isAlone = !others.some((other) => other.name === name || isNumbered(other));
     if (isAlone && name !== container.name) await engine.renameContainer(container.id, name, { signal });
   }
 }
 
-/** `shop-web-2`, or `shop_web_2`. */
+/** Returns whether the name ends in the container's number, as in `shop-web-2` or `shop_web_2`. */
 function isNumbered({ name, number }: Pick<Container, 'name' | 'number'>): boolean {
   return number > 0 && (name.endsWith(`-${number}`) || name.endsWith(`_${number}`));
 }

@@ -11,7 +11,7 @@ import type { Problem } from '../../lib/problem.ts';
 
 /**
  * Checks that a preview cannot reach live data, and returns warnings about what it runs without.
- * Returns nothing for other releases, and for a preview that is already sealed.
+ * Returns nothing for other releases, and for a preview that is already pinned.
  * @param options.config the release's compose model, with the services of all profiles
  * @param options.nodes addresses of the cluster's nodes
  * @throws CoveyError `refused` with everything that cannot be isolated

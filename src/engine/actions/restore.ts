@@ -17,32 +17,35 @@ export interface IncomingVolumeDeps extends VolumeDeps {
 const snapshots = z.record(z.string(), z.string());
 
 /**
- * Puts snapshots in the place of volumes that nothing has mounted. The undo of the step `from` puts
- * back what that has kept; another state is put aside before it goes. Undo: removes those that were
- * not there, the project being stopped.
+ * Replaces unmounted volumes with snapshots. The undo of the step `from` restores the state that it
+ * saved. Any other state is saved in a safety snapshot before it is replaced.
+ *
+ * Undo: stops the project and removes the volumes that did not exist before.
  */
 export const restore = onNode({
   schema: z.object({
     kind: z.literal('restore'),
-    /** Empty: the volumes are no app's. */
+    /** Empty if the volumes belong to no app. */
     project: z.string(),
-    /** Volume -> snapshot, which may be one of another volume. */
+    /** Volume -> snapshot, which may belong to another volume. */
     snapshots,
-    /** Volume -> what keeps its present state; filled in from the step `from`, if any. */
+    /** Volume -> the snapshot of its current state. Filled in from the step `from`, if set. */
     kept: snapshots,
     from: z.string(),
-    /** Those of the volumes that are on the node already. */
+    /** The volumes that already exist on the node. */
     present: z.array(z.string()),
-    /** For another app's data: volume -> that app's volume, whose snapshot `from` gives. */
+    /**
+     * To restore another app's data: volume -> that app's volume, which the step `from` snapshots.
+     */
     of: z.object({ from: z.string(), volumes: z.record(z.string(), z.string()) }).optional(),
   }),
   fill: (action, { results }) => {
     const { from, of } = action;
     const filled = from ? { ...action, kept: snapshotsOf(results, from) } : action;
     if (of === undefined) return filled;
-    const taken = snapshotsOf(results, of.from);
-    // An empty name is refused where it is put in place.
-    const pairs = Object.entries(of.volumes).map(([volume, other]) => [volume, taken[other] ?? '']);
+    const sourceSnapshots = snapshotsOf(results, of.from);
+    // An empty name is rejected when the step runs.
+    const pairs = Object.entries(of.volumes).map(([volume, other]) => [volume, sourceSnapshots[other] ?? '']);
     return { ...filled, snapshots: Object.fromEntries(pairs) };
   },
   run: async (deps: VolumeDeps, { snapshots, kept }, { signal, report }) => {
@@ -50,46 +53,46 @@ export const restore = onNode({
     await assertUnused(deps, Object.keys(snapshots), signal);
     for (const [volume, snapshot] of Object.entries(snapshots)) {
       const before = kept[volume];
-      const isKept =
+      const isSaved =
         before !== undefined &&
         (await store.exists(volume)) &&
         (await isUnchangedSince(store, volume, before, { signal }));
-      const of = assertSnapshotName(snapshot).volume;
-      const done = await store.restore(of, snapshot, { to: volume, keep: !isKept, signal });
-      const saved = done.kept ? `; the previous data is in safety snapshot ${done.kept}` : '';
+      const sourceVolume = assertSnapshotName(snapshot).volume;
+      const restored = await store.restore(sourceVolume, snapshot, { to: volume, keep: !isSaved, signal });
+      const saved = restored.kept ? `; the previous data is in safety snapshot ${restored.kept}` : '';
       report(-1, `restored volume ${volume} from ${snapshot}${saved}`);
     }
   },
   undo: async (deps, { project, snapshots, present, of }, _result, { signal, report }) => {
-    // Only those that the step before has not kept; they came from a snapshot, which stays.
-    const meant = Object.keys({ ...snapshots, ...of?.volumes });
-    const added = meant.filter((volume) => !present.includes(volume));
+    // The previous step reverts the other volumes. These came from snapshots, which still exist.
+    const targets = Object.keys({ ...snapshots, ...of?.volumes });
+    const added = targets.filter((volume) => !present.includes(volume));
     if (added.length > 0 && project) await stopContainers(deps.engine, project, { signal, report });
-    // The containers stay, and Docker forgets no volume of theirs.
+    // The containers stay, and Docker cannot remove a volume that they reference.
     return removeAdded(deps, added, [], signal);
   },
 });
 
-/** What an `adopt` resolves with. */
-const adopted = z.object({
-  /** Volume -> snapshot of what was replaced. */
+/** The result of an `adopt` step. */
+const adoptResult = z.object({
+  /** Volume -> the snapshot of the data that was replaced. */
   kept: snapshots,
 });
 
 /**
- * Makes sent snapshots the live volumes of this node. Undo: removes the containers of `project`,
- * then the volumes, or puts back what was there (`present`).
+ * Makes received snapshots the live volumes of this node. Undo: removes the containers of
+ * `project`, then removes the volumes, or restores their previous data (`present`).
  */
 export const adopt = onNode({
   schema: z.object({
     kind: z.literal('adopt'),
     volumes: z.array(z.string()),
-    /** Volume -> snapshot; filled in from the step `from`, if one is named. */
+    /** Volume -> snapshot. Filled in from the step `from`, if that is set. */
     snapshots,
     from: z.string(),
-    /** Those of the volumes that are on the node already. */
+    /** The volumes that already exist on the node. */
     present: z.array(z.string()),
-    /** Where its containers are created before, and hold on to the volumes. */
+    /** Set if the project's containers are created beforehand, and so reference the volumes. */
     project: z.string().optional(),
   }),
   fill: withSnapshots,
@@ -100,7 +103,7 @@ export const adopt = onNode({
     const provisional = await store.provisional();
     for (const [volume, snapshot] of Object.entries(snapshots)) {
       report(-1, volume);
-      // Nobody expects data under this name here, so nobody would look for it either.
+      // This data is unexpected, so save it in a safety snapshot, where the user will notice it.
       if ((await store.exists(volume)) && !provisional.includes(volume))
         kept[volume] = await store.snapshot(volume, { label: REMOVED, signal });
       await store.restore(volume, snapshot, { keep: false, signal });
@@ -111,17 +114,17 @@ export const adopt = onNode({
   undo: async (deps, { volumes, present, project }, result, { signal }) => {
     deps.mounts.revoke(volumes);
     if (project !== undefined) await removeContainers(deps.engine, project, signal);
-    const kept = adopted.safeParse(result).data?.kept ?? {};
+    const kept = adoptResult.safeParse(result).data?.kept ?? {};
     const remarks = await putBack(deps, Object.entries(kept), { signal });
     const added = volumes.filter((volume) => !present.includes(volume) && !(volume in kept));
-    const known = await deps.engine.volumes({ signal });
-    return [...remarks, ...(await removeAdded(deps, added, known, signal))];
+    const dockerVolumes = await deps.engine.volumes({ signal });
+    return [...remarks, ...(await removeAdded(deps, added, dockerVolumes, signal))];
   },
 });
 
-/** A writable copy of a volume. */
+/** Creates a writable copy of a volume. */
 export const clone = onNode({
   schema: z.object({ kind: z.literal('clone'), volume: z.string(), to: z.string() }),
   run: async ({ store }: { store: Store }, { volume, to }, { signal }) => store.clone(volume, to, { signal }),
-  undo: null, // it is made whole or not at all, and what is there may be somebody else's
+  undo: null, // The copy is atomic, and an existing volume may belong to someone else.
 });

@@ -27,10 +27,10 @@ interface RegisterDeps {
   internalCertificates: boolean;
 }
 
-/** Seconds between two checks of a site. */
-const CHECK_INTERVAL = 60;
+/** The interval between two Consul checks of a site. */
+const CHECK_INTERVAL_SECONDS = 60;
 
-/** Lets the node's own Caddy and HAProxy judge the app's part of the configuration. */
+/** Validates the app's routes with this node's Caddy and HAProxy. */
 export const check = onNode({
   schema: z.object({ kind: z.literal('check'), name: z.string(), record: z.string() }),
   run: async ({ checkRoutes }: CheckDeps, { name, record }, { signal }) =>
@@ -39,9 +39,9 @@ export const check = onNode({
 });
 
 /**
- * Takes certificates of these hosts, with their keys, from the Caddy of `node`. Where that has none
- * to give the app moves all the same, since Caddy gets new ones; but not where it does not answer,
- * which the next steps need as well.
+ * Copies the hosts' certificates and keys from the Caddy of `node`. If that node cannot provide
+ * any, the move continues, because Caddy obtains new ones. The step fails if the node is
+ * unreachable, because the next steps need it too.
  */
 export const certificates = onNode({
   schema: z.object({ kind: z.literal('certificates'), node: z.string(), hosts: z.array(z.string()) }),
@@ -53,25 +53,27 @@ export const certificates = onNode({
     { signal, report },
   ) => {
     try {
-      const taken = await takeCertificates(node, hosts, signal);
-      for (const { host, issuer, outcome } of taken) report(-1, `${host} (${issuer}): ${outcome}`);
-      if (taken.length === 0) report(-1, `${node} has no certificates for the app`);
+      const copied = await takeCertificates(node, hosts, signal);
+      for (const { host, issuer, outcome } of copied) report(-1, `${host} (${issuer}): ${outcome}`);
+      if (copied.length === 0) report(-1, `${node} has no certificates for the app`);
     } catch (thrown) {
       const { code, message } = asCoveyError(thrown);
       if (code !== 'failed' && code !== 'refused') throw thrown;
       report(-1, `cannot copy the certificates: ${message}`);
     }
   },
-  // Caddy looks at none that it has no site for, and never replaces what ends later.
+  // Caddy ignores certificates without a site, and a copy never replaces one that expires later.
   undo: null,
 });
 
 const registerResult = z.object({ refused: z.string().optional() });
 
 /**
- * Registers the app with Consul's agent here, with a check of each URL (null: takes it away). A
- * `definition`, the text of a service.json, stands in for the URLs, unless the agent refuses it: no
- * app is stopped for its checks. Undo: the same with `before`. Result: `registerResult`.
+ * Registers the app with this node's Consul agent, with a check for each URL. Deregisters it if
+ * `urls` is null. A `definition`, the text of a service.json, replaces the URLs. If the agent
+ * rejects it, the URLs are used, because checks must never stop an app.
+ *
+ * Undo: does the same with `before`. Result: `registerResult`.
  */
 export const register = onNode({
   schema: z.object({
@@ -85,13 +87,13 @@ export const register = onNode({
   light: true,
   run: async (deps: RegisterDeps, { name, urls, definition, definitionBefore }, { signal }) => {
     const refused = await registerChecks(deps, name, { urls, definition }, signal);
-    await clearOriginal(deps, name, definition || definitionBefore, signal);
+    await removeLegacyService(deps, name, definition || definitionBefore, signal);
     return { refused };
   },
   undo: async (deps, { name, before, definitionBefore }, _result, { signal }) => {
     await registerChecks(deps, name, { urls: before, definition: definitionBefore }, signal);
   },
-  // A peer of version 0.1.0 may give none.
+  // A peer of version 0.1.0 may return no result.
   warnings: (result, node) => {
     const refused = registerResult.safeParse(result).data?.refused;
     if (refused === undefined) return [];
@@ -102,7 +104,7 @@ export const register = onNode({
   },
 });
 
-/** As the action `register`. Gives why the agent refuses the definition, where it does. */
+/** Registers the app like the `register` step. Returns the reason if `definition` is rejected. */
 export async function registerChecks(
   { registration, internalCertificates }: RegisterDeps,
   name: string,
@@ -126,15 +128,18 @@ export async function registerChecks(
   }
   const checks = urls.map((url) => ({
     url,
-    intervalSeconds: CHECK_INTERVAL,
+    intervalSeconds: CHECK_INTERVAL_SECONDS,
     tlsSkipVerify: internalCertificates,
   }));
   await registration.register({ id: name, name, checks }, name, signal);
   return refused;
 }
 
-/** The original registered a service.json as it was: under another ID, without a mark. */
-async function clearOriginal(
+/**
+ * Removes the service that covey's predecessor registered from a service.json. It has the file's
+ * own ID and no app marker.
+ */
+async function removeLegacyService(
   { registration }: RegisterDeps,
   name: string,
   definition: string,
@@ -143,6 +148,6 @@ async function clearOriginal(
   if (definition === '') return;
   const { id } = fromServiceJson(definition);
   const services = await registration.registered(signal);
-  const isLeft = id !== name && services.some((each) => each.id === id && each.app === undefined);
-  if (isLeft) await registration.deregister(id, signal);
+  const isLegacy = id !== name && services.some((each) => each.id === id && each.app === undefined);
+  if (isLegacy) await registration.deregister(id, signal);
 }

@@ -24,33 +24,36 @@ const schema = z.object({
   kind: z.literal('send'),
   volumes: z.array(z.string()),
   to: z.string(),
-  /** How often at most: each round sends what was written meanwhile, as long as that gets less. */
+  /**
+   * The maximum number of rounds. Each sends the writes since the last, while their size shrinks.
+   */
   rounds: z.int().positive(),
-  /** Volume -> snapshot that is sent instead; filled in from the step `from`. */
+  /** Volume -> the snapshot to send instead of the live volume. Filled in from the step `from`. */
   snapshots: snapshots.optional(),
   from: z.string().optional(),
-  /** It is kept there for one operation only, so neither side pins it as common. */
+  /** The target needs the snapshot only for this operation, so neither side pins it as a base. */
   passing: z.boolean().optional(),
-  /** The operation that it lands for, where that is another app's; filled in by the coordinator. */
+  /** The receiving operation, if it belongs to another app. The coordinator fills it in. */
   landsFor: z.object({ app: z.string(), fence: z.number() }).optional(),
 });
 
 /**
- * Sends volumes to another node, in rounds; the newest snapshot that both have decides how much
- * crosses. Each round sends all, since one changes while others go. Result: the snapshots of the
- * last round as in `snapshotResult`, and the `bytes` of all.
+ * Sends volumes to another node in rounds, incrementally from the newest snapshot that both nodes
+ * have. Each round sends every volume, because one can change while the others are being sent.
+ *
+ * Result: the last round's snapshots, as in `snapshotResult`, and the total `bytes`.
  */
 export const send = onNode({
   schema,
-  leftToOthers: true, // the next replication sends it
+  leftToOthers: true, // The next replication sends the data.
   bytes: (result) => z.object({ bytes: z.number() }).safeParse(result).data?.bytes ?? 0,
-  fill: (action, given) => {
-    const { landsFor } = given;
-    return { ...withSnapshots(action, given), ...(landsFor && { landsFor }) };
+  fill: (action, context) => {
+    const { landsFor } = context;
+    return { ...withSnapshots(action, context), ...(landsFor && { landsFor }) };
   },
   run: async (
     { handOff }: { handOff: HandOff },
-    { volumes, to, rounds, snapshots: given = {}, passing, landsFor = {} },
+    { volumes, to, rounds, snapshots: sourceSnapshots = {}, passing, landsFor = {} },
     options,
   ) => {
     const mandate = { ...options.mandate, ...landsFor };
@@ -61,20 +64,23 @@ export const send = onNode({
       const report: Report = (percent, detail) => options.report(percent, `${round}${detail}`);
       let bytes = 0;
       for (const volume of volumes) {
-        const more = { report, mandate, passing, snapshot: given[volume] };
-        const landed = await handOff(volume, to, { ...options, ...more });
-        snapshots[volume] = landed.snapshot;
-        bytes += landed.bytes;
+        const overrides = { report, mandate, passing, snapshot: sourceSnapshots[volume] };
+        const received = await handOff(volume, to, { ...options, ...overrides });
+        snapshots[volume] = received.snapshot;
+        bytes += received.bytes;
       }
       sent.push(bytes);
       report(-1, `${(bytes / 1_000_000).toFixed(1)} MB sent`);
     } while (worthAnotherRound(sent, rounds));
     return { snapshots, bytes: sent.reduce((sum, bytes) => sum + bytes, 0) };
   },
-  undo: null, // what lands there is snapshots, which do no harm
+  undo: null, // The target only receives snapshots, which are harmless.
 });
 
-/** Announces another app's snapshots. Undo: removes those that came. Result: `snapshotResult`. */
+/**
+ * Records that another app's snapshots will arrive. Undo: removes those that did. Result:
+ * `snapshotResult`.
+ */
 export const expect = onNode({
   schema: z.object({
     kind: z.literal('expect'),
@@ -85,26 +91,26 @@ export const expect = onNode({
   fill: withSnapshots,
   run: async (_deps: DropDeps, { snapshots }) => ({ snapshots }),
   undo: async (deps, _action, result, options) => {
-    // Without a result nothing has been sent yet.
-    if (result !== undefined) await remove(deps, snapshotResult.parse(result).snapshots, options);
+    // If there is no result, nothing has been sent yet.
+    if (result !== undefined) await removeSnapshots(deps, snapshotResult.parse(result).snapshots, options);
   },
 });
 
-/** Removes what came for this operation alone, filled in as in `expect`. */
+/** Removes the snapshots that were sent only for this operation. It is filled in like `expect`. */
 export const drop = onNode({
   schema: z.object({ kind: z.literal('drop'), snapshots, from: z.string() }),
   fill: withSnapshots,
-  run: async (deps: DropDeps, { snapshots }, options) => remove(deps, snapshots, options),
-  undo: null, // it comes after the commit
+  run: async (deps: DropDeps, { snapshots }, options) => removeSnapshots(deps, snapshots, options),
+  undo: null, // The step runs after the commit.
 });
 
-async function remove(
+async function removeSnapshots(
   { store, isPinned }: DropDeps,
   snapshots: Readonly<Record<string, string>>,
   { signal, report }: ActionOptions,
 ): Promise<void> {
   for (const name of Object.values(snapshots)) {
-    // The other app has moved here meanwhile: it is its own, and its purge sees to it.
+    // The other app has moved here meanwhile, so its own retention handles the snapshot.
     if (isPinned(name)) continue;
     report(-1, name);
     await store.removeSnapshot(name, { signal });

@@ -8,11 +8,12 @@ import { putBack, type VolumeDeps } from './given-up.ts';
 import { onNode } from './kind.ts';
 
 /**
- * Keeps a snapshot of each volume that is there, put aside where there is a label. Nothing writes
- * to them meanwhile: the app is stopped. Undo: puts them back to it, those put aside only where
- * another one has taken the volume's place, and keeps what they have got since. The containers of
- * the project are stopped before, as a peer that came back may have started them; for others that
- * write it waits. Result: `snapshotResult`.
+ * Takes a snapshot of each existing volume, or a safety snapshot if `label` is set. The app is
+ * stopped, so nothing writes to the volumes meanwhile. Result: `snapshotResult`.
+ *
+ * Undo: reverts the volumes to the snapshots, after saving the data written since. With `label`, it
+ * reverts only volumes that have been replaced. It first stops the project's containers, because a
+ * restarted peer may have started them, and waits for any other containers that write.
  */
 export const snapshot = onNode({
   schema: z.object({
@@ -33,14 +34,14 @@ export const snapshot = onNode({
   },
   undo: async (deps, { project, label }, result, { signal, report, mandate }) => {
     const { engine, store } = deps;
-    // Without a result the snapshots were not all made, so nothing after them has begun.
+    // If there is no result, the step did not finish, so no later step has started.
     if (result === undefined) return [];
     const { snapshots } = snapshotResult.parse(result);
-    // What has a volume mounted would go on writing to the one that is replaced.
+    // A container that has a volume mounted would keep writing to the replaced data.
     if (project) await stopContainers(engine, project, { signal, report });
     const changed: [string, string][] = [];
     for (const [volume, name] of Object.entries(snapshots)) {
-      // What was put aside and not replaced is still there, and what it holds is the newest.
+      // A volume with a safety snapshot that was not replaced still has the newest data.
       if (label && (await store.exists(volume)) && (await isMadeOf(store, volume, name, { signal })))
         continue;
       if (!(await isStillAt(store, volume, name, { signal }))) changed.push([volume, name]);
@@ -49,7 +50,7 @@ export const snapshot = onNode({
   },
 });
 
-/** Keeps a snapshot of each volume, for people. Result: `snapshotResult`. */
+/** Takes a snapshot of each volume at a user's request. Result: `snapshotResult`. */
 export const keep = onNode({
   schema: z.object({ kind: z.literal('keep'), volumes: z.array(z.string()) }),
   names: () => true,
@@ -66,8 +67,8 @@ export const keep = onNode({
 });
 
 /**
- * Gives restored snapshots the newest names of their volumes: what is sent, and taken over from, is
- * the newest by name. Result: `snapshotResult`.
+ * Makes restored snapshots the newest of their volumes by name, because replication and failover
+ * use the snapshot with the newest name. Result: `snapshotResult`.
  */
 export const promote = onNode({
   schema: z.object({ kind: z.literal('promote'), snapshots: z.array(z.string()) }),

@@ -18,104 +18,113 @@ interface StandInDeps extends HealthDeps {
   standIn: StandIn;
 }
 
-/** Ids of the containers that are replaced. */
+/** The IDs of the containers that are replaced. */
 const old = z.array(z.string());
 
-/** Which containers stand in for which, once a record after the generation `index` comes. */
-const replacement = {
+/**
+ * The fields of a replacement, which takes effect with the first record after generation `index`.
+ */
+const replacementFields = {
   name: z.string(),
   project: z.string(),
   old,
-  /** Service -> container. */
+  /** Service -> container name. */
   ct: z.record(z.string(), z.string()),
   index: z.int(),
 };
-type Replacement = z.output<z.ZodObject<typeof replacement>>;
+type Replacement = z.output<z.ZodObject<typeof replacementFields>>;
 
-/** Starts a release beside the containers `old`: so many of each service. Undo: removes it. */
+/**
+ * Starts a release next to the `old` containers. `scale` is the number of containers for each
+ * service. Undo: removes the new containers.
+ */
 export const startFirst = onNode({
   schema: z.object({ kind: z.literal('beside'), ...deployment, old, scale: z.record(z.string(), z.int()) }),
   run: async ({ compose, engine }: ComposeDeps, { folder, project, old, scale }, { signal, report }) => {
-    const there = await engine.containers({ project, signal });
-    const staying = there.filter(({ id, service }) => old.includes(id) && !(service in scale));
-    const isNameless = (each: { id: string }) => isNew(old)(each) && !hasUpstreamName(each.id);
+    const existing = await engine.containers({ project, signal });
+    const staying = existing.filter(({ id, service }) => old.includes(id) && !(service in scale));
+    const hasUnusableId = (each: { id: string }) => isNew(old)(each) && !hasUpstreamName(each.id);
     do {
-      await removeThose(engine, project, isNameless, signal);
+      await removeMatching(engine, project, hasUnusableId, signal);
       await withFailedContainerLogs(engine, { project, signal }, () =>
         compose.scaleUp(folder, project, { signal, onLine: lines(report), scale, staying }),
       );
-    } while ((await engine.containers({ project, signal })).some(isNameless));
+    } while ((await engine.containers({ project, signal })).some(hasUnusableId));
   },
   undo: async ({ engine }, { project, old }, _result, { signal }) =>
-    removeThose(engine, project, isNew(old), signal),
+    removeMatching(engine, project, isNew(old), signal),
 });
 
 /**
- * Once a record after the generation `index` comes, Caddy here sends what is for a container in
- * `ct` (service -> name) to the one beside it, which gets that name when the old one is gone.
+ * Makes this node's Caddy send the requests for each container in `ct` to its replacement, from the
+ * first record after generation `index`. The replacement gets the old container's name once that
+ * container is removed.
  */
 export const standIn = onNode({
-  schema: z.object({ kind: z.literal('stand-in'), ...replacement }),
-  run: async (deps: StandInDeps, action, { signal }) => standInFor(deps, action, signal),
-  undo: async (deps, { name }, _result, { signal }) => told(deps, name, undefined, signal),
+  schema: z.object({ kind: z.literal('stand-in'), ...replacementFields }),
+  run: async (deps: StandInDeps, action, { signal }) => routeToReplacements(deps, action, signal),
+  undo: async (deps, { name }, _result, { signal }) => setReplacements(deps, name, undefined, signal),
 });
 
 /**
- * Waits until the containers `old` have answered, removes them, gives their names to the new ones,
- * and ends the `stand-in`. That is made once more before: a peer that was started anew knows of
- * none.
+ * Drains and removes the `old` containers, gives their names to the new ones, and ends the
+ * `stand-in`. It repeats the `stand-in` first, because a restarted peer has lost that state.
  */
 export const retire = onNode({
-  schema: z.object({ kind: z.literal('retire'), ...replacement }),
+  schema: z.object({ kind: z.literal('retire'), ...replacementFields }),
   run: async (deps: StandInDeps & InFlightDeps, action, options) => {
     const { engine } = deps;
     const { name, project, old } = action;
     const { signal } = options;
-    await standInFor(deps, action, signal);
+    await routeToReplacements(deps, action, signal);
     await untilQuiet(deps, { project, only: old }, options);
     const warnings: Problem[] = [];
     const beforeStop = async (container: Container) => {
       warnings.push(...(await runPreStopHooks(engine, container, options)));
     };
-    await removeThose(engine, project, ({ id }) => old.includes(id), signal, beforeStop);
+    await removeMatching(engine, project, ({ id }) => old.includes(id), signal, beforeStop);
     await settleNames(engine, project, signal);
-    await told(deps, name, undefined, signal);
+    await setReplacements(deps, name, undefined, signal);
     return warnings.length > 0 ? warningFields(warnings) : undefined;
   },
   warnings: hookWarnings,
-  undo: null, // it comes after the commit
+  undo: null, // The step runs after the commit.
 });
 
-async function standInFor(deps: StandInDeps, replacing: Replacement, signal: AbortSignal): Promise<void> {
-  const { name, project, old, ct, index } = replacing;
+async function routeToReplacements(
+  deps: StandInDeps,
+  action: Replacement,
+  signal: AbortSignal,
+): Promise<void> {
+  const { name, project, old, ct, index } = action;
   const containers = (await deps.engine.containers({ project, signal })).filter(isNew(old));
   const names = Object.entries(ct).flatMap(([service, container]) => {
     const found = containers.find((each) => each.service === service);
     return found === undefined ? [] : [[container, [upstreamName(found.id)]] as const];
   });
-  await told(deps, name, { names: Object.fromEntries(names), after: index }, signal);
+  await setReplacements(deps, name, { names: Object.fromEntries(names), after: index }, signal);
 }
 
-const told = (
+const setReplacements = (
   { standIn, health }: StandInDeps,
   app: string,
   standIns: StandIns | undefined,
   signal: AbortSignal,
-): Promise<void> => tellCaddy(app, health, signal, (bounded) => standIn(app, standIns, bounded));
+): Promise<void> => tellCaddy(app, health, signal, (withDeadline) => standIn(app, standIns, withDeadline));
 
 const isNew =
   (old: readonly string[]) =>
   ({ id }: { id: string }): boolean =>
     !old.includes(id);
 
-async function removeThose(
+async function removeMatching(
   engine: Engine,
   project: string,
-  isMeant: (container: { id: string }) => boolean,
+  matches: (container: { id: string }) => boolean,
   signal: AbortSignal,
   beforeStop?: (container: Container) => Promise<void>,
 ): Promise<void> {
-  for (const container of (await engine.containers({ project, signal })).filter(isMeant)) {
+  for (const container of (await engine.containers({ project, signal })).filter(matches)) {
     const { id } = container;
     await beforeStop?.(container);
     await engine.stopContainer(id, { signal });

@@ -19,13 +19,13 @@ import type { CutoverTimes } from './health.ts';
 import { assertHostReady, type Host } from './host-ready.ts';
 import { onNode } from './kind.ts';
 
-/** What a node holds of an app. A peer of version 0.1.0 does not tell what is optional. */
+/** The state of an app on a node. A peer of version 0.1.0 omits the optional fields. */
 export const surveyResult = z.object({
-  /** Those of the volumes asked about that exist. */
+  /** The requested volumes that exist. */
   volumes: z.array(z.string()),
   /**
-   * Those of them that Docker gets from another driver than covey's. `isPlain`: a directory of the
-   * `local` driver, not a mount of other storage. Older peers do not report this.
+   * The existing volumes that do not use covey's driver. `isPlain` is true for a directory of
+   * the `local` driver, as opposed to a mount of other storage. Older peers do not report this.
    */
   outsideStore: z
     .record(
@@ -33,42 +33,49 @@ export const surveyResult = z.object({
       z.object({ driver: z.string(), optionsDigest: z.string().optional(), isPlain: z.boolean() }),
     )
     .optional(),
-  /** How much longer than usual they may take to stop, by their own graces, in seconds. */
+  /** The extra seconds that the containers may need to stop, given their stop grace periods. */
   slowStop: z.number().optional(),
-  /** Images of the containers that exist now. */
+  /** The images of the existing containers. */
   images,
-  /** Whether any of its containers runs. */
+  /** Whether any of the app's containers is running. */
   running: z.boolean(),
-  /** Volume -> its newest snapshot, and when that was made (milliseconds since the epoch). */
+  /**
+   * Volume -> its newest snapshot and the time of that snapshot, in milliseconds since the epoch.
+   */
   replicas: z.record(z.string(), z.object({ snapshot: z.string(), at: z.number() })),
   containers: z.array(
     z.object({
       id: z.string(),
       service: z.string(),
       name: z.string(),
-      /** Name of its image, as in `images`. */
+      /** The name of the container's image, as in `images`. */
       image: z.string(),
-      /** Of the image that it runs, as its service; not there where it does not run. */
+      /** The image ID. Absent if the container is not running or is a one-off container. */
       imageId: z.string().optional(),
-      /** It runs, and nothing that it writes is to stay: another may take its place meanwhile. */
+      /**
+       * The container is running and writes no persistent data, so another can start next to it.
+       */
       spare: z.boolean(),
-      /** It runs, and needs no file of its release. */
+      /** The container can keep running next to a new release. See `isLasting`. */
       lasting: z.boolean(),
-      /** What it does among the members of its service, where it is well and says so. */
+      /**
+       * The container's role among the members of its service, if it is healthy and reports one.
+       */
       role: z.enum(['leader', 'replica']).optional(),
     }),
   ),
-  /** Of an app on several nodes: whether its sites are answered here, over TLS for all hosts. */
+  /** For an app on several nodes: whether this node serves its sites, and all hosts over TLS. */
   answers: z.object({ http: z.boolean(), https: z.boolean() }).optional(),
-  /** Whether it lets requests wait while an app is stopped: its settings say so. */
+  /** Whether the node's settings enable holding requests while an app is stopped. */
   holds: z.boolean(),
-  /** Whether containers can be created here before the app comes: it has none of its own. */
+  /** Whether containers can be created before the app arrives, because it has none here. */
   creates: z.boolean(),
-  /** Where it keeps data in volumes without a name: `service:/path`. */
+  /** The app's writable anonymous volumes, as `service:/path`. */
   unnamed: z.array(z.string()).optional(),
   /**
-   * Of the names asked about, those that containers of others have, or write to; `project` is empty
-   * where compose made none of them. `writer`: an undo waits for this container.
+   * The requested names that other projects use: container names, and volumes with a writable
+   * mount. `project` is empty for a container that Compose did not create. `writer` is a container
+   * for which an undo would wait.
    */
   others: z
     .array(
@@ -80,15 +87,15 @@ export const surveyResult = z.object({
       }),
     )
     .optional(),
-  /** Those of the volumes with subvolumes inside, and the paths of these. */
+  /** Volume -> the paths of the subvolumes inside it, if it has any. */
   subvolumes: z.record(z.string(), z.array(z.string())).optional(),
-  /** What is in the way of the volumes, for people. */
+  /** Messages about leftovers that block the volumes. */
   troubles: z.array(z.string()).optional(),
-  /** The same as `troubles`, with fields. */
+  /** The same warnings as `troubles`, in structured form. */
   warningDetails: warningDetailsSchema,
-  /** Volume -> what identifies the states of it that are here. */
+  /** Volume -> the identities of its snapshots on this node. */
   states: z.record(z.string(), z.array(z.string())).optional(),
-  /** About how many bytes of its volumes another node lacks; absent: that takes long to say. */
+  /** The estimated bytes that another node is missing. Absent if the estimate takes too long. */
   lacking: z.number().optional(),
 });
 
@@ -103,47 +110,49 @@ interface SurveyDeps extends VolumeDeps {
   driver: string;
 }
 
-/** Result: `surveyResult`. Errors: `refused` where a release could not start here. */
+/**
+ * Inspects an app's containers and volumes on a node. Result: `surveyResult`. Errors: `refused` if
+ * a release could not start here.
+ */
 export const survey = onNode({
   schema: z.object({
     kind: z.literal('survey'),
     name: z.string(),
     project: z.string(),
     volumes: z.array(z.string()),
-    /** Also look for the newest snapshot of each volume. */
+    /** Also report the newest snapshot of each volume. */
     replicas: z.boolean(),
-    /** Also ask whether its sites are answered here. */
+    /** Also check whether this node serves the app's sites. */
     answers: z.boolean().optional(),
-    /** Also look who else has these names: of volumes, and of containers. */
+    /** Also report which other projects use these volume and container names. */
     names: z.object({ volumes: z.array(z.string()), containers: z.array(z.string()) }).optional(),
-    /** What a release that is to start here takes of the node: where it could not, this fails. */
+    /** The needs of a release that will start here. The step fails if the node cannot meet them. */
     host: hostNeedsSchema.optional(),
-    /** Of an app that is not there yet where it comes from, and whose it is to be. */
+    /** The app's source and owner, if this is its first deploy. */
     first: z.object({ repo: z.string(), branch: z.string(), owner: z.string().optional() }).optional(),
-    /** Also tell which states of the volumes are here. */
+    /** Also report the identities of the volumes' snapshots on this node. */
     states: z.boolean().optional(),
-    /** Also estimate what another node lacks that has these states. */
+    /** Also estimate how much data is missing on a node that has these snapshot identities. */
     lacks: z.record(z.string(), z.array(z.string())).optional(),
   }),
-  run: async (deps: SurveyDeps, asked, { signal }) => {
-    const { name, project, volumes, replicas, answers, names, host, first, states, lacks } = asked;
+  run: async (deps: SurveyDeps, action, { signal }) => {
+    const { name, project, volumes, replicas, answers, names, host, first, states, lacks } = action;
     const { engine, store, cutover, deployRoot, balance } = deps;
     if (host) await assertHostReady(deps, { name, project, first }, host, signal);
     const inDocker = await engine.volumes({ signal });
-    const here = new Set([...inDocker, ...(await store.list())]);
-    for (const volume of await store.provisional()) here.delete(volume);
+    const existing = new Set([...inDocker, ...(await store.list())]);
+    for (const volume of await store.provisional()) existing.delete(volume);
     const containers = await engine.containers({ project, signal });
     const blocked = (await store.troubles())
       .filter(({ volume }) => volumes.includes(volume))
       .map(blockedWarning);
     return {
-      volumes: volumes.filter((volume) => here.has(volume)),
+      volumes: volumes.filter((volume) => existing.has(volume)),
       outsideStore: await volumesOutsideStore(
         deps,
         volumes.filter((volume) => inDocker.includes(volume)),
         signal,
       ),
-      // What is named by its digest or id keeps its meaning whatever is built.
       containers: containers.map((container) => ({
         id: container.id,
         service: container.service,
@@ -156,12 +165,13 @@ export const survey = onNode({
       })),
       running: containers.some(({ state }) => state === 'running' || state === 'restarting'),
       slowStop: slowStop(containers.filter(({ state }) => state === 'running')),
+      // An image that is named by its digest or ID cannot change, whatever is built later.
       images: Object.fromEntries(
         containers
           .filter(({ image }) => !image.includes('@') && !image.startsWith('sha256:'))
           .map(({ image, imageId }) => [image, imageId]),
       ),
-      replicas: replicas ? await newestOf(store, volumes) : {},
+      replicas: replicas ? await findNewestSnapshots(store, volumes) : {},
       ...(answers && {
         answers: {
           http: await balance.answers(name, 'http', signal),
@@ -171,7 +181,7 @@ export const survey = onNode({
       holds: cutover.hold > 0,
       creates: containers.length === 0,
       unnamed: unnamedVolumes(containers),
-      ...(names && { others: await othersWith(deps, { project, ...names }, signal) }),
+      ...(names && { others: await findOtherUsers(deps, { project, ...names }, signal) }),
       troubles: blocked.map(problemText),
       warningDetails: blocked,
       subvolumes: Object.fromEntries(
@@ -218,7 +228,7 @@ async function volumesOutsideStore(
 ): Promise<Survey['outsideStore']> {
   const found: NonNullable<Survey['outsideStore']> = {};
   if (volumes.length === 0) return found;
-  // Docker is asked, not the store: a local volume hides a store volume of the same name.
+  // Query Docker, not the store: a local volume hides a store volume of the same name.
   const inStore = await engine.volumes({ driver: storeDriver, signal });
   for (const volume of volumes.filter((name) => !inStore.includes(name))) {
     const { driver, options } = await engine.volumeDriver(volume, { signal });
@@ -229,7 +239,7 @@ async function volumesOutsideStore(
   return found;
 }
 
-async function othersWith(
+async function findOtherUsers(
   deps: VolumeDeps,
   { project, volumes, containers }: { project: string; volumes: string[]; containers: string[] },
   signal: AbortSignal,
@@ -257,7 +267,10 @@ async function othersWith(
   return found.filter((each) => each.project !== project);
 }
 
-/** A release's own folder is another one than the next release's. */
+/**
+ * Returns whether a container is running and has no writable mounts outside its release directory,
+ * which the next release does not share.
+ */
 function isSpare({ state, mounts }: Container, deployRoot: string): boolean {
   const isOwn = ({ volume, source }: Container['mounts'][number]) =>
     !volume && source.startsWith(`${deployRoot}/`);
@@ -265,17 +278,20 @@ function isSpare({ state, mounts }: Container, deployRoot: string): boolean {
 }
 
 /**
- * Whether it needs nothing of a folder that goes, and the next release finds it: with a seal of
- * version 0.1.0 it would not. Nobody looks for a task beside a service.
+ * Returns whether a container can keep running next to a new release. It must mount nothing from a
+ * release directory, which will be removed. It must also have its scoped DNS name, which a release
+ * pinned by version 0.1.0 does not set. A one-off container needs no such name.
  */
 function isLasting(container: Container, deployRoot: string): boolean {
   const { state, mounts, aliases, service, project, oneOff } = container;
-  const isFound =
+  const isResolvable =
     oneOff || Object.values(aliases).every((names) => names.includes(ownName(project, service)));
-  return state === 'running' && isFound && !mounts.some(({ source }) => source.startsWith(`${deployRoot}/`));
+  return (
+    state === 'running' && isResolvable && !mounts.some(({ source }) => source.startsWith(`${deployRoot}/`))
+  );
 }
 
-async function newestOf(store: Store, volumes: readonly string[]): Promise<Survey['replicas']> {
+async function findNewestSnapshots(store: Store, volumes: readonly string[]): Promise<Survey['replicas']> {
   const found: Survey['replicas'] = {};
   for (const volume of volumes) {
     const newest = await store.newest(volume);

@@ -35,7 +35,7 @@ export const volumeSteps = stepGroup(snapshot, keep, restore, promote, clone, ad
 export const transferSteps = stepGroup(send, expect, drop);
 export const cleanupSteps = stepGroup(clear);
 
-/** All kinds of steps. The last six run on the coordinator. */
+/** All step kinds. The last six run on the coordinator. */
 export const kinds = [
   ...releaseSteps.kinds,
   ...surveySteps.kinds,
@@ -79,7 +79,7 @@ export interface NodeActions {
   undo(action: Action, result: unknown, options: ActionOptions): Promise<unknown>;
 }
 
-/** @throws CoveyError `internal` if `groups` lacks a kind of step that runs on nodes */
+/** @throws CoveyError `internal` if a step kind that runs on nodes is missing from `groups` */
 export function createActions(groups: readonly BoundSteps[]): NodeActions {
   const depsOf = new Map(groups.flatMap(({ kinds, deps }) => kinds.map((kind) => [kind, deps] as const)));
   const unbound = kinds.find((kind) => kind.by === 'node' && !depsOf.has(kind));

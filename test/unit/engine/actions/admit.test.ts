@@ -9,12 +9,14 @@ const options = {
   mandate: { app: 'shop', fence: 1, operation: 'o' },
 };
 
-/** What a node of these runtimes does to admit a tenant who is to run by gVisor. */
+/**
+ * Admits a tenant who requires gVisor on a node with these runtimes, and returns the calls made.
+ */
 async function admit({ runtimes = ['runc', 'runsc'], grows = true, error = '' }) {
-  const did: string[] = [];
-  const fail = (what: string) => {
-    if (error === what) throw new CoveyError('failed', 'no pool is left');
-    did.push(what);
+  const calls: string[] = [];
+  const fail = (call: string) => {
+    if (error === call) throw new CoveyError('failed', 'no pool is left');
+    calls.push(call);
   };
   const deps = {
     engine: { runtimes: async () => runtimes },
@@ -26,23 +28,23 @@ async function admit({ runtimes = ['runc', 'runsc'], grows = true, error = '' })
   };
   const { run } = actionsWith(deps as unknown as StepFakes);
   await run({ kind: 'admit', tenant: 'alice', grows }, options);
-  return did;
+  return calls;
 }
 
-it('a node has the network before the app comes, and room for what may grow', async () => {
+it("creates the tenant's network, and checks the disk quota only if the app may grow", async () => {
   expect(await admit({})).toEqual(['look at the disk', 'join alice']);
   expect(await admit({ grows: false })).toEqual(['join alice']);
 });
 
 it.each([
-  ['the runtime', { runtimes: ['runc'] }, /does not have the runtime runsc/],
+  ["does not have the tenant's runtime", { runtimes: ['runc'] }, /does not have the runtime runsc/],
   [
-    'room for a network',
+    'has no address pool left for the network',
     { error: 'join alice' },
     /cannot create the network of tenant alice: no pool is left\./,
   ],
-])('one that lacks %s refuses it', async (_, lacking, message) => {
-  await expect(admit(lacking)).rejects.toMatchObject({
+])('rejects the app if the node %s', async (_, overrides, message) => {
+  await expect(admit(overrides)).rejects.toMatchObject({
     code: 'refused',
     message: expect.stringMatching(message),
     hint: expect.stringContaining('/etc/docker/daemon.json'),

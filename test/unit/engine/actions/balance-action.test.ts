@@ -7,18 +7,18 @@ import type { StepFakes } from '../../../support/steps.ts';
 
 type Balance = Extract<Action, { kind: 'balance' }>;
 
-/** Until all have asked, in milliseconds. */
-const SEEN = 50;
+/** The time until every HAProxy has checked the node. */
+const CHECK_ROUND_MS = 50;
 
 const record = JSON.stringify({ repo_url: 'u', branch: 'b', master: 'n1', balanced: null });
 const action = { kind: 'balance', name: 'shop', project: 'shop', record: '', index: 5 } as const;
 
-/** What is done on the node; its check site answers from the `upAfter`th question on. */
+/** Returns a fake node that records its calls. Its check site responds from probe `upAfter` on. */
 function node({ upAfter = 1, timeout = 60_000, isDeaf = false } = {}) {
-  const done: string[] = [];
-  const told: string[] = [];
-  let asked = 0;
-  const tell = (state: BalanceState | undefined) =>
+  const calls: string[] = [];
+  const reported: string[] = [];
+  let probes = 0;
+  const describeState = (state: BalanceState | undefined) =>
     state === undefined
       ? 'in'
       : 'out' in state
@@ -28,70 +28,70 @@ function node({ upAfter = 1, timeout = 60_000, isDeaf = false } = {}) {
     balance: {
       set: async (app: string, state: BalanceState | undefined, signal: AbortSignal) => {
         if (isDeaf) await pause(60_000, undefined, { signal });
-        done.push(`${app} ${tell(state)}`);
+        calls.push(`${app} ${describeState(state)}`);
       },
       answers: async () => {
-        asked += 1;
-        if (asked === upAfter) done.push('answers');
-        return asked >= upAfter;
+        probes += 1;
+        if (probes === upAfter) calls.push('answers');
+        return probes >= upAfter;
       },
     },
     caddyContainer: 'caddy',
-    proxiesIdle: async () => void done.push('idle'),
+    proxiesIdle: async () => void calls.push('idle'),
     engine: { containers: async () => [], exec: async () => ({ stdout: '', stderr: '', exitCode: 0 }) },
     cutover: { drain: 5_000 },
     health: { timeout, steady: 0 },
   } as unknown as StepFakes;
   const options = {
     signal: new AbortController().signal,
-    report: (_: number, detail: string) => void told.push(detail),
+    report: (_: number, detail: string) => void reported.push(detail),
     mandate: { app: 'shop', fence: 1, operation: 'o' },
   };
-  const { run, undo } = balanceSeen(SEEN);
+  const { run, undo } = balanceSeen(CHECK_ROUND_MS);
   return {
-    done,
-    told,
+    done: calls,
+    told: reported,
     run: (action: Balance) => run(deps, action, options),
     undo: (action: Balance) => undo?.(deps, action, undefined, options),
   };
 }
 
-describe('balance', () => {
-  it('takes a node out: its checks say so, and when all have asked its sites go', async () => {
-    const { run, done } = node();
-    const begun = performance.now();
+describe('the balance step', () => {
+  it('takes a node out by failing its checks, and removes its sites after every HAProxy has checked', async () => {
+    const { run, done: calls } = node();
+    const startedAt = performance.now();
     await run({ ...action, in: false });
-    expect(performance.now() - begun).toBeGreaterThanOrEqual(SEEN - 1);
-    expect(done).toEqual(['shop leaving', 'shop gone', 'idle']);
+    expect(performance.now() - startedAt).toBeGreaterThanOrEqual(CHECK_ROUND_MS - 1);
+    expect(calls).toEqual(['shop leaving', 'shop gone', 'idle']);
   });
 
-  it('puts it in with the release that runs there, and resolves when it answers and all have asked', async () => {
-    const { run, done } = node({ upAfter: 3 });
+  it('puts a node in with the given record, and waits until its sites respond', async () => {
+    const { run, done: calls } = node({ upAfter: 3 });
     await run({ ...action, in: true, record });
-    expect(done).toEqual(['shop in with n1 of 5', 'answers']);
+    expect(calls).toEqual(['shop in with n1 of 5', 'answers']);
   });
 
-  it('fails where it does not answer in time', async () => {
+  it('fails if the sites do not respond in time', async () => {
     const { run } = node({ upAfter: 1e9, timeout: 50 });
     await expect(run({ ...action, in: true, record })).rejects.toThrow(
       'The sites of shop did not respond on this node within 0.05 s.',
     );
   });
 
-  it.each([true, false])('does not wait for a Caddy that does not answer, in: %s', async (goesIn) => {
+  it.each([true, false])('times out if Caddy does not load the configuration (in: %s)', async (goesIn) => {
     const { run } = node({ timeout: 50, isDeaf: true });
     await expect(run({ ...action, in: goesIn, record })).rejects.toThrow(
       'Caddy on this node did not load the sites of shop within 0.05 s.',
     );
   });
 
-  it('is undone by the other one: in with what is recorded, whether it answers or not', async () => {
+  it('undoes one direction with the other, and rejoins with the current record even if the sites do not respond', async () => {
     const out = node();
     await out.undo({ ...action, in: true, record });
     expect(out.done).toEqual(['shop leaving', 'shop gone', 'idle']);
-    const silent = node({ upAfter: 1e9, timeout: 50 });
-    await silent.undo({ ...action, in: false });
-    expect(silent.done).toEqual(['shop in']);
-    expect(silent.told).toEqual(['The sites of shop did not respond on this node within 0.05 s.']);
+    const unresponsive = node({ upAfter: 1e9, timeout: 50 });
+    await unresponsive.undo({ ...action, in: false });
+    expect(unresponsive.done).toEqual(['shop in']);
+    expect(unresponsive.told).toEqual(['The sites of shop did not respond on this node within 0.05 s.']);
   });
 });

@@ -5,7 +5,9 @@ import { expect, it, onTestFinished } from 'vitest';
 import { clear } from '../../../../src/engine/actions/clear.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 
-/** Clears the app `shop` on a node with these volumes and containers: which volumes stay. */
+/**
+ * Clears the app `shop` on a node with these volumes and containers. Returns the remaining volumes.
+ */
 async function volumesAfter(
   present: readonly string[],
   containers: readonly { id: string; project: string; mounts: readonly object[] }[],
@@ -14,17 +16,18 @@ async function volumesAfter(
   const deployRoot = await mkdtemp(path.join(tmpdir(), 'covey-clear-'));
   onTestFinished(() => rm(deployRoot, { recursive: true }));
   const volumes = new Set(present);
-  const left = new Map(containers.map((one) => [one.id, one]));
+  const remaining = new Map(containers.map((container) => [container.id, container]));
   const deps = {
     engine: {
       containers: async ({ project, volume }: { project?: string; volume?: string }) =>
-        [...left.values()].filter(
-          (one) =>
-            (project === undefined || one.project === project) &&
-            (volume === undefined || one.mounts.some((mount) => 'name' in mount && mount.name === volume)),
+        [...remaining.values()].filter(
+          (container) =>
+            (project === undefined || container.project === project) &&
+            (volume === undefined ||
+              container.mounts.some((mount) => 'name' in mount && mount.name === volume)),
         ),
       stopContainer: async () => undefined,
-      removeContainer: async (id: string) => void left.delete(id),
+      removeContainer: async (id: string) => void remaining.delete(id),
       volumes: async ({ project }: { project?: string }) =>
         [...volumes].filter((volume) => project === undefined || !/^[0-9a-f]{64}$/.test(volume)),
       removeVolume: async (volume: string) => void volumes.delete(volume),
@@ -44,12 +47,12 @@ async function volumesAfter(
   return [...volumes];
 }
 
-it('leaves a volume there that another app has too, though compose made it for this one', async () => {
+it('spares a volume that another app also uses, even if Compose created it for this app', async () => {
   const spared = ['street-data'];
   expect(await volumesAfter(['street-data', 'shop_cache'], [], { spared })).toEqual(spared);
 });
 
-it('takes volumes that nobody has named only where the app is destroyed, and none that others have', async () => {
+it('removes anonymous volumes only if the app is destroyed, and never those that other apps use', async () => {
   const [own, shared, others] = ['a', 'b', 'c'].map((letter) => letter.repeat(64)) as [
     string,
     string,

@@ -6,33 +6,33 @@ import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 
 const options = { signal: new AbortController().signal } as ActionOptions;
-const within = { service: 'db', command: ['dump'] };
+const commandFields = { service: 'db', command: ['dump'] };
 const action = {
-  ...({ kind: 'command', project: 'shop', name: 'The dump', ...within } as const),
+  ...({ kind: 'command', project: 'shop', name: 'The dump', ...commandFields } as const),
   ends: { name: 'The end', service: 'db', command: ['unlock'] },
 };
 
-function node(answer: { exitCode: number; stdout?: string } | CoveyError, service = 'db') {
+function node(outcome: { exitCode: number; stdout?: string } | CoveyError, service = 'db') {
   const ran: string[] = [];
   const engine = {
     containers: async () => [{ id: 'c1', service, state: 'running', oneOff: false } as Container],
     exec: async (id: string, argv: readonly string[]) => {
       ran.push([id, ...argv].join(' '));
-      if (answer instanceof CoveyError) throw answer;
-      return { stdout: '', stderr: '', ...answer };
+      if (outcome instanceof CoveyError) throw outcome;
+      return { stdout: '', stderr: '', ...outcome };
     },
   };
   return { ran, deps: { engine } as unknown as StepFakes };
 }
 
-it('runs in the service, and its undo runs what ends it', async () => {
+it('runs the command in its service, and runs the end command on an undo', async () => {
   const { deps, ran } = node({ exitCode: 0 });
   await command.run(deps, action, options);
   expect(await command.undo?.(deps, action, undefined, options)).toEqual([]);
   expect(ran).toEqual(['c1 dump', 'c1 unlock']);
 });
 
-it('fails as the command does', async () => {
+it('fails if the command fails or its service is not running', async () => {
   const { deps } = node({ exitCode: 2, stdout: 'no such role' });
   await expect(command.run(deps, action, options)).rejects.toThrow(
     'The dump exited with 2.\n    no such role',
@@ -42,11 +42,13 @@ it('fails as the command does', async () => {
   );
 });
 
-it('an end that fails is told of, and tried again only where Docker did not answer', async () => {
+it('reports a failed end command as a remark, and fails the undo only if Docker is unavailable', async () => {
   const { deps } = node({ exitCode: 1 });
   expect(await command.undo?.(deps, action, undefined, options)).toEqual([
     'could not take the app out of its backup state: The end exited with 1. There was no output.',
   ]);
-  const away = node(new CoveyError('unavailable', 'Docker is away'));
-  await expect(command.undo?.(away.deps, action, undefined, options)).rejects.toThrow('Docker is away');
+  const withoutDocker = node(new CoveyError('unavailable', 'Docker is away'));
+  await expect(command.undo?.(withoutDocker.deps, action, undefined, options)).rejects.toThrow(
+    'Docker is away',
+  );
 });

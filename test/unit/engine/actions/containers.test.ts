@@ -13,13 +13,13 @@ const signal = new AbortController().signal;
 const regainImage = () => Promise.reject(new Error('nothing is lost'));
 
 /**
- * A release of `shop` with the services web and db in a folder, and these containers; a
- * `workingDir` is another one's.
+ * Creates a release of `shop` with the services web and db, and with these containers. A container
+ * that sets `workingDir` belongs to another release.
  */
-async function release(containers: Partial<Container>[], isSealed = false) {
+async function release(containers: Partial<Container>[], isPinned = false) {
   const folder = await mkdtemp(join(tmpdir(), 'covey-bring-up-'));
   onTestFinished(() => rm(folder, { recursive: true }));
-  if (isSealed) await writeFile(join(folder, SEALED_FILE), '{}');
+  if (isPinned) await writeFile(join(folder, SEALED_FILE), '{}');
   const all = containers.map((each) => ({
     id: `${each.service}`,
     name: `shop-${each.service}-1`,
@@ -28,8 +28,8 @@ async function release(containers: Partial<Container>[], isSealed = false) {
     oneOff: false,
     ...each,
   }));
-  const did: string[] = [];
-  const asked: string[] = [];
+  const calls: string[] = [];
+  const queries: string[] = [];
   const call =
     (what: string) =>
     async (
@@ -37,10 +37,10 @@ async function release(containers: Partial<Container>[], isSealed = false) {
       _project: string,
       { services, anew }: { services?: string[]; anew?: boolean } = {},
     ) =>
-      void did.push([what, ...(services ?? []), ...(anew ? ['anew'] : [])].join(' '));
+      void calls.push([what, ...(services ?? []), ...(anew ? ['anew'] : [])].join(' '));
   const compose = {
     images: async () => {
-      asked.push('images');
+      queries.push('images');
       return { web: {}, db: {} };
     },
     start: call('start'),
@@ -48,41 +48,62 @@ async function release(containers: Partial<Container>[], isSealed = false) {
   } as unknown as StepFakes['compose'];
   const engine = {
     containers: async () => all,
-    renameContainer: async (id: string, name: string) => void did.push(`${id} is ${name}`),
-    removeContainer: async (id: string) => void did.push(`remove ${id}`),
+    renameContainer: async (id: string, name: string) => void calls.push(`${id} is ${name}`),
+    removeContainer: async (id: string) => void calls.push(`remove ${id}`),
   } as unknown as StepFakes['engine'];
-  return { folder, did, asked, compose, engine };
+  return { folder, did: calls, asked: queries, compose, engine };
 }
 
 const web = { service: 'web' };
 const db = { service: 'db' };
 
 it.each<[string, Partial<Container>[], string, { isSealed?: boolean; services?: string[] }?]>([
-  ['of version 0.1.0 whose containers are all there is started as it is', [web, db], 'start'],
-  ['of version 0.1.0 that lacks one is made anew', [web], 'up'],
-  ['of version 0.1.0 is made anew beside a task of the service', [web, { ...db, oneOff: true }], 'up'],
-  ['of version 0.1.0 takes no container of another release', [web, { ...db, workingDir: '/other' }], 'up'],
-  ['of version 0.1.0 that never ran is made', [], 'up'],
-  ['of which only some services are meant lacks no other', [web], 'start web', { services: ['web'] }],
+  ['of version 0.1.0 starts its existing containers if none is missing', [web, db], 'start'],
+  ['of version 0.1.0 is recreated if a container is missing', [web], 'up'],
   [
-    'that comes to a further node takes no container of the one before',
+    'of version 0.1.0 is recreated if a service has only a one-off container',
+    [web, { ...db, oneOff: true }],
+    'up',
+  ],
+  [
+    'of version 0.1.0 does not reuse a container of another release',
+    [web, { ...db, workingDir: '/other' }],
+    'up',
+  ],
+  ['of version 0.1.0 that has never run is created', [], 'up'],
+  [
+    'that is limited to some services needs containers only for those',
+    [web],
+    'start web',
+    { services: ['web'] },
+  ],
+  [
+    "on an additional node recreates the previous release's containers",
     [{ ...web, workingDir: '/other' }],
     'up web anew',
     { isSealed: true, services: ['web'] },
   ],
-  ['that is sealed goes by its file, whatever is there', [web, db], 'up', { isSealed: true }],
-])('a release %s', async (_, containers, expected, { isSealed, services } = {}) => {
-  const { folder, did, ...deps } = await release(containers, isSealed);
+  [
+    'that is pinned is started from its pinned file, even if its containers exist',
+    [web, db],
+    'up',
+    { isSealed: true },
+  ],
+])('a release %s', async (_, containers, expected, { isSealed: isPinned, services } = {}) => {
+  const { folder, did: calls, ...deps } = await release(containers, isPinned);
   await bringUp({ ...deps, regainImage }, { folder, project: 'shop', services }, { signal });
-  expect(did).toEqual([expected]);
+  expect(calls).toEqual([expected]);
 });
 
-describe('a sealed release of which somebody has removed images', () => {
+describe('starting a pinned release whose images were removed', () => {
   const [WEB, DB] = ['1', '2'].map((digit) => `covey-kept/shop:${digit.repeat(64)}`) as [string, string];
-  /** What Docker has, by names and ids, and what other nodes give. */
-  async function node(here: string[], given: string[]) {
+  /**
+   * Returns a fake node. Its Docker has the names and IDs in `local`, and other nodes have
+   * `remote`.
+   */
+  async function node(local: string[], remote: string[]) {
     const all = await release([], true);
-    const images = new Set(here);
+    const images = new Set(local);
     const compose = {
       ...all.compose,
       images: async () => ({ web: { sealed: WEB }, db: { sealed: DB }, other: { sealed: undefined } }),
@@ -101,34 +122,34 @@ describe('a sealed release of which somebody has removed images', () => {
     } as StepFakes['engine'];
     const regainImage = async (name: string) => {
       all.did.push(`ask for ${name === WEB ? 'web' : 'db'}`);
-      if (given.includes(name)) images.add(name);
-      return given.includes(name);
+      if (remote.includes(name)) images.add(name);
+      return remote.includes(name);
     };
     const start = () =>
       bringUp({ compose, engine, regainImage }, { folder: all.folder, project: 'shop' }, { signal });
     return { did: all.did, start };
   }
 
-  it('takes them from another node, and gives those that are here their names back', async () => {
-    const { did, start } = await node([`sha256:${'2'.repeat(64)}`], [WEB]);
+  it('copies a lost image from another node, and retags one that is still here', async () => {
+    const { did: calls, start } = await node([`sha256:${'2'.repeat(64)}`], [WEB]);
     await start();
-    expect(did).toEqual(['up', 'ask for web', 'up']);
+    expect(calls).toEqual(['up', 'ask for web', 'up']);
   });
 
-  it('says what is gone, and how it comes back, where no node has them', async () => {
-    const { did, start } = await node([DB], []);
+  it("fails with the image's name and a hint if no node has the image", async () => {
+    const { did: calls, start } = await node([DB], []);
     await expect(start()).rejects.toMatchObject({
       code: 'not-found',
       message: `Image ${WEB} of service web is missing on this node, and no other node can send it.`,
       hint: expect.stringContaining('covey rollback'),
     });
-    expect(did).toEqual(['up', 'ask for web']);
+    expect(calls).toEqual(['up', 'ask for web']);
   });
 
-  it('asks nobody where it is something else that fails', async () => {
-    const { did, start } = await node([WEB, DB], []);
+  it('contacts no other node if the start succeeds or fails for another reason', async () => {
+    const { did: calls, start } = await node([WEB, DB], []);
     await start();
-    expect(did).toEqual(['up']);
+    expect(calls).toEqual(['up']);
     const all = await release([], true);
     const compose = {
       images: async () => ({ web: { sealed: WEB } }),
@@ -136,22 +157,26 @@ describe('a sealed release of which somebody has removed images', () => {
     } as unknown as StepFakes['compose'];
     const engine = { ...all.engine, imageId: async () => 'id' } as StepFakes['engine'];
     const regainImage = () => Promise.reject(new Error('asked'));
-    const about = { folder: all.folder, project: 'shop' };
-    await expect(bringUp({ compose, engine, regainImage }, about, { signal })).rejects.toThrow(
+    const fetched = { folder: all.folder, project: 'shop' };
+    await expect(bringUp({ compose, engine, regainImage }, fetched, { signal })).rejects.toThrow(
       'the port is taken',
     );
   });
 });
 
-it('what is started has the name that routes know', async () => {
-  const { folder, did, ...deps } = await release([{ ...web, name: 'shop-web-2', number: 2 }, db]);
+it('renames a started container to the name that the routes use', async () => {
+  const { folder, did: calls, ...deps } = await release([{ ...web, name: 'shop-web-2', number: 2 }, db]);
   await bringUp({ ...deps, regainImage }, { folder, project: 'shop' }, { signal });
-  expect(did).toEqual(['start', 'web is shop-web-1']);
+  expect(calls).toEqual(['start', 'web is shop-web-1']);
 });
 
-it('a start removes containers of the release before whose service is not to run any more, and those alone', async () => {
+it('the start step removes only the containers of services that the new release does not run', async () => {
   const old = { workingDir: '/deploy/shop-old' };
-  const { folder, did, ...deps } = await release(
+  const {
+    folder,
+    did: calls,
+    ...deps
+  } = await release(
     [
       { ...web, ...old },
       { ...old, service: 'tool' },
@@ -161,26 +186,31 @@ it('a start removes containers of the release before whose service is not to run
   const { run } = actionsWith(deps as unknown as StepFakes);
   const options = { signal, report: () => undefined, mandate: { app: 'shop', fence: 1, operation: 'o' } };
   await run({ kind: 'start', folder, project: 'shop', newVolumes: [] }, options);
-  // compose replaces that of web by itself
-  expect(did).toEqual(['remove tool', 'up']);
+  // Compose itself replaces the container of web.
+  expect(calls).toEqual(['remove tool', 'up']);
 });
 
-it('and asks compose for none where all run in any case: people wait meanwhile', async () => {
+it('the start step does not query Compose for the services if none of them is in a profile', async () => {
   const old = { workingDir: '/deploy/shop-old' };
   const started = async (services: object) => {
-    const { folder, did, asked, ...deps } = await release(
+    const {
+      folder,
+      did: calls,
+      asked: queries,
+      ...deps
+    } = await release(
       [
         { ...web, ...old },
         { ...db, ...old },
       ],
       true,
     );
-    const sealed = { services, 'x-covey-source': { images: {}, logging: [] } };
-    await writeFile(join(folder, SEALED_FILE), JSON.stringify(sealed));
+    const pinned = { services, 'x-covey-source': { images: {}, logging: [] } };
+    await writeFile(join(folder, SEALED_FILE), JSON.stringify(pinned));
     const { run } = actionsWith(deps as unknown as StepFakes);
     const options = { signal, report: () => undefined, mandate: { app: 'shop', fence: 1, operation: 'o' } };
     await run({ kind: 'start', folder, project: 'shop', newVolumes: [] }, options);
-    return [...asked, ...did];
+    return [...queries, ...calls];
   };
   expect(await started({ web: {}, db: {}, more: {} })).toEqual(['up']);
   expect(await started({ web: {}, db: { profiles: ['later'] } })).toEqual(['images', 'up']);
@@ -195,7 +225,7 @@ const container = (service: string, ...dependsOn: string[]) =>
     oneOff: false,
   }) as unknown as Container;
 
-/** An engine whose stops end when they are told to. */
+/** Returns a fake engine whose stops finish when the test calls `end`. */
 function engine() {
   const log: string[] = [];
   const stops = new Map<string, PromiseWithResolvers<void>>();
@@ -216,59 +246,62 @@ function engine() {
   };
 }
 
-it('what needs others is stopped before them, the rest at the same time', async () => {
+it('stops containers before their dependencies, and unrelated containers in parallel', async () => {
   const { log, end, ...docker } = engine();
-  const said: string[] = [];
+  const announced: string[] = [];
   const all = [container('db'), container('mail'), container('web', 'db')];
-  const stopping = stopAll(docker, all, { signal, beforeStop: async ({ name }) => void said.push(name) });
+  const stopping = stopAll(docker, all, {
+    signal,
+    beforeStop: async ({ name }) => void announced.push(name),
+  });
   await expect.poll(() => [...log].sort()).toEqual(['begin id-mail', 'begin id-web']);
   end('web');
   await expect.poll(() => log.slice(2)).toEqual(['end id-web', 'begin id-db']);
   end('mail');
   end('db');
   await stopping;
-  expect(said.slice(0, 2).sort()).toEqual(['foo-mail-1', 'foo-web-1']);
-  expect(said.slice(2)).toEqual(['foo-db-1']);
+  expect(announced.slice(0, 2).sort()).toEqual(['foo-mail-1', 'foo-web-1']);
+  expect(announced.slice(2)).toEqual(['foo-db-1']);
 });
 
-it('where one does not stop, what it needs goes on, and what is being stopped is waited for', async () => {
+it('after a failed stop, leaves the dependencies running and waits for the stops in progress', async () => {
   const { log, end, ...docker } = engine();
   const all = [container('db'), container('mail'), container('web', 'db')];
-  let ended = false;
+  let hasSettled = false;
   const stopping = stopAll(docker, all, { signal }).finally(() => {
-    ended = true;
+    hasSettled = true;
   });
   const failing = expect(stopping).rejects.toThrow('web does not stop');
   await expect.poll(() => log).toHaveLength(2);
   end('web', new Error('web does not stop'));
   await new Promise(setImmediate);
-  expect(ended).toBe(false);
+  expect(hasSettled).toBe(false);
   end('mail');
   await failing;
   expect([...log].sort()).toEqual(['begin id-mail', 'begin id-web', 'end id-mail']);
 });
 
-it('who gives up waits for what is being stopped, since Docker goes on with it, and nothing further is stopped', async () => {
+it('after an abort, waits for the stops in progress and starts no further ones', async () => {
   const { log, end, ...docker } = engine();
   const caller = new AbortController();
-  const asked: unknown[] = [];
+  const extraArgs: unknown[] = [];
   const stopContainer: typeof docker.stopContainer = (id, ...more: unknown[]) => {
-    asked.push(...more);
+    extraArgs.push(...more);
     return docker.stopContainer(id);
   };
   const all = [container('db'), container('web', 'db')];
-  let ended = false;
+  let hasSettled = false;
   const stopping = stopAll({ stopContainer }, all, { signal: caller.signal }).finally(() => {
-    ended = true;
+    hasSettled = true;
   });
   const failing = expect(stopping).rejects.toThrow('given up');
   await expect.poll(() => log).toHaveLength(1);
   caller.abort(new Error('given up'));
   await new Promise(setImmediate);
-  expect(ended).toBe(false);
+  expect(hasSettled).toBe(false);
   end('web');
   await failing;
   expect(log).toEqual(['begin id-web', 'end id-web']);
-  // The engine ends a call by its signal, and Docker would not hear of it.
-  expect(asked.filter((each) => JSON.stringify(each)?.includes('signal'))).toEqual([]);
+  // A signal would only abort the client's call, and Docker would continue the stop.
+  expect(extraArgs.filter((each) => JSON.stringify(each)?.includes('signal'))).toEqual([]);
 });

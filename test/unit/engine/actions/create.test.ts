@@ -16,8 +16,8 @@ const options = {
 };
 
 /**
- * The new master of `foo`, with a container of another app, in memory. Docker removes no volume
- * that a container has.
+ * Returns a fake new master of `foo`, which also has a container of another app. Like Docker, it
+ * does not remove a volume that a container references.
  */
 function node({ fails }: { fails?: CoveyError } = {}) {
   const containers = new Map<string, { project: string; volumes: string[]; state?: string }>([
@@ -27,11 +27,11 @@ function node({ fails }: { fails?: CoveyError } = {}) {
   const provisional = new Set<string>();
   const local = new Set<string>();
   const allowed = new Set<string>();
-  const did: string[] = [];
-  const kept: string[] = [];
+  const calls: string[] = [];
+  const saved: string[] = [];
 
   const make = (what: string) => {
-    did.push(`${what}, allowed: ${[...allowed].join(' ') || 'none'}`);
+    calls.push(`${what}, allowed: ${[...allowed].join(' ') || 'none'}`);
     if (!containers.has('web')) containers.set('web', { project: 'foo', volumes: ['foo_db', 'foo_cache'] });
     local.add('foo_cache');
   };
@@ -50,14 +50,16 @@ function node({ fails }: { fails?: CoveyError } = {}) {
     engine: {
       containers: async ({ project, volume = '' }: { project?: string; volume?: string }) =>
         [...containers]
-          .filter(([, of]) => (project === undefined ? of.volumes.includes(volume) : of.project === project))
+          .filter(([, container]) =>
+            project === undefined ? container.volumes.includes(volume) : container.project === project,
+          )
           .map(
             ([id, { state = 'created' }]) =>
               ({
                 id,
                 name: id,
                 service: id,
-                workingDir: place.folder,
+                workingDir: location.folder,
                 state,
                 dependsOn: [] as string[],
               }) as Container,
@@ -74,14 +76,14 @@ function node({ fails }: { fails?: CoveyError } = {}) {
     },
     store: {
       exists: async (volume: string) => live.has(volume),
-      // Of no size: what volumes hold when they go is a matter of BTRFS.
+      // The volumes look empty here. Saving their data on removal needs BTRFS.
       volumePath: () => '/dev/null',
       provisional: async () => [...provisional],
-      restore: async (volume: string, snapshot: string, about: { provisional?: boolean }) => {
-        if (live.has(volume) && !provisional.has(volume)) kept.push(volume);
+      restore: async (volume: string, snapshot: string, restoreOptions: { provisional?: boolean }) => {
+        if (live.has(volume) && !provisional.has(volume)) saved.push(volume);
         live.set(volume, snapshot);
         provisional.delete(volume);
-        if (about.provisional) provisional.add(volume);
+        if (restoreOptions.provisional) provisional.add(volume);
         return { from: snapshot, kept: null };
       },
       remove: async (volume: string) => remove(volume),
@@ -96,22 +98,22 @@ function node({ fails }: { fails?: CoveyError } = {}) {
     },
     dockerConfig: '',
   } as unknown as StepFakes;
-  const left = () => ({
+  const remaining = () => ({
     containers: [...containers.keys()],
     volumes: [...live.keys(), ...local],
     provisional: [...provisional],
     allowed: [...allowed],
   });
-  return { ...actionsWith(deps), containers, live, provisional, kept, did, left };
+  return { ...actionsWith(deps), containers, live, provisional, kept: saved, did: calls, left: remaining };
 }
 
-const place = { folder: mkdtempSync(join(tmpdir(), 'covey-create-')), project: 'foo' };
-writeFileSync(join(place.folder, SEALED_FILE), '{}');
-afterAll(() => rmSync(place.folder, { recursive: true }));
+const location = { folder: mkdtempSync(join(tmpdir(), 'covey-create-')), project: 'foo' };
+writeFileSync(join(location.folder, SEALED_FILE), '{}');
+afterAll(() => rmSync(location.folder, { recursive: true }));
 
 const create: Action = {
   kind: 'create',
-  ...place,
+  ...location,
   from: 'send-first@n1',
   scripted: false,
   volumes: ['foo_db'],
@@ -126,17 +128,23 @@ const adopt: Action = {
   volumes: ['foo_db'],
   snapshots: { foo_db: 'foo_db@last' },
 };
-const script: Action = { kind: 'script', ...place, script: 'update.sh', args: [], newVolumes: ['foo_cache'] };
-const start: Action = { kind: 'start', ...place, newVolumes: ['foo_cache'] };
+const script: Action = {
+  kind: 'script',
+  ...location,
+  script: 'update.sh',
+  args: [],
+  newVolumes: ['foo_cache'],
+};
+const start: Action = { kind: 'start', ...location, newVolumes: ['foo_cache'] };
 
 const nothing = { containers: ['other'], volumes: [], provisional: [], allowed: [] };
 
 describe('the containers of a move', () => {
-  it('are made on provisional volumes, which are mounted for that alone, and twice is as once', async () => {
-    const { run, did, left } = node();
+  it('are created idempotently on provisional volumes, which can be mounted only during that step', async () => {
+    const { run, did: calls, left: remaining } = node();
     for (let i = 0; i < 2; i++) await run(create, options);
-    expect(did).toEqual(['create, allowed: foo_db', 'create, allowed: foo_db']);
-    expect(left()).toEqual({
+    expect(calls).toEqual(['create, allowed: foo_db', 'create, allowed: foo_db']);
+    expect(remaining()).toEqual({
       containers: ['other', 'web'],
       volumes: ['foo_db', 'foo_cache'],
       provisional: ['foo_db'],
@@ -144,15 +152,15 @@ describe('the containers of a move', () => {
     });
   });
 
-  it('are started on what is put in place of them, of which nothing is kept', async () => {
-    const { run, did, live, kept, left } = node();
+  it('start on the adopted volumes, and the provisional data is not saved', async () => {
+    const { run, did: calls, live, kept: saved, left: remaining } = node();
     for (const each of [create, adopt, start]) await run(each, options);
-    expect(did).toEqual(['create, allowed: foo_db', 'up, allowed: foo_db']);
-    expect([live.get('foo_db'), kept, left().provisional]).toEqual(['foo_db@last', [], []]);
+    expect(calls).toEqual(['create, allowed: foo_db', 'up, allowed: foo_db']);
+    expect([live.get('foo_db'), saved, remaining().provisional]).toEqual(['foo_db@last', [], []]);
   });
 
-  it('that somebody has started meanwhile fail it: they would go on writing to what was provisional', async () => {
-    const { run, undo, containers, live, left } = node();
+  it('make the adopt step fail if they were started in the meantime on the provisional volumes', async () => {
+    const { run, undo, containers, live, left: remaining } = node();
     await run(create, options);
     containers.set('web', { project: 'foo', volumes: ['foo_db', 'foo_cache'], state: 'running' });
     await expect(run(adopt, options)).rejects.toMatchObject({
@@ -161,67 +169,67 @@ describe('the containers of a move', () => {
     });
     expect(live.get('foo_db')).toBe('foo_db@first');
     for (const each of [adopt, create]) await undo(each, undefined, options);
-    expect(left()).toEqual(nothing);
+    expect(remaining()).toEqual(nothing);
   });
 
-  it('do not touch a volume that has come meanwhile, nor does the undo', async () => {
-    const { run, undo, live, left } = node();
+  it('are created and removed without touching a volume that has appeared since the plan', async () => {
+    const { run, undo, live, left: remaining } = node();
     live.set('foo_db', 'data');
     await run(create, options);
     expect(live.get('foo_db')).toBe('data');
     await undo(create, undefined, options);
-    expect(left()).toEqual({ ...nothing, volumes: ['foo_db'] });
+    expect(remaining()).toEqual({ ...nothing, volumes: ['foo_db'] });
   });
 
-  it('that cannot be made fail the move, and nothing may be mounted any more', async () => {
-    const { run, undo, left } = node({ fails: new CoveyError('failed', 'no such network') });
+  it('fail the move if they cannot be created, and the permission to mount is revoked', async () => {
+    const { run, undo, left: remaining } = node({ fails: new CoveyError('failed', 'no such network') });
     await expect(run(create, options)).rejects.toMatchObject({ message: 'no such network' });
-    expect(left().allowed).toEqual([]);
+    expect(remaining().allowed).toEqual([]);
     await undo(create, undefined, options);
-    expect(left()).toEqual(nothing);
+    expect(remaining()).toEqual(nothing);
   });
 
-  it('that cannot be made before update.sh are left to the start', async () => {
-    const said: string[] = [];
-    const report = (_: number, detail: string) => void said.push(detail);
-    const { run, left } = node({ fails: new CoveyError('failed', 'secret.txt is missing') });
+  it('are left to the start step if they cannot be created before update.sh has run', async () => {
+    const reported: string[] = [];
+    const report = (_: number, detail: string) => void reported.push(detail);
+    const { run, left: remaining } = node({ fails: new CoveyError('failed', 'secret.txt is missing') });
     await run({ ...create, scripted: true }, { ...options, report });
-    expect(said).toEqual(['cannot create the containers until update.sh has run: secret.txt is missing']);
-    expect(left()).toEqual(nothing);
-    const gone = node({ fails: new CoveyError('unavailable', 'no Docker') });
-    await expect(gone.run({ ...create, scripted: true }, options)).rejects.toMatchObject({
+    expect(reported).toEqual(['cannot create the containers until update.sh has run: secret.txt is missing']);
+    expect(remaining()).toEqual(nothing);
+    const withoutDocker = node({ fails: new CoveyError('unavailable', 'no Docker') });
+    await expect(withoutDocker.run({ ...create, scripted: true }, options)).rejects.toMatchObject({
       code: 'unavailable',
     });
   });
 });
 
-describe('a move that is undone', () => {
+describe('the undo of a move', () => {
   const chain = [create, adopt, script, start];
   it.each(chain.map((last, index) => [last.kind, chain.slice(0, index + 1)] as const))(
-    'from %s on leaves nothing, whether that was done, and also if it is undone again',
-    async (_, begun) => {
+    'from the %s step leaves nothing behind, whether or not that step ran, and can be repeated',
+    async (_, startedSteps) => {
       for (const isDone of [true, false]) {
-        const { run, undo, left } = node();
-        const done = isDone ? begun : begun.slice(0, -1);
-        // There is no script in the folder, so it does nothing.
+        const { run, undo, left: remaining } = node();
+        const done = isDone ? startedSteps : startedSteps.slice(0, -1);
+        // The directory has no script, so that step does nothing.
         for (const each of done) await run(each, options);
         for (let i = 0; i < 2; i++) {
-          // The coordinator may have died before it wrote the results down.
-          for (const each of begun.toReversed()) await undo(each, undefined, options);
-          expect(left()).toEqual(nothing);
+          // The coordinator may have died before it journaled the results.
+          for (const each of startedSteps.toReversed()) await undo(each, undefined, options);
+          expect(remaining()).toEqual(nothing);
         }
       }
     },
   );
 
-  it('where the last undo did not get through once goes on with the same', async () => {
-    const { run, undo, left } = node();
+  it('completes if it is retried after an interruption', async () => {
+    const { run, undo, left: remaining } = node();
     for (const each of [create, adopt, start]) await run(each, options);
     await undo(start, undefined, options);
     await undo(adopt, undefined, options);
     await undo(start, undefined, options);
     await undo(adopt, undefined, options);
     await undo(create, undefined, options);
-    expect(left()).toEqual(nothing);
+    expect(remaining()).toEqual(nothing);
   });
 });

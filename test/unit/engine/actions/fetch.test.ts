@@ -15,8 +15,8 @@ beforeEach(async () => {
 });
 afterEach(() => rm(root, { recursive: true }));
 
-/** Fetches a commit whose repository has these files. */
-async function fetched(folder: string, files: Readonly<Record<string, string>>) {
+/** Fetches a commit that contains these files. */
+async function fetchInto(folder: string, files: Readonly<Record<string, string>>) {
   const git = {
     commitOf: async (dir: string) => {
       if (await exists(dir)) return 'c';
@@ -29,27 +29,27 @@ async function fetched(folder: string, files: Readonly<Record<string, string>>) 
     },
   };
   const actions = actionsWith({ git } as unknown as StepFakes);
-  const place = { folder, project: 'shop', repo: 'https://git.example.com/shop', branch: 'master' };
+  const source = { folder, project: 'shop', repo: 'https://git.example.com/shop', branch: 'master' };
   const mandate = { app: 'shop', fence: 1, operation: 'o' };
   const { signal } = new AbortController();
-  const fetch = { kind: 'fetch', ...place, commit: 'c', from: '' } as const;
+  const fetch = { kind: 'fetch', ...source, commit: 'c', from: '' } as const;
   expect(await actions.run(fetch, { signal, report: () => undefined, mandate })).toEqual({ commit: 'c' });
 }
 
-it('leaves nothing that a repository brings in the place of what covey writes', async () => {
+it('removes a pinned file and generated .env lines that come from the repository', async () => {
   const folder = join(root, 'new');
   const env = 'A=1\n# Below: what docker compose by hand needs. Written by covey.\nB=2\nC=3\n';
-  await fetched(folder, { [SEALED_FILE]: '{"services": {}}', '.env': env });
+  await fetchInto(folder, { [SEALED_FILE]: '{"services": {}}', '.env': env });
   expect(await readdir(folder)).toEqual(['.env']);
   expect(await readFile(join(folder, '.env'), 'utf8')).toBe('A=1\n');
 });
 
-it('leaves a release that was there as it is sealed: it may run', async () => {
+it('leaves an existing pinned release unchanged, because it may be running', async () => {
   const folder = join(root, 'there');
   await mkdir(folder);
   await writeSealed(folder, 'shop', { services: {} });
   const before = await readFile(join(folder, '.env'), 'utf8');
-  await fetched(folder, {});
+  await fetchInto(folder, {});
   expect((await readdir(folder)).toSorted()).toEqual(['.env', SEALED_FILE]);
   expect(await readFile(join(folder, '.env'), 'utf8')).toBe(before);
 });

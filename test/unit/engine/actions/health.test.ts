@@ -9,7 +9,7 @@ import type { StepFakes } from '../../../support/steps.ts';
 
 const { signal } = new AbortController();
 const sites = [{ container: 'foo-web-1', port: 80, http: true }];
-const ended = (name: string, exitCode: number): Partial<Container> => ({
+const exited = (name: string, exitCode: number): Partial<Container> => ({
   id: name,
   name,
   number: 1,
@@ -18,7 +18,7 @@ const ended = (name: string, exitCode: number): Partial<Container> => ({
 });
 
 /** Waits for an app that has these containers. */
-function gate(containers: readonly Partial<Container>[]) {
+function waitForApp(containers: readonly Partial<Container>[]) {
   const engine: Partial<Engine> = {
     containers: async () => containers as Container[],
     logs: async (id) => `last words of ${id}\n`,
@@ -27,8 +27,8 @@ function gate(containers: readonly Partial<Container>[]) {
   return untilUp(deps, { project: 'foo', sites }, { signal, report: () => undefined });
 }
 
-it('a container to which a site sends requests fails at once when it has ended, also with 0', async () => {
-  await expect(gate([ended('foo-task-1', 0), ended('foo-web-1', 0)])).rejects.toMatchObject({
+it("fails at once if a site's container has exited, even with status 0", async () => {
+  await expect(waitForApp([exited('foo-task-1', 0), exited('foo-web-1', 0)])).rejects.toMatchObject({
     code: 'failed',
     message: 'Container foo-web-1 exited with status 0.\n    last words of foo-web-1',
     hint: 'A site sends requests to this container, so it must keep running. Fix the release and deploy again.',
@@ -46,22 +46,22 @@ it('quotes the last health check of a container that does not become healthy', a
   );
 });
 
-it('by whichever number compose made it', async () => {
-  await expect(gate([{ ...ended('foo-web-2', 0), number: 2 }])).rejects.toThrow(
+it("recognizes a site's container whatever number Compose gave it", async () => {
+  await expect(waitForApp([{ ...exited('foo-web-2', 0), number: 2 }])).rejects.toThrow(
     'foo-web-2 exited with status 0',
   );
 });
 
-it('a task that somebody runs meanwhile (docker compose run) is no part of the release', async () => {
-  const task = { ...ended('foo-web-run-1', 1), oneOff: true };
-  await gate([task, ended('foo-task-1', 0)]);
+it('ignores a failed one-off container of `docker compose run`', async () => {
+  const task = { ...exited('foo-web-run-1', 1), oneOff: true };
+  await waitForApp([task, exited('foo-task-1', 0)]);
 });
 
-it('any other one that has ended with 0 counts as done', async () => {
-  await gate([ended('foo-task-1', 0)]);
+it('treats a container without a site as completed if it has exited with status 0', async () => {
+  await waitForApp([exited('foo-task-1', 0)]);
 });
 
-it('a container of a tenant is asked where the proxies reach it: on the network of its tenant', async () => {
+it("probes a tenant's container on the tenant's network", async () => {
   const server = createServer((_, response) => response.end()).listen(0, '127.0.0.1');
   await once(server, 'listening');
   onTestFinished(() => void server.close());
@@ -79,16 +79,16 @@ it('a container of a tenant is asked where the proxies reach it: on the network 
     engine: { containers: async () => [web] } as unknown as Engine,
     health: { timeout: 5_000, steady: 0 },
   };
-  const asked = { project: 'foo', sites: [{ container: 'foo-web-1', port, http: true }] };
-  expect(await untilUp(deps, asked, { signal, report: () => undefined })).toEqual([web]);
+  const target = { project: 'foo', sites: [{ container: 'foo-web-1', port, http: true }] };
+  expect(await untilUp(deps, target, { signal, report: () => undefined })).toEqual([web]);
 });
 
-describe('a healthcheck that allows more time than the settings of the node', () => {
+describe('a healthcheck that allows more time than health.timeout', () => {
   /**
-   * Waits for a database that is healthy so many milliseconds after its start, and for what runs
-   * beside it.
+   * Waits for a database that becomes healthy after `healthyAfter` milliseconds, and for a web
+   * container that follows `settled` milliseconds later. Returns the elapsed time.
    */
-  async function starting(
+  async function timeUntilUp(
     healthyAfter: number,
     { timeout = 250, settled = 0, isUrgent = false } = {},
   ): Promise<number> {
@@ -105,38 +105,38 @@ describe('a healthcheck that allows more time than the settings of the node', ()
     return since();
   }
 
-  it('is waited for, and so is what comes up after it', async () => {
-    expect(await starting(600)).toBeGreaterThanOrEqual(600);
-    expect(await starting(600, { settled: 100 })).toBeGreaterThanOrEqual(700);
+  it('extends the wait for its container and for containers that come up after it', async () => {
+    expect(await timeUntilUp(600)).toBeGreaterThanOrEqual(600);
+    expect(await timeUntilUp(600, { settled: 100 })).toBeGreaterThanOrEqual(700);
   });
 
-  it('is given up when its own time is over', async () => {
-    await expect(starting(60_000)).rejects.toMatchObject({
+  it('fails the step when its own time has run out', async () => {
+    await expect(timeUntilUp(60_000)).rejects.toMatchObject({
       message: expect.stringMatching(/^db, web did not become healthy within 0\.9 s\.$/),
       hint: expect.stringContaining('start_period'),
     });
   });
 
-  it('does not keep those who wait for the release before', async () => {
-    await expect(starting(600, { isUrgent: true })).rejects.toThrow('within 0.3 s');
+  it('does not extend an urgent wait for the previous release', async () => {
+    await expect(timeUntilUp(600, { isUrgent: true })).rejects.toThrow('within 0.3 s');
   });
 
-  it('changes nothing where the settings give more', async () => {
-    await expect(starting(60_000, { timeout: 1_200 })).rejects.toThrow('within 1.2 s');
+  it('has no effect if health.timeout is raised above it', async () => {
+    await expect(timeUntilUp(60_000, { timeout: 1_200 })).rejects.toThrow('within 1.2 s');
   });
 });
 
-describe('a release that does not answer while requests wait', () => {
+describe('a release that does not respond while requests are held', () => {
   it.each<[string, [number, number | undefined], number | undefined]>([
-    ['has until there is only the time left to go back', [30_000, 3_000], 15_000],
-    ['has longer where they wait longer', [120_000, 12_000], 96_000],
-    ['has all the time that a release has where none wait', [30_000, undefined], undefined],
-    ['has a few seconds at least', [30_000, 16_000], 5_000],
-    ['has all the time also where giving up would come too late for them', [30_000, 18_001], undefined],
-    ['and where they got the maintenance page long ago', [30_000, 90_000], undefined],
-    ['and where they wait too shortly for that', [10_000, 1_000], undefined],
-  ])('%s', (_, given, patience) => {
-    expect(patienceOf(...given)).toBe(patience);
+    ['may hang until only the time for the undo is left', [30_000, 3_000], 15_000],
+    ['may hang for longer if the hold is longer', [120_000, 12_000], 96_000],
+    ['has no hang timeout if no requests are held', [30_000, undefined], undefined],
+    ['may hang for at least 5 s', [30_000, 16_000], 5_000],
+    ['has no hang timeout if an undo would come too late for the requests', [30_000, 18_001], undefined],
+    ['has no hang timeout if the hold expired long ago', [30_000, 90_000], undefined],
+    ['has no hang timeout if the hold is shorter than an undo', [10_000, 1_000], undefined],
+  ])('%s', (_, given, hangTimeoutMs) => {
+    expect(patienceOf(...given)).toBe(hangTimeoutMs);
   });
 
   const running = (more: Partial<Container> = {}): Partial<Container> => ({
@@ -150,29 +150,29 @@ describe('a release that does not answer while requests wait', () => {
   });
 
   /**
-   * Whether it is given up; `cpu`: how long processors have worked by each look, `moved`: bytes to
-   * and from disks.
+   * Returns whether the release is considered to hang. `cpu` returns the total CPU time at each
+   * poll, and `moved` returns the total disk bytes.
    */
   async function hangs(
     containers: readonly Partial<Container>[],
-    cpu: (look: number) => number | undefined,
-    { moved = (): number => 0, patience = 0, isSilent = (): boolean => true } = {},
+    cpu: (poll: number) => number | undefined,
+    { moved = (): number => 0, patience: hangTimeoutMs = 0, isSilent = (): boolean => true } = {},
   ): Promise<boolean> {
-    const over = new AbortController();
-    let looks = 0;
+    const controller = new AbortController();
+    let polls = 0;
     const engine: Pick<Engine, 'containers' | 'usage'> = {
       containers: async () => {
-        looks += 1;
-        if (looks > 30) over.abort();
+        polls += 1;
+        if (polls > 30) controller.abort();
         return containers as Container[];
       },
       usage: async () => {
-        const used = cpu(looks);
+        const used = cpu(polls);
         return used === undefined ? undefined : { cpu: used, moved: moved(), memory: 0 };
       },
     };
-    const about = { project: 'foo', except: ['old'], patience, isSilent };
-    return untilHanging(engine, about, over.signal, { idle: 50, poll: 10 }).then(
+    const options = { project: 'foo', except: ['old'], patience: hangTimeoutMs, isSilent };
+    return untilHanging(engine, options, controller.signal, { idle: 50, poll: 10 }).then(
       () => true,
       () => false,
     );
@@ -181,56 +181,68 @@ describe('a release that does not answer while requests wait', () => {
   const busy = () => performance.now();
 
   it.each<[string, Parameters<typeof hangs>, boolean]>([
-    ['is given up where it does nothing', [[running()], idle], true],
-    ['also beside a task that has ended', [[running(), ended('foo-task-1', 0)], idle], true],
-    ['is not where it works', [[running()], busy], false],
+    ['hangs if it is idle', [[running()], idle], true],
     [
-      'is not where it waits for a disk, which works',
+      'hangs if it is idle and one of its tasks has completed',
+      [[running(), exited('foo-task-1', 0)], idle],
+      true,
+    ],
+    ['does not hang if it uses CPU', [[running()], busy], false],
+    [
+      'does not hang if it is waiting for a busy disk',
       [[running()], idle, { moved: () => performance.now() * 1_000 }],
       false,
     ],
-    ['is where it writes a line now and then', [[running()], idle, { moved: () => performance.now() }], true],
-    ['is not before its patience is over', [[running()], idle, { patience: 60_000 }], false],
-    ['is not where all answer that are asked', [[running()], idle, { isSilent: () => false }], false],
-    ['is not where a healthcheck speaks', [[running(), running({ health: 'starting' })], idle], false],
     [
-      'is not while one of its containers is started again',
+      'hangs if it only writes a log line now and then',
+      [[running()], idle, { moved: () => performance.now() }],
+      true,
+    ],
+    ['does not hang before the hang timeout', [[running()], idle, { patience: 60_000 }], false],
+    ['does not hang if all probed containers respond', [[running()], idle, { isSilent: () => false }], false],
+    [
+      'does not hang while a healthcheck is starting',
+      [[running(), running({ health: 'starting' })], idle],
+      false,
+    ],
+    [
+      'does not hang while one of its containers is restarting',
       [[running({ state: 'restarting' })], idle],
       false,
     ],
-    ['is not where Docker cannot measure', [[running()], () => undefined], false],
-    ['is when it has stopped working', [[running()], (look) => Math.min(look, 10) * 100], true],
+    ['does not hang if Docker cannot measure its usage', [[running()], () => undefined], false],
+    ['hangs once it stops using CPU', [[running()], (poll) => Math.min(poll, 10) * 100], true],
   ])('%s', async (_, args, given) => {
     expect(await hangs(...args)).toBe(given);
   });
 });
 
-it('visitors are said to get the maintenance page once they have', async () => {
-  const said: string[] = [];
-  const over = new AbortController();
+it('reports that held requests get the maintenance page once the hold has timed out', async () => {
+  const reported: string[] = [];
+  const controller = new AbortController();
   const engine: Partial<Engine> = {
     containers: async () => [{ id: 'a', name: 'foo-web-1', number: 1, state: 'created' } as Container],
   };
   const deps = { engine: engine as Engine, health: { timeout: 60_000, steady: 0 } };
-  const awaited = { project: 'foo', sites, holdEnds: performance.now() + 100 };
+  const target = { project: 'foo', sites, holdEnds: performance.now() + 100 };
   const report = (_: number, line: string) => {
-    said.push(line);
-    if (said.length === 2) over.abort();
+    reported.push(line);
+    if (reported.length === 2) controller.abort();
   };
-  await expect(untilUp(deps, awaited, { signal: over.signal, report })).rejects.toThrow();
-  expect(said).toEqual([
+  await expect(untilUp(deps, target, { signal: controller.signal, report })).rejects.toThrow();
+  expect(reported).toEqual([
     'waiting for foo-web-1',
     'waiting for foo-web-1; held requests have timed out and now get the maintenance page',
   ]);
 });
 
-describe('a container without a healthcheck that no site asks', () => {
+describe('a container without a healthcheck or a site', () => {
   /**
-   * Whether the gate lets it pass that has run for so long, in milliseconds, whenever somebody
-   * looks.
+   * Returns whether the step accepts a container that has been running for `uptimeMs` at every
+   * poll.
    */
   async function passes(
-    ran: number,
+    uptimeMs: number,
     { known, steady = 2_000, ...more }: Partial<Container> & { known?: object; steady?: number } = {},
   ): Promise<boolean> {
     const db = {
@@ -242,8 +254,8 @@ describe('a container without a healthcheck that no site asks', () => {
       networks: {},
       mounts: [],
     };
-    const is = { state: 'running', health: 'none', restarts: 0, exitCode: 0, ...more };
-    const containers = async () => [{ ...db, ...is, startedAt: new Date(Date.now() - ran) }];
+    const status = { state: 'running', health: 'none', restarts: 0, exitCode: 0, ...more };
+    const containers = async () => [{ ...db, ...status, startedAt: new Date(Date.now() - uptimeMs) }];
     const deps = { engine: { containers }, health: { timeout: 0, steady }, cutover: { hold: 0, drain: 0 } };
     const { run } = health;
     const action = { kind: 'health', folder: '/deploy/foo', project: 'foo', sites, ...(known && { known }) };
@@ -263,18 +275,26 @@ describe('a container without a healthcheck that no site asks', () => {
   const known = { db: 'sha256:1' };
 
   it.each<[string, Parameters<typeof passes>, boolean]>([
-    ['is up once it is steady', [2_000], true],
-    ['is not before, where nothing is known', [1_000], false],
-    ['is not before, where others are known', [1_000, { known: { web: 'sha256:1' } }], false],
-    ['is up at once where it is known', [300, { known }], true],
-    ['is up at once where it is known with any image', [300, { known: { db: null } }], true],
-    ['has to have run for a moment all the same', [100, { known }], false],
-    ['which is no longer than for others', [100, { known, steady: 100 }], true],
-    ['is new with another image', [1_000, { known: { db: 'sha256:2' } }], false],
-    ['is waited for where it has ended already', [1_000, { known, restarts: 1 }], false],
-    ['is up with that once it is steady', [2_000, { known, restarts: 1 }], true],
-    ['is not up before it runs', [2_000, { known, state: 'created' }], false],
-    ['is up when it says so, known or not', [2_000, { known, health: 'starting' }], false],
+    ['is up after health.steady', [2_000], true],
+    ['is not up earlier if no service has run before', [1_000], false],
+    [
+      'is not up earlier if only other services have run before',
+      [1_000, { known: { web: 'sha256:1' } }],
+      false,
+    ],
+    ['is up after 300 ms if it has run before with the same image', [300, { known }], true],
+    ['is up after 300 ms if it is known to run with any image', [300, { known: { db: null } }], true],
+    ['is not up before 300 ms even if it has run before', [100, { known }], false],
+    ['is up before 300 ms if health.steady is shorter', [100, { known, steady: 100 }], true],
+    ['gets the full wait if its image has changed', [1_000, { known: { db: 'sha256:2' } }], false],
+    ['gets the full wait if it has restarted', [1_000, { known, restarts: 1 }], false],
+    ['is up after health.steady even if it has restarted', [2_000, { known, restarts: 1 }], true],
+    ['is not up before it is running', [2_000, { known, state: 'created' }], false],
+    [
+      'is not up if it does have a healthcheck that is still starting, even if it has run before',
+      [2_000, { known, health: 'starting' }],
+      false,
+    ],
   ])('%s', async (_, args, isUp) => {
     expect(await passes(...args)).toBe(isUp);
   });

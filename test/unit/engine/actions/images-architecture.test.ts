@@ -10,44 +10,53 @@ const architectures = { [FOREIGN]: 's390x', [`${kept(FOREIGN)} as it is here`]: 
 const sourceArchitecture = 's390x';
 
 it('rebuilds an image of another architecture that is already on the node', async () => {
-  const { build, did, said, seals } = await node({
+  const {
+    build,
+    did: calls,
+    said: reported,
+    seals: pins,
+  } = await node({
     ...release,
     architectures,
     names: { [kept(FOREIGN)]: FOREIGN },
   });
   await build({ ids: { web: FOREIGN }, missing: true, sourceArchitecture });
-  expect(did).toEqual(['build web']);
-  expect(seals[0]?.images).toEqual({ web: kept(WEB) });
-  expect(said.join()).toContain('The image of service web is for s390x');
+  expect(calls).toEqual(['build web']);
+  expect(pins[0]?.images).toEqual({ web: kept(WEB) });
+  expect(reported.join()).toContain('The image of service web is for s390x');
 });
 
 it('rebuilds an image of another architecture that another node sent', async () => {
-  const { build, seals } = await node({ ...release, architectures, given: [kept(FOREIGN)] });
+  const { build, seals: pins } = await node({ ...release, architectures, given: [kept(FOREIGN)] });
   await build({ ids: { web: FOREIGN }, giver: 'n2', sourceArchitecture });
-  expect(seals[0]?.images).toEqual({ web: kept(WEB) });
+  expect(pins[0]?.images).toEqual({ web: kept(WEB) });
 });
 
 it("fails on a slave that needs the master's own image of another architecture", async () => {
-  const { build, seals } = await node({ ...release, architectures, given: [kept(FOREIGN)] });
+  const { build, seals: pins } = await node({ ...release, architectures, given: [kept(FOREIGN)] });
   await expect(
     build({ ids: { web: FOREIGN }, giver: 'n2', giverOnly: true, sourceArchitecture }),
   ).rejects.toMatchObject({
     code: 'not-found',
     message: expect.stringContaining('s390x'),
   });
-  expect(seals).toEqual([]);
+  expect(pins).toEqual([]);
 });
 
 it('uses an image of another architecture if the service sets that platform', async () => {
-  const { build, did, seals } = await node({
+  const {
+    build,
+    did: calls,
+    seals: pins,
+  } = await node({
     ...release,
     architectures,
     platform: 'linux/s390x',
     given: [kept(FOREIGN)],
   });
   await build({ ids: { web: FOREIGN }, giver: 'n2', giverOnly: true, sourceArchitecture });
-  expect(did).not.toContain('build web');
-  expect(seals[0]?.images).toEqual({ web: kept(FOREIGN) });
+  expect(calls).not.toContain('build web');
+  expect(pins[0]?.images).toEqual({ web: kept(FOREIGN) });
 });
 
 it('replaces the foreign image if a multi-platform image has the same ID on both nodes', async () => {
@@ -67,14 +76,18 @@ it.each([
 ])('keeps an emulated image without a platform if its source node %s', async (_name, source) => {
   for (const step of [{ missing: true }, { giver: 'n2' }, { giver: 'n2', giverOnly: true }]) {
     const names = step.giver ? {} : { [kept(FOREIGN)]: FOREIGN };
-    const { build, did, seals } = await node({ ...release, architectures, names, given: [kept(FOREIGN)] });
+    const {
+      build,
+      did: calls,
+      seals: pins,
+    } = await node({ ...release, architectures, names, given: [kept(FOREIGN)] });
     await build({ ids: { web: FOREIGN }, ...step, ...source });
-    expect(did).not.toContain('build web');
-    expect(seals[0]?.images).toEqual({ web: kept(FOREIGN) });
+    expect(calls).not.toContain('build web');
+    expect(pins[0]?.images).toEqual({ web: kept(FOREIGN) });
   }
 });
 
-it("passes the master's architecture to the nodes that take its images", async () => {
+it("passes the master's architecture to the nodes that copy its images", async () => {
   const { build } = await node(release);
   const results = new Map([['build@n1', await build()]]);
   const step = {

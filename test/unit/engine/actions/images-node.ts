@@ -15,23 +15,25 @@ import { actionsWith } from '../../../support/steps.ts';
 export const kept = (id: string): string => keptName('shop', id);
 
 export interface Node {
-  /** The images that Docker has here, by their names. */
+  /** The images on the node: name -> ID. */
   names?: Record<string, string>;
-  /** Those of them that have no name. */
+  /** The IDs of untagged images on the node. */
   nameless?: string[];
-  /** What the repository declares: service -> image, or null for what is built. */
+  /** The compose file's services: service -> image name, or null if the image is built. */
   declared?: Record<string, string | null>;
-  /** What is pulled: name -> id. An image that is not there is not pulled either. */
+  /** The registry's images: name -> ID. A pull of any other image does nothing. */
   registry?: Record<string, string>;
-  /** What a build gives, by service. */
+  /** The image ID that a build produces, by service. */
   built?: Record<string, string>;
-  /** What that is built upon. */
+  /** The base images of the builds: name -> digest. */
   bases?: Record<string, string>;
-  /** Another app calls its own image as compose calls what it builds here, a moment later. */
+  /** Right after the build, another app tags its own image with the name that Compose used. */
   isNameTaken?: boolean;
-  /** The build ends with this after the last service. */
+  /** The build fails with this message after the last service. */
   buildFails?: string;
-  /** The names that another node gives; null: without certificates none does. */
+  /**
+   * The image names that another node can send. Null means no certificates, and so no transfers.
+   */
   given?: string[] | null;
   containers?: Partial<Container>[];
   driver?: string;
@@ -40,34 +42,34 @@ export interface Node {
   architectures?: Record<string, string>;
   /** The `platform` of every service. */
   platform?: string;
-  /** Of Docker. */
+  /** The Docker version. */
   version?: string;
-  /** Whose app it is by the records. */
+  /** The app's owner according to its record. */
   owner?: string;
 }
 
 export const OF_ANOTHER = 'sha256:of-another-app';
 
 /**
- * A node with the release `shop` in a folder: Docker's images, compose and a registry in memory. An
- * image goes with its last name, unless a container has it. The folder is sealed by a file, as a
- * real one is.
+ * Returns a fake node with a release of `shop`. Docker's images, Compose and a registry are in
+ * memory. An image is deleted with its last tag, unless a container uses it. Like a real release,
+ * the directory is pinned by a file.
  */
-export async function node(given: Node = {}) {
-  const { declared = {}, registry = {}, built = {}, driver = 'json-file' } = given;
-  const containers = (given.containers ?? []).map((each) => ({ workingDir: '', ...each }));
+export async function node(setup: Node = {}) {
+  const { declared = {}, registry = {}, built = {}, driver = 'json-file' } = setup;
+  const containers = (setup.containers ?? []).map((each) => ({ workingDir: '', ...each }));
   const folder = await mkdtemp(join(tmpdir(), 'covey-images-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   await writeFile(join(folder, '.env'), '');
-  const names = new Map(Object.entries(given.names ?? {}));
-  const here = new Set([...names.values(), ...(given.nameless ?? [])]);
+  const names = new Map(Object.entries(setup.names ?? {}));
+  const here = new Set([...names.values(), ...(setup.nameless ?? [])]);
   const said: string[] = [];
-  /** What was pulled, built and asked of others. */
+  /** The pulls, builds and transfers that have happened. */
   const did: string[] = [];
   const seals: Seal[] = [];
   const file = join(folder, SEALED_FILE);
   const isUsed = (id: string) => containers.some(({ imageId }) => imageId === id);
-  const give = (name: string, id: string) => {
+  const tag = (name: string, id: string) => {
     const before = names.get(name);
     here.add(id);
     names.set(name, id);
@@ -76,29 +78,29 @@ export async function node(given: Node = {}) {
   const drop = (id: string) => {
     if (![...names.values()].includes(id) && !isUsed(id)) here.delete(id);
   };
-  /** A sealed folder has nothing to pull or to build. */
+  /** A pinned release has nothing to pull or build. */
   const chosen = (services: readonly string[] = Object.keys(declared)) => {
     if (existsSync(file)) throw new CoveyError('failed', 'the folder is sealed');
     return services;
   };
 
   const engine = {
-    version: async () => ({ version: given.version ?? '26.1.5', api: '1.45' }),
+    version: async () => ({ version: setup.version ?? '26.1.5', api: '1.45' }),
     containers: async () => containers,
     loggingDriver: async () => driver,
     imageId: async (name: string) => names.get(name),
     image: async (name: string) => ({
       id: names.get(name),
-      architecture: given.architectures?.[names.get(name) ?? name] ?? NODE_ARCHITECTURE,
+      architecture: setup.architectures?.[names.get(name) ?? name] ?? NODE_ARCHITECTURE,
       digests: [`${name.split(':')[0]}@sha256:of-${name}`],
     }),
     tagImage: async (id: string, name: string) => {
       if (!here.has(id)) throw new CoveyError('not-found', `no such image: ${id}`);
-      give(name, id);
+      tag(name, id);
     },
     imageNames: async (repository: string) =>
       [...names.keys()].filter((name) => name.startsWith(`${repository}:`)),
-    /** By their labels, which another app's image does not have. */
+    /** Docker finds these by their labels, which another app's image does not have. */
     builtNames: async () =>
       Object.fromEntries(
         [...names]
@@ -117,7 +119,7 @@ export async function node(given: Node = {}) {
   };
   const compose = {
     images: async () => {
-      const seal = existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as Seal) : undefined;
+      const pin = existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as Seal) : undefined;
       return Object.fromEntries(
         Object.entries(declared).map(([service, image]) => [
           service,
@@ -125,17 +127,17 @@ export async function node(given: Node = {}) {
             name: image ?? `shop-${service}`,
             isNamed: image !== null,
             isBuilt: image === null,
-            platform: given.platform,
-            sealed: seal?.images[service],
+            platform: setup.platform,
+            sealed: pin?.images[service],
           },
         ]),
       );
     },
-    seal: async (_dir: string, _project: string, seal: Seal) => {
-      seals.push(seal);
-      // As the real one says whose it is.
-      const source = seal.tenant && { 'x-covey-source': { images: {}, tenant: { name: seal.tenant.name } } };
-      await writeFile(file, JSON.stringify({ ...seal, ...source }));
+    seal: async (_dir: string, _project: string, pin: Seal) => {
+      seals.push(pin);
+      // Record the tenant, as a real pinned file does.
+      const source = pin.tenant && { 'x-covey-source': { images: {}, tenant: { name: pin.tenant.name } } };
+      await writeFile(file, JSON.stringify({ ...pin, ...source }));
     },
     pull: async (
       _dir: string,
@@ -147,7 +149,7 @@ export async function node(given: Node = {}) {
         const id = image ? registry[image] : undefined;
         if (!image || id === undefined || (missing && names.has(image))) continue;
         did.push(`pull ${image}`);
-        give(image, id);
+        tag(image, id);
       }
     },
     build: async (
@@ -159,25 +161,26 @@ export async function node(given: Node = {}) {
         const id = built[service];
         if (declared[service] !== null || id === undefined) continue;
         did.push(`build ${service}`);
-        give(alias(service), id);
-        give(`shop-${service}`, given.isNameTaken ? OF_ANOTHER : id);
+        tag(alias(service), id);
+        tag(`shop-${service}`, setup.isNameTaken ? OF_ANOTHER : id);
       }
-      if (given.buildFails !== undefined) throw new CoveyError('failed', given.buildFails);
-      return Object.fromEntries(chosen(services).map((service) => [service, given.bases ?? {}]));
+      if (setup.buildFails !== undefined) throw new CoveyError('failed', setup.buildFails);
+      return Object.fromEntries(chosen(services).map((service) => [service, setup.bases ?? {}]));
     },
   };
-  const take = async (from: string, wanted: readonly string[]) => {
-    did.push(`take ${wanted.join(' ')} from ${from}`);
-    const lacking = wanted.filter((name) => !given.given?.includes(name));
-    if (lacking.length > 0) throw new CoveyError('not-found', `${from} has no ${lacking.join(', ')}.`);
-    // Docker may know them by other ids here.
-    for (const name of wanted) give(name, `${name} as it is here`);
+  const copyImages = async (from: string, requested: readonly string[]) => {
+    did.push(`take ${requested.join(' ')} from ${from}`);
+    const unavailable = requested.filter((name) => !setup.given?.includes(name));
+    if (unavailable.length > 0)
+      throw new CoveyError('not-found', `${from} has no ${unavailable.join(', ')}.`);
+    // Docker may give a transferred image a different ID.
+    for (const name of requested) tag(name, `${name} as it is here`);
     return { bytes: 1 };
   };
-  const { logBounds } = given;
-  const takeImages = given.given === null ? undefined : take;
+  const { logBounds } = setup;
+  const takeImages = setup.given === null ? undefined : copyImages;
   const tenants = {
-    ownerOf: () => given.owner,
+    ownerOf: () => setup.owner,
     tenancy: async (name: string) => ({ name, runtime: 'runsc' }),
     cgroup: async (name: string) => `covey/${name}`,
   };

@@ -12,12 +12,12 @@ import { kept, type Node, node, OF_ANOTHER } from './images-node.ts';
 
 const [OLD, BEFORE, WEB, DB] = ['sha256:0', 'sha256:1', 'sha256:2', 'sha256:3'] as const;
 const declared = { web: null, db: 'db:7' };
-const made = { declared, registry: { 'db:7': DB }, built: { web: WEB } };
-const both = { web: kept(WEB), db: kept(DB) };
+const buildable = { declared, registry: { 'db:7': DB }, built: { web: WEB } };
+const bothImages = { web: kept(WEB), db: kept(DB) };
 
-describe('a release is sealed with the images', () => {
-  it('that are built and pulled for it, whoever is called so a moment later', async () => {
-    const { build, did, seals, names } = await node({ ...made, isNameTaken: true });
+describe('the build step', () => {
+  it('pins the images that it built and pulled, even if another app reuses their names right after', async () => {
+    const { build, did: calls, seals: pins, names } = await node({ ...buildable, isNameTaken: true });
     expect(await build()).toEqual({
       images: { 'shop-web': WEB, 'db:7': DB },
       services: { web: WEB, db: DB },
@@ -25,77 +25,95 @@ describe('a release is sealed with the images', () => {
       architecture: NODE_ARCHITECTURE,
       added: [kept(WEB), kept(DB)],
     });
-    expect(did).toEqual(['pull db:7', 'build web']);
-    expect(seals).toEqual([{ images: both, logBounds: undefined }]);
+    expect(calls).toEqual(['pull db:7', 'build web']);
+    expect(pins).toEqual([{ images: bothImages, logBounds: undefined }]);
     expect([names.get(kept(WEB)), names.get(kept(DB))]).toEqual([WEB, DB]);
     expect(names.get('shop-web')).toBe(OF_ANOTHER);
   });
 
-  it('of which it tells what they came from, also where the build took that from here', async () => {
-    const { build } = await node({ ...made, bases: { 'node:24': 'sha256:n', 'own:1': '' } });
+  it('reports the digests of base images, including those that were already on the node', async () => {
+    const { build } = await node({ ...buildable, bases: { 'node:24': 'sha256:n', 'own:1': '' } });
     const bases = { 'node:24': 'sha256:n', 'own:1': 'sha256:of-own:1' };
     expect(await build()).toMatchObject({ origins: { [WEB]: bases } });
   });
 
-  it('and says where the members of its services are, but for nodes that are forgotten', async () => {
-    const { build, seals } = await node(made);
+  it("pins the addresses of a service's members, except for nodes that Consul no longer lists", async () => {
+    const { build, seals: pins } = await node(buildable);
     await build({ members: { services: ['db'], nodes: ['n1', 'n2', 'n3'] } });
     const addresses = { n1: '10.0.0.1', n2: '10.0.0.2' };
-    expect(seals[0]?.members).toEqual({ services: ['db'], node: 'n1', nodes: ['n1', 'n2', 'n3'], addresses });
+    expect(pins[0]?.members).toEqual({ services: ['db'], node: 'n1', nodes: ['n1', 'n2', 'n3'], addresses });
   });
 
-  it('that it is to have by their names, as plans and journals of version 0.1.0 say', async () => {
-    const { build, did, seals } = await node({ ...made, nameless: [OLD] });
+  it('reuses images by name, as plans and journals of version 0.1.0 specify them', async () => {
+    const { build, did: calls, seals: pins } = await node({ ...buildable, nameless: [OLD] });
     const reuse = { 'shop-web': OLD, gone: 'sha256:9' };
     expect(await build({ reuse })).toMatchObject({ services: { web: OLD, db: DB } });
-    expect(did).toEqual(['pull db:7']);
-    expect(seals[0]?.images).toEqual({ web: kept(OLD), db: kept(DB) });
+    expect(calls).toEqual(['pull db:7']);
+    expect(pins[0]?.images).toEqual({ web: kept(OLD), db: kept(DB) });
   });
 
-  it('that it is to have by service, which goes before the name', async () => {
-    const { build, did, seals } = await node({ ...made, nameless: [OLD, WEB, DB] });
+  it('prefers image IDs by service to those by name', async () => {
+    const { build, did: calls, seals: pins } = await node({ ...buildable, nameless: [OLD, WEB, DB] });
     const result = await build({ reuse: { 'shop-web': OLD, 'db:7': DB }, ids: { web: WEB } });
     expect(result).toMatchObject({ services: { web: WEB, db: DB } });
-    expect(did).toEqual([]);
-    expect(seals[0]?.images).toEqual(both);
+    expect(calls).toEqual([]);
+    expect(pins[0]?.images).toEqual(bothImages);
   });
 
-  it('that another node has, of which only those are taken that are not here', async () => {
-    const { build, undoBuild, did, seals, names } = await node({
-      ...made,
+  it('copies only the missing images from another node', async () => {
+    const {
+      build,
+      undoBuild,
+      did: calls,
+      seals: pins,
+      names,
+    } = await node({
+      ...buildable,
       nameless: [DB],
       given: [kept(WEB)],
     });
     const result = await build({ ids: { web: WEB, db: DB }, giver: 'n1' });
     expect(result).toMatchObject({ services: { web: WEB, db: DB } });
-    expect(did).toEqual([`take ${kept(WEB)} from n1`]);
-    expect(seals[0]?.images).toEqual(both);
+    expect(calls).toEqual([`take ${kept(WEB)} from n1`]);
+    expect(pins[0]?.images).toEqual(bothImages);
     await undoBuild(result);
     expect([...names.keys()]).toEqual([]);
   });
 
-  it('that are made anew where the other node lacks one, and that is said', async () => {
-    const { build, did, said, seals } = await node({ ...made, nameless: [DB] });
+  it('rebuilds an image that the other node does not have, and reports this', async () => {
+    const { build, did: calls, said: reported, seals: pins } = await node({ ...buildable, nameless: [DB] });
     const result = await build({ ids: { web: OLD, db: DB }, giver: 'n1' });
     expect(result).toMatchObject({ services: { web: WEB, db: DB } });
-    expect(did).toEqual([`take ${kept(OLD)} from n1`, 'build web']);
-    expect(said).toEqual([`n1 has no ${kept(OLD)}. The images are built or pulled again, and may differ.`]);
-    expect(seals[0]?.images).toEqual(both);
+    expect(calls).toEqual([`take ${kept(OLD)} from n1`, 'build web']);
+    expect(reported).toEqual([
+      `n1 has no ${kept(OLD)}. The images are built or pulled again, and may differ.`,
+    ]);
+    expect(pins[0]?.images).toEqual(bothImages);
   });
 
   it.each<[string, Node, Record<string, string>, string, string[]]>([
-    ['the other node lacks one', {}, { web: WEB, db: DB }, `n1 has no ${kept(WEB)}`, [`take ${kept(WEB)}`]],
-    ['it is not known which one it had', {}, { db: DB }, 'does not record the image of web', []],
     [
-      'it is a matter of a digest',
+      'fails if the other node does not have an image',
+      {},
+      { web: WEB, db: DB },
+      `n1 has no ${kept(WEB)}`,
+      [`take ${kept(WEB)}`],
+    ],
+    ['fails if the release does not record an image', {}, { db: DB }, 'does not record the image of web', []],
+    [
+      'pulls an image that is named by its digest',
       { declared: { web: 'a@sha256:1', db: 'db:7' } },
       { db: DB },
       '',
       ['pull a'],
     ],
-  ])('that are the very same, or none, where %s', async (_what, more, ids, message, expected) => {
-    const registry = { ...made.registry, 'a@sha256:1': WEB };
-    const { build, did, seals } = await node({ ...made, registry, nameless: [DB], ...more });
+  ])('with giverOnly, %s', async (_what, more, ids, message, expected) => {
+    const registry = { ...buildable.registry, 'a@sha256:1': WEB };
+    const {
+      build,
+      did: calls,
+      seals: pins,
+    } = await node({ ...buildable, registry, nameless: [DB], ...more });
     const built = build({ ids, giver: 'n1', giverOnly: true });
     if (message === '') await expect(built).resolves.toMatchObject({ services: { web: WEB, db: DB } });
     else
@@ -103,88 +121,93 @@ describe('a release is sealed with the images', () => {
         code: 'not-found',
         message: expect.stringContaining(message),
       });
-    expect(did.map((each) => each.replace(/ from n1|@.*/g, ''))).toEqual(expected);
-    expect(seals).toHaveLength(message === '' ? 1 : 0);
+    expect(calls.map((each) => each.replace(/ from n1|@.*/g, ''))).toEqual(expected);
+    expect(pins).toHaveLength(message === '' ? 1 : 0);
   });
 
-  it('that each node makes itself where without certificates none gives them', async () => {
-    const { build, did, said, seals } = await node({ ...made, nameless: [DB], given: null });
+  it('builds the images itself if the peers have no certificates for a transfer', async () => {
+    const {
+      build,
+      did: calls,
+      said: reported,
+      seals: pins,
+    } = await node({ ...buildable, nameless: [DB], given: null });
     const result = await build({ ids: { web: OLD, db: DB }, giver: 'n1' });
     expect(result).toMatchObject({ services: { web: WEB, db: DB } });
-    expect([did, said]).toEqual([['build web'], []]);
-    expect(seals[0]?.images).toEqual(both);
+    expect([calls, reported]).toEqual([['build web'], []]);
+    expect(pins[0]?.images).toEqual(bothImages);
   });
 
-  it('of the services alone that a node has, and of what stays as it is', async () => {
-    const { build, did, seals } = await node({ ...made, nameless: [DB] });
+  it('builds only the selected services, and also pins the unchanged ones', async () => {
+    const { build, did: calls, seals: pins } = await node({ ...buildable, nameless: [DB] });
     expect(await build({ services: ['web'], ids: { db: DB } })).toMatchObject({
       services: { web: WEB, db: DB },
     });
-    expect(did).toEqual(['build web']);
-    expect(seals[0]?.images).toEqual(both);
-    const further = await node(made);
-    expect(await further.build({ services: ['web'] })).toMatchObject({ services: { web: WEB } });
-    expect(further.seals[0]?.images).toEqual({ web: kept(WEB) });
+    expect(calls).toEqual(['build web']);
+    expect(pins[0]?.images).toEqual(bothImages);
+    const additional = await node(buildable);
+    expect(await additional.build({ services: ['web'] })).toMatchObject({ services: { web: WEB } });
+    expect(additional.seals[0]?.images).toEqual({ web: kept(WEB) });
   });
 
-  it('that are here, where it must not wait for a registry', async () => {
-    const { build, did } = await node({ ...made, names: { 'db:7': OLD } });
+  it('does not pull an image that is on the node if only missing images are requested', async () => {
+    const { build, did: calls } = await node({ ...buildable, names: { 'db:7': OLD } });
     expect(await build({ missing: true })).toMatchObject({ services: { db: OLD } });
-    expect(did).toEqual(['build web']);
+    expect(calls).toEqual(['build web']);
   });
 });
 
-it('an image that is nowhere fails the release before it is sealed', async () => {
-  const { build, seals } = await node({ ...made, registry: {} });
+it('fails before pinning if an image is neither on the node nor pulled', async () => {
+  const { build, seals: pins } = await node({ ...buildable, registry: {} });
   await expect(build()).rejects.toMatchObject({
     code: 'not-found',
     message: 'Image db:7 of service db is not on this node, and its `pull_policy` prevents a pull.',
     hint: expect.stringContaining('pull_policy'),
   });
-  expect(seals).toEqual([]);
+  expect(pins).toEqual([]);
 });
 
-it('a folder that is sealed with the same images is left as it is, and sealed anew with others', async () => {
-  const { build, did, seals, folder, ...rest } = await node(made);
+it('leaves a release that is pinned to the same images unchanged, and pins it again for other images', async () => {
+  const { build, did: calls, seals: pins, folder, ...rest } = await node(buildable);
   const { services } = (await build()) as { services: Record<string, string> };
-  did.length = 0;
-  // The app may run from there.
+  calls.length = 0;
+  // The app may be running from this directory.
   const file = join(folder, SEALED_FILE);
   await writeFile(file, `${await readFile(file, 'utf8')}\n`);
   const before = await readFile(file, 'utf8');
   expect(await build({ ids: services })).toMatchObject({ services, added: [] });
-  expect([did, seals.length, await readFile(file, 'utf8')]).toEqual([[], 1, before]);
+  expect([calls, pins.length, await readFile(file, 'utf8')]).toEqual([[], 1, before]);
 
   rest.names.set('older', OLD);
   rest.here.add(OLD);
   await build({ ids: { ...services, web: OLD } });
-  expect(seals[1]?.images).toEqual({ web: kept(OLD), db: kept(DB) });
+  expect(pins[1]?.images).toEqual({ web: kept(OLD), db: kept(DB) });
 });
 
-it('the images of what runs have a name that keeps them before the release takes theirs', async () => {
-  const { build, here, names } = await node({ ...made, names: { 'shop-web': OLD } });
+it('retains the running images before the new release reuses their names', async () => {
+  const { build, here, names } = await node({ ...buildable, names: { 'shop-web': OLD } });
   await build({ images: { 'shop-web': OLD, lost: 'sha256:9' } });
   expect(names.get('shop-web')).not.toBe(OLD);
   expect([names.get(kept(OLD)), here.has(OLD)]).toEqual([OLD, true]);
 });
 
-it('services that run with different images of one name keep both', async () => {
+it('retains both images if two services run different images with the same name', async () => {
   const containers = [OLD, WEB].map((imageId) => ({ image: 'shop-web', imageId }));
-  const { build, names } = await node({ ...made, nameless: [OLD, WEB], containers });
+  const { build, names } = await node({ ...buildable, nameless: [OLD, WEB], containers });
   await build({ images: { 'shop-web': WEB } });
   expect([names.get(kept(OLD)), names.get(kept(WEB))]).toEqual([OLD, WEB]);
 });
 
-it('the undo takes away the names that came with the release, and no other', async () => {
+it('the undo removes only the tags that the build added', async () => {
   const { build, undoBuild, names } = await node({
-    ...made,
+    ...buildable,
     names: { [kept(DB)]: DB, 'shop-web': OLD },
   });
-  const about = { images: { 'shop-web': OLD } };
-  const result = await build(about);
+  const fields = { images: { 'shop-web': OLD } };
+  const result = await build(fields);
   expect(result).toMatchObject({ added: [kept(OLD), kept(WEB)] });
-  // twice, as any step may be, and where nothing is known of what was done
-  for (const each of [undefined, result, result]) await undoBuild(each, about);
+  // Undo without a result, and then twice, as may happen to any step.
+  for (const each of [undefined, result, result]) await undoBuild(each, fields);
   expect([kept(OLD), kept(WEB), kept(DB)].map((name) => names.has(name))).toEqual([false, false, true]);
 });
 
@@ -193,50 +216,50 @@ it.each<[string, Node['logBounds'], boolean]>([
   ['local', { maxSize: '1m', maxFile: 2 }, false],
   ['json-file', undefined, false],
 ])(
-  'where Docker logs by %s, with the bounds %j of the settings: %s',
-  async (driver, logBounds, isBounded) => {
-    const { build, seals } = await node({ ...made, driver, logBounds });
+  'with the logging driver %s and the log limits %j, pins the limits: %s',
+  async (driver, logLimits, hasLimits) => {
+    const { build, seals: pins } = await node({ ...buildable, driver, logBounds: logLimits });
     await build();
-    expect(seals.map((seal) => seal.logBounds)).toEqual([isBounded ? logBounds : undefined]);
+    expect(pins.map((pin) => pin.logBounds)).toEqual([hasLimits ? logLimits : undefined]);
   },
 );
 
-it('an app is sealed as that of its tenant, whom the step names, or else the record', async () => {
+it('pins an app for the tenant in the step, or otherwise for the tenant in the record', async () => {
   for (const [recorded, owner] of [
     ['alice', undefined],
     [undefined, 'alice'],
     [undefined, undefined],
   ]) {
-    const { build, seals } = await node({ ...made, ...(recorded && { owner: recorded }) });
+    const { build, seals: pins } = await node({ ...buildable, ...(recorded && { owner: recorded }) });
     await build(owner ? { owner } : {});
     const tenant = recorded || owner ? { name: 'alice', runtime: 'runsc' } : undefined;
-    expect(seals.map((seal) => seal.tenant)).toEqual([tenant]);
+    expect(pins.map((pin) => pin.tenant)).toEqual([tenant]);
   }
 });
 
-it('a Docker that lets builds ask what only the node reaches builds for operators alone', async () => {
-  const { build, did } = await node({ ...made, version: '20.10.24+dfsg1' });
+it('a Docker without a build policy builds only for operators, but still pulls for tenants', async () => {
+  const { build, did: calls } = await node({ ...buildable, version: '20.10.24+dfsg1' });
   await expect(build({ owner: 'alice' })).rejects.toMatchObject({
     code: 'refused',
     message: expect.stringContaining('Docker 20.10.24+dfsg1'),
   });
-  expect(did).toEqual([]);
+  expect(calls).toEqual([]);
   await build();
-  expect(did).toEqual(['pull db:7', 'build web']);
-  const pulled = await node({ ...made, declared: { db: 'db:7' }, version: '20.10.24+dfsg1' });
+  expect(calls).toEqual(['pull db:7', 'build web']);
+  const pulled = await node({ ...buildable, declared: { db: 'db:7' }, version: '20.10.24+dfsg1' });
   await pulled.build({ owner: 'alice' });
   expect(pulled.did).toEqual(['pull db:7']);
 });
 
-it("a folder that a peer sealed as an operators' app is sealed anew as the tenant's", async () => {
-  const { build, seals } = await node(made);
-  // By an older version, which does not read whose it is.
+it("pins a release again for its tenant if an older peer pinned it as an operator's", async () => {
+  const { build, seals: pins } = await node(buildable);
+  // Pin it as an older version would, which ignores the owner.
   const { services } = (await build()) as { services: Record<string, string> };
   for (let i = 0; i < 2; i++) await build({ ids: services, owner: 'alice' });
-  expect(seals.map(({ tenant }) => tenant?.name)).toEqual([undefined, 'alice']);
+  expect(pins.map(({ tenant }) => tenant?.name)).toEqual([undefined, 'alice']);
 });
 
-describe('what a node is to have', () => {
+describe('the image IDs of a build step', () => {
   const action = { kind: 'build', folder: '', project: 'shop', images: {}, reuse: {} } as const;
   const given = (result: unknown) => ({
     results: new Map([['build@n1', result]]),
@@ -245,18 +268,18 @@ describe('what a node is to have', () => {
     landsFor: undefined,
   });
 
-  it('is filled in from what the master has made, but for what is known already', () => {
+  it("are filled in from the master's result, except those that are already set", () => {
     const result = { images: {}, services: { web: WEB, db: DB }, added: [] };
     const filled = build.fill?.({ ...action, from: 'build@n1', ids: { db: OLD } }, given(result));
     expect(filled?.ids).toEqual({ web: WEB, db: OLD });
   });
 
-  it('is not known where the master is of version 0.1.0, which tells nothing', () => {
+  it('stay unset if a master of version 0.1.0 returned no result', () => {
     expect(build.fill?.({ ...action, from: 'build@n1' }, given(undefined))?.ids).toBeUndefined();
   });
 });
 
-/** A release that ran on `master`. */
+/** Returns a past release that ran on `master`. */
 const past = (id: string, image: string, master = 'n1') => ({
   record: record({ master }, id),
   images: { node: master, ids: { 'shop-web': image } },
@@ -265,24 +288,29 @@ const past = (id: string, image: string, master = 'n1') => ({
 const deploy = (before: App, after: App, releases = [past('a', OLD), past('b', BEFORE)]) =>
   planDeploy({ ...input({ before, after }), releases });
 
-describe('a slave keeps the images that it may start', () => {
+describe('a slave retains the images that it may have to start', () => {
   it.each([
-    ['that it took from the master', [kept(WEB), kept(DB)], WEB],
-    ['that it made itself, since the master lacks them', [], 'sha256:9'],
+    ['if it copied them from the master', [kept(WEB), kept(DB)], WEB],
+    ['if it built them itself because the master does not have them', [], 'sha256:9'],
   ])('%s', async (_, given, web) => {
-    const places = { master: 'n1', slave: 'n2' };
-    const { steps } = deploy(places, places);
+    const placement = { master: 'n1', slave: 'n2' };
+    const { steps } = deploy(placement, placement);
     const declared = { web: null, db: 'db:7' };
-    const made = { built: { web: 'sha256:9' }, registry: { 'db:7': DB } };
-    const slave = await node({ declared, ...made, given, names: { [kept(OLD)]: OLD, [kept('x')]: 'x' } });
+    const buildable = { built: { web: 'sha256:9' }, registry: { 'db:7': DB } };
+    const slave = await node({
+      declared,
+      ...buildable,
+      given,
+      names: { [kept(OLD)]: OLD, [kept('x')]: 'x' },
+    });
     const services = { web: WEB, db: DB };
     const results = new Map<string, unknown>([['build@n1', { images: {}, services, added: [] }]]);
     const ready = steps.filter(({ id }) => id.endsWith('-ready@n2'));
     expect(ready.map(({ action }) => action.kind)).toEqual(['build', 'prune']);
     for (const { id, action } of ready) {
       const kind = kindOf(action);
-      const about = { results, waited: undefined, heldFor: undefined, landsFor: undefined };
-      const filled = kind.by === 'node' && kind.fill ? kind.fill(action, about) : action;
+      const fields = { results, waited: undefined, heldFor: undefined, landsFor: undefined };
+      const filled = kind.by === 'node' && kind.fill ? kind.fill(action, fields) : action;
       if (filled?.kind === 'build')
         results.set(id, await slave.build({ ...filled, folder: slave.folder, project: 'shop' }));
       if (filled?.kind === 'prune') await slave.run({ ...filled, project: 'shop' });
@@ -292,7 +320,7 @@ describe('a slave keeps the images that it may start', () => {
   });
 });
 
-it('images of one name are kept for each service that has another one', () => {
+it("retains each service's image if several services use the same image name", () => {
   const before = past('a', OLD);
   const images = { ...before.images, services: { web: OLD, worker: WEB } };
   const running = [
@@ -308,8 +336,8 @@ it('images of one name are kept for each service that has another one', () => {
     expect(actionOf(plan, id as 'prune@n1')?.keep).toEqual([OLD, WEB, BEFORE, DB]);
 });
 
-describe('a node that has no part in an app any more', () => {
-  it('lets go of the images that it had as its slave', () => {
+describe('a node that no longer has a role in an app', () => {
+  it('prunes the images that it had as the slave', () => {
     const plan = deploy({ master: 'n1', slave: 'n2' }, { master: 'n1', slave: 'n3' });
     expect(ids(plan).indexOf('prune@n2')).toBeGreaterThan(ids(plan).indexOf('commit@n4'));
     expect(actionOf(plan, 'prune@n2')).toMatchObject({ keep: [], everything: true });
@@ -317,13 +345,13 @@ describe('a node that has no part in an app any more', () => {
     expect(actionOf(plan, 'prune@n1')?.keep).toEqual([OLD, BEFORE]);
   });
 
-  it('keeps those of releases that ran there, which a rollback takes from it', () => {
+  it('retains the images of releases that ran on it, which a rollback would copy', () => {
     const releases = [past('a', OLD, 'n2'), past('b', BEFORE)];
     const plan = deploy({ master: 'n1', slave: 'n2' }, { master: 'n1' }, releases);
     expect(actionOf(plan, 'prune@n2')?.keep).toEqual([OLD]);
   });
 
-  it('lets go of them all where the app is destroyed, as every live node does: it may have been away before', () => {
+  it('prunes all images if the app is destroyed, as does every live node', () => {
     const plan = planDestroy({
       coordinator: 'n4',
       root: '/deploy',

@@ -7,14 +7,14 @@ import { sealed } from '../../../../src/docker/compose/sealed.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { actionsWith } from '../../../support/steps.ts';
 
-/** Runs update.sh in the release of a tenant, of which these containers are there. */
-async function update(write: (file: string) => Promise<void>, containers: readonly object[] = []) {
+/** Runs update.sh in a tenant's release that has these containers. */
+async function runUpdateScript(write: (file: string) => Promise<void>, containers: readonly object[] = []) {
   const folder = await mkdtemp(join(tmpdir(), 'covey-inside-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   await write(join(folder, 'update.sh'));
-  const read = { name: 'shop', services: { web: { image: 'x' } } };
-  const seal = { images: {}, logBounds: undefined, tenant: { name: 'alice' } };
-  await writeSealed(folder, 'shop', sealed(read, seal));
+  const model = { name: 'shop', services: { web: { image: 'x' } } };
+  const pinOptions = { images: {}, logBounds: undefined, tenant: { name: 'alice' } };
+  await writeSealed(folder, 'shop', sealed(model, pinOptions));
   const engine = { containers: async () => containers };
   const { run } = actionsWith({ engine } as unknown as StepFakes);
   const action = { kind: 'inside', folder, project: 'shop', script: 'update.sh' } as const;
@@ -28,21 +28,21 @@ async function update(write: (file: string) => Promise<void>, containers: readon
 const script = (file: string) => writeFile(file, 'echo done');
 const web = { id: 'w', service: 'web', oneOff: false, state: 'running' };
 
-it('a script runs nowhere but in its service', async () => {
+it("fails if the script's service has no running container, instead of using another one", async () => {
   const others = [
     { ...web, state: 'exited' },
     { ...web, oneOff: true },
     { ...web, service: 'db' },
   ];
-  await expect(update(script, others)).rejects.toMatchObject({
+  await expect(runUpdateScript(script, others)).rejects.toMatchObject({
     code: 'failed',
     message: 'Cannot run update.sh, because service web is not running.',
   });
 });
 
-it('one that is not there is none, and one that leads out of the repository is refused', async () => {
-  await update(async () => undefined);
-  await expect(update((file) => symlink('/etc/hostname', file), [web])).rejects.toMatchObject({
+it('skips a missing script, and rejects one that links outside the repository', async () => {
+  await runUpdateScript(async () => undefined);
+  await expect(runUpdateScript((file) => symlink('/etc/hostname', file), [web])).rejects.toMatchObject({
     code: 'invalid',
     message: expect.stringMatching(/update\.sh links to \S+, which is outside the repository/),
   });

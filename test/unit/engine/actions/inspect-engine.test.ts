@@ -25,11 +25,11 @@ function inspectOn(version: string, api: string, isOld: boolean) {
 const message =
   'This node has Docker Engine 20.10.24, but service web: `volumes.volume.subpath` needs Docker Engine 26 or later.';
 
-it("refuses a new commit with a key that the node's engine would ignore", async () => {
+it("rejects a new commit with a key that the node's engine would ignore", async () => {
   await expect(inspectOn('20.10.24', '1.41', false)).rejects.toMatchObject({ code: 'refused', message });
 });
 
-it('only warns if that commit has already run', async () => {
+it('only warns about an unsupported key if the commit has already run', async () => {
   expect(await inspectOn('20.10.24', '1.41', true)).toMatchObject({
     warningDetails: expect.arrayContaining([aWarning('engine-too-old', { message })]),
   });

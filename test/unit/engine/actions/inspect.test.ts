@@ -19,7 +19,7 @@ const options = {
   mandate: { app: 'foo', fence: 1, operation: 'o' },
 };
 
-/** What a node says of a release whose folder `fill` has filled. */
+/** Calls `fill` to populate the release's directory, and returns the result of the step. */
 const inspected = async (fill: () => Promise<unknown>, more: { isOld?: boolean } = {}) => {
   await fill();
   const compose = { config: async () => ({ services: { web: {} } }) };
@@ -29,29 +29,30 @@ const inspected = async (fill: () => Promise<unknown>, more: { isOld?: boolean }
 const serviceJson = () => join(folder, 'service.json');
 
 it.each<[string, () => Promise<unknown>, string]>([
-  ['there', () => writeFile(serviceJson(), '{"name": "foo"}'), '{"name": "foo"}'],
-  ['not there', async () => undefined, ''],
-])('a release has a service.json that is %s', async (_, fill, text) => {
+  ['exists', () => writeFile(serviceJson(), '{"name": "foo"}'), '{"name": "foo"}'],
+  ['is missing', async () => undefined, ''],
+])('returns the text of service.json, or an empty string, if the file %s', async (_, fill, text) => {
   expect(await inspected(fill)).toMatchObject({ serviceJson: text });
 });
 
-it('a release is read by the rules of a coordinator that knows no newer ones', async () => {
+it('validates by the older rules unless the coordinator sets isOld to false', async () => {
   const check = { http: 'http://127.0.0.1:8500/', interval: '60s' };
   const fill = () => writeFile(serviceJson(), JSON.stringify({ name: 'foo', check }));
   expect(await inspected(fill)).toMatchObject({ serviceJson: expect.stringContaining('8500') });
   await expect(inspected(fill, { isOld: false })).rejects.toThrow('port 8500 is reserved on the node');
 });
 
-describe('a release beside the one that runs', () => {
+describe('comparing a release with the running one', () => {
   const data = { volumes: [{ source: 'd' }] };
-  const beside = { labels: { 'covey.beside': 'true' } };
+  const startFirst = { labels: { 'covey.beside': 'true' } };
   /**
-   * What is read where compose reads this, by folder, or fails; and the folders that it has read.
+   * Inspects the release with these Compose results or errors, by directory. Also returns the
+   * directories that were read.
    */
   async function read(configs: Record<string, object>, before?: string, signal = options.signal) {
-    const asked: string[] = [];
+    const readDirs: string[] = [];
     const config = async (dir: string) => {
-      asked.push(dir);
+      readDirs.push(dir);
       const services = configs[dir] ?? new CoveyError('invalid', `There is no compose file in ${dir}`);
       if (services instanceof CoveyError) throw services;
       return { services };
@@ -59,58 +60,62 @@ describe('a release beside the one that runs', () => {
     const deps = { compose: { config }, engine: { loggingDriver: async () => 'local' }, driver: 'ours' };
     const actions = actionsWith(deps as unknown as StepFakes);
     const inspect = { kind: 'inspect', folder, project: 'foo', commit: '0123abc', before } as const;
-    return { release: await actions.run(inspect, { ...options, signal }), asked };
+    return { release: await actions.run(inspect, { ...options, signal }), asked: readDirs };
   }
-  const now = () => ({ [folder]: { web: beside, db: data } });
+  const current = () => ({ [folder]: { web: startFirst, db: data } });
 
-  it('has what stays as it is', async () => {
-    const { release } = await read({ ...now(), '/old': { web: {}, db: data } }, '/old');
+  it('lists the services that stay unchanged during a start-first deploy', async () => {
+    const { release } = await read({ ...current(), '/old': { web: {}, db: data } }, '/old');
     expect(release).toMatchObject({ swap: { services: ['web'], kept: ['db'], changed: [] } });
   });
 
   it.each<[string, Record<string, object>, string | undefined]>([
-    ['has another one', { '/old': { db: {} } }, '/old'],
-    ['is not there any more', {}, '/old'],
-    ['is none', {}, undefined],
-  ])('is stopped for as a whole where that %s', async (_, old, before) => {
-    const { release } = await read({ ...now(), ...old }, before);
+    ['defines it differently', { '/old': { db: {} } }, '/old'],
+    ['no longer exists', {}, '/old'],
+    ['is not specified', {}, undefined],
+  ])('reports a service as changed if the previous release %s', async (_, old, before) => {
+    const { release } = await read({ ...current(), ...old }, before);
     expect(release).toMatchObject({ swap: { changed: ['db'] } });
   });
 
-  it('says what is as in that one, whose logs have bounds by now, and reads each once', async () => {
+  it('ignores added log limits when it lists unchanged services, and reads each release once', async () => {
     const logged = { ...data, logging: { driver: 'json-file' } };
     const services = { web: { image: 'web:2' }, db: data, api: { build: {} } };
     const old = { web: { image: 'web:1' }, db: logged, api: { build: {} } };
-    const { release, asked } = await read({ [folder]: services, '/old': old }, '/old');
+    const { release, asked: readDirs } = await read({ [folder]: services, '/old': old }, '/old');
     expect(release).toMatchObject({ built: ['api'], unchanged: ['db'] });
-    expect(asked).toEqual([folder, '/old']);
+    expect(readDirs).toEqual([folder, '/old']);
   });
 
   it.each<[string, Record<string, object>, string | undefined]>([
-    ['is none', {}, undefined],
-    ['is not there any more', {}, '/old'],
-    ['nobody can read', { '/old': new CoveyError('timeout', 'docker compose took too long') }, '/old'],
-  ])('says of nothing that it is as in one that %s', async (_, old, before) => {
+    ['is not specified', {}, undefined],
+    ['no longer exists', {}, '/old'],
+    ['cannot be read', { '/old': new CoveyError('timeout', 'docker compose took too long') }, '/old'],
+  ])('reports no service as unchanged if the previous release %s', async (_, old, before) => {
     const { release } = await read({ [folder]: { web: {}, db: data }, ...old }, before);
     expect(release).toMatchObject({ unchanged: [] });
   });
 
-  it('ends with its operation', async () => {
-    const over = AbortSignal.abort(new Error('the lock is lost'));
-    await expect(read({ [folder]: { web: {} } }, '/old', over)).rejects.toThrow('the lock is lost');
+  it('is aborted with its operation', async () => {
+    const aborted = AbortSignal.abort(new Error('the lock is lost'));
+    await expect(read({ [folder]: { web: {} } }, '/old', aborted)).rejects.toThrow('the lock is lost');
   });
 });
 
 it.each<[string, () => Promise<unknown>, string]>([
   ['empty', () => writeFile(serviceJson(), ''), 'invalid JSON'],
-  ['no definition', () => writeFile(serviceJson(), '{"id": "foo"}'), 'name: '],
+  ['not a valid service definition', () => writeFile(serviceJson(), '{"id": "foo"}'), 'name: '],
   [
-    'too long',
+    'too large',
     () => writeFile(serviceJson(), ' '.repeat(32_769)),
     'service.json is too large: it has 32769 bytes, and the limit is 32768.',
   ],
-  ['a folder', () => mkdir(serviceJson()), 'service.json is not a regular file'],
-  ['a link out of the folder', () => symlink('/etc/hostname', serviceJson()), 'is outside the repository'],
+  ['a directory', () => mkdir(serviceJson()), 'service.json is not a regular file'],
+  [
+    'a link to a file outside the repository',
+    () => symlink('/etc/hostname', serviceJson()),
+    'is outside the repository',
+  ],
 ])('a service.json that is %s fails the deploy before anything is stopped', async (_, fill, why) => {
   await expect(inspected(fill)).rejects.toMatchObject({
     code: 'invalid',
@@ -118,7 +123,7 @@ it.each<[string, () => Promise<unknown>, string]>([
   });
 });
 
-it.each([['post_migrate.sh'], ['update.sh']])('a release says whether it has %s', async (name) => {
+it.each([['post_migrate.sh'], ['update.sh']])('reports whether the release has %s', async (name) => {
   const has = async () => {
     const { hasPostMigrateScript, hasUpdateScript } = releaseSchema.parse(
       await inspected(async () => undefined),

@@ -2,7 +2,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { lines } from '../../../../src/engine/actions/action.ts';
 import { run } from '../../../../src/lib/command.ts';
 
-it('a line larger than a gRPC message is reported shortened', async () => {
+it('truncates a line that is larger than a gRPC message', async () => {
   const details: string[] = [];
   const onLine = lines((_, detail) => details.push(detail));
   await run('sh', ['-c', 'printf %05000000d 0; echo; echo end'], { onLine });
@@ -10,7 +10,7 @@ it('a line larger than a gRPC message is reported shortened', async () => {
   expect(details.at(-1)).toBe('end');
 });
 
-it('the error of a script ends with its last words, however long its lines are', async () => {
+it('the error of a script ends with its last output, however long its lines are', async () => {
   const failing = run('sh', ['-c', 'printf %05000000d 0; echo broken; exit 1'], { onLine: () => undefined });
   const { message } = await failing.catch((thrown) => thrown);
   expect(message.length).toBeLessThan(4_000);

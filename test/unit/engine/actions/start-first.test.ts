@@ -13,11 +13,11 @@ const options = {
 };
 const OLD = 'a'.repeat(64);
 const NEW = 'b'.repeat(64);
-const about = { name: 'foo_master.12345', project: 'foo', old: [OLD] };
+const appFields = { name: 'foo_master.12345', project: 'foo', old: [OLD] };
 
 /**
- * A node that has a container, and another one that came beside it, unless compose makes those of
- * the ids in `made`, one each time.
+ * Returns a fake node with an old and a new container. If `made` is set, the new one does not exist
+ * yet, and each Compose call creates a container with the next of those IDs.
  */
 function node({
   answers = true,
@@ -28,52 +28,52 @@ function node({
   made?: string[];
   hasPreStop?: true;
 } = {}) {
-  const did: string[] = [];
+  const calls: string[] = [];
   const container = (id: string, number: number) => {
     const networks = { cluster_default: `172.18.0.${number + 2}` };
     return { id, name: `foo-web-${number}`, service: 'web', number, networks, hasPreStop };
   };
   let containers = [container(OLD, 1), ...(made ? [] : [container(NEW, 2)])];
-  const called = (id: string) => (id === OLD ? 'old' : 'new');
+  const labelOf = (id: string) => (id === OLD ? 'old' : 'new');
   const deps = {
     engine: {
       containers: async () => containers,
       runPreStop: async (id: string) => {
-        did.push(`pre_stop ${called(id)}`);
+        calls.push(`pre_stop ${labelOf(id)}`);
         return 'exit status 1';
       },
-      stopContainer: async (id: string) => void did.push(`stop ${called(id)}`),
+      stopContainer: async (id: string) => void calls.push(`stop ${labelOf(id)}`),
       removeContainer: async (id: string) => {
-        did.push(`remove ${called(id)}`);
+        calls.push(`remove ${labelOf(id)}`);
         containers = containers.filter((each) => each.id !== id);
       },
       renameContainer: async (id: string, name: string) => {
-        did.push(`${called(id)} is ${name}`);
+        calls.push(`${labelOf(id)} is ${name}`);
         containers = containers.map((each) => (each.id === id ? { ...each, name } : each));
       },
       exec: async () => ({ exitCode: 0, stdout: '', stderr: '' }),
     },
     compose: {
       scaleUp: async (_: string, __: string, { scale }: { scale: object }) => {
-        did.push(JSON.stringify(scale));
+        calls.push(JSON.stringify(scale));
         containers = [...containers, ...(made?.splice(0, 1) ?? []).map((id) => container(id, 2))];
       },
     },
-    standIn: async (app: string, those: unknown, signal: AbortSignal) => {
+    standIn: async (app: string, replacements: unknown, signal: AbortSignal) => {
       if (!answers) await once(signal, 'abort').then(() => signal.throwIfAborted());
-      did.push(`${app} ${JSON.stringify(those ?? null)}`);
+      calls.push(`${app} ${JSON.stringify(replacements ?? null)}`);
     },
     health: { timeout: 20, steady: 0 },
     cutover: { hold: 30_000, drain: 5_000 },
     caddyContainer: 'covey-caddy',
-    proxiesIdle: async () => void did.push('idle'),
+    proxiesIdle: async () => void calls.push('idle'),
     dockerConfig: '',
   } as unknown as StepFakes;
-  return { did, actions: actionsWith(deps) };
+  return { did: calls, actions: actionsWith(deps) };
 }
 
-it('what came beside goes when the release is undone, and nothing else', async () => {
-  const { did, actions } = node();
+it('the undo of a start-first step removes only the new container', async () => {
+  const { did: calls, actions } = node();
   const action: Action = {
     kind: 'beside',
     folder: '/deploy/foo',
@@ -84,48 +84,55 @@ it('what came beside goes when the release is undone, and nothing else', async (
   await actions.run(action, options);
   await actions.undo(action, undefined, options);
   await actions.undo(action, undefined, options);
-  expect(did).toEqual(['{"web":2}', 'stop new', 'remove new']);
+  expect(calls).toEqual(['{"web":2}', 'stop new', 'remove new']);
 });
 
-it('one by whose id Caddy could not ask for it is made once more', async () => {
-  const { did, actions } = node({ made: ['1'.repeat(64), NEW] });
+it('recreates a container whose ID Caddy cannot use as a host name', async () => {
+  const { did: calls, actions } = node({ made: ['1'.repeat(64), NEW] });
   await actions.run(
     { kind: 'beside', folder: '/deploy/foo', project: 'foo', old: [OLD], scale: { web: 2 } },
     options,
   );
-  expect(did).toEqual(['{"web":2}', 'stop new', 'remove new', '{"web":2}']);
+  expect(calls).toEqual(['{"web":2}', 'stop new', 'remove new', '{"web":2}']);
 });
 
-it('requests go to the new one by what it is always called', async () => {
-  const { did, actions } = node();
+it('routes requests to the new container by its ID, until the undo', async () => {
+  const { did: calls, actions } = node();
   const action: Action = {
     kind: 'stand-in',
-    ...about,
+    ...appFields,
     ct: { web: 'foo-web-1', gone: 'foo-gone-1' },
     index: 7,
   };
   await actions.run(action, options);
   await actions.undo(action, undefined, options);
-  const { name } = about;
-  expect(did).toEqual([`${name} {"names":{"foo-web-1":["${'b'.repeat(12)}"]},"after":7}`, `${name} null`]);
+  const { name } = appFields;
+  expect(calls).toEqual([`${name} {"names":{"foo-web-1":["${'b'.repeat(12)}"]},"after":7}`, `${name} null`]);
 });
 
-it('the old one is ended when nothing is under way to it, and the new one gets its name', async () => {
-  const { did, actions } = node();
-  const action: Action = { kind: 'retire', ...about, ct: { web: 'foo-web-1' }, index: 7 };
+it('removes the old container once it is drained, and gives its name to the new one', async () => {
+  const { did: calls, actions } = node();
+  const action: Action = { kind: 'retire', ...appFields, ct: { web: 'foo-web-1' }, index: 7 };
   await actions.run(action, options);
-  // Whoever runs it may have been started anew, and knows of nothing that stands in.
-  const standing = `${about.name} {"names":{"foo-web-1":["${'b'.repeat(12)}"]},"after":7}`;
-  const done = [standing, 'idle', 'stop old', 'remove old', 'new is foo-web-1', `${about.name} null`];
-  expect(did.splice(0)).toEqual(done);
-  // Run once more, by whoever finishes the operation.
+  // The peer may have restarted and lost the replacements, so it sets them again.
+  const replacementCall = `${appFields.name} {"names":{"foo-web-1":["${'b'.repeat(12)}"]},"after":7}`;
+  const expected = [
+    replacementCall,
+    'idle',
+    'stop old',
+    'remove old',
+    'new is foo-web-1',
+    `${appFields.name} null`,
+  ];
+  expect(calls.splice(0)).toEqual(expected);
+  // A peer that recovers the operation runs the step again.
   await actions.run(action, options);
-  expect(did).toEqual([standing, 'idle', `${about.name} null`]);
+  expect(calls).toEqual([replacementCall, 'idle', `${appFields.name} null`]);
 });
 
 it('runs pre_stop of the old container before its stop, and returns a failure as a warning', async () => {
-  const { did, actions } = node({ hasPreStop: true });
-  const action: Action = { kind: 'retire', ...about, ct: { web: 'foo-web-1' }, index: 7 };
+  const { did: calls, actions } = node({ hasPreStop: true });
+  const action: Action = { kind: 'retire', ...appFields, ct: { web: 'foo-web-1' }, index: 7 };
   expect(hookWarnings(await actions.run(action, options), 'n1')).toEqual([
     aWarning('hook-failed', {
       node: 'n1',
@@ -133,15 +140,15 @@ it('runs pre_stop of the old container before its stop, and returns a failure as
       message: expect.stringContaining('exit status 1'),
     }),
   ]);
-  expect(did.slice(1, 5)).toEqual(['idle', 'pre_stop old', 'stop old', 'remove old']);
+  expect(calls.slice(1, 5)).toEqual(['idle', 'pre_stop old', 'stop old', 'remove old']);
 });
 
-it('nothing is ended where Caddy does not take it', async () => {
-  const { did, actions } = node({ answers: false });
-  const action: Action = { kind: 'retire', ...about, ct: { web: 'foo-web-1' }, index: 7 };
+it('stops nothing if Caddy does not load the new routes', async () => {
+  const { did: calls, actions } = node({ answers: false });
+  const action: Action = { kind: 'retire', ...appFields, ct: { web: 'foo-web-1' }, index: 7 };
   await expect(actions.run(action, options)).rejects.toMatchObject({
     code: 'unavailable',
-    message: `Caddy on this node did not load the sites of ${about.name} within 0.02 s.`,
+    message: `Caddy on this node did not load the sites of ${appFields.name} within 0.02 s.`,
   });
-  expect(did).toEqual([]);
+  expect(calls).toEqual([]);
 });

@@ -4,14 +4,14 @@ import { surveyResult as result, survey } from '../../../../src/engine/actions/s
 import type { StepFakes } from '../../../support/steps.ts';
 import { aWarning } from '../../../support/warnings.ts';
 
-/** A node that answers over these schemes, and which of them it was asked for. */
-function look(
+/** Returns a survey of a fake node that serves these schemes, and the probes that it made. */
+function createSurvey(
   schemes: readonly string[],
   answers?: boolean,
   containers: readonly Partial<Container>[] = [],
   names?: { volumes: string[]; containers: string[] },
 ) {
-  const asked: string[] = [];
+  const probes: string[] = [];
   const deps = {
     engine: {
       volumes: async () => [],
@@ -37,7 +37,7 @@ function look(
     deployRoot: '/deploy',
     balance: {
       answers: async (app: string, scheme: string) => {
-        asked.push(`${app} ${scheme}`);
+        probes.push(`${app} ${scheme}`);
         return schemes.includes(scheme);
       },
     },
@@ -53,21 +53,23 @@ function look(
         { signal, mandate, report: () => undefined },
       ),
     );
-  return { asked, run };
+  return { asked: probes, run };
 }
 
-it('says whether the sites are answered here, if that is asked', async () => {
-  expect(await look(['http', 'https'], true).run()).toMatchObject({ answers: { http: true, https: true } });
-  expect(await look(['http'], true).run()).toMatchObject({ answers: { http: true, https: false } });
+it('reports whether the node serves the sites, if that is requested', async () => {
+  expect(await createSurvey(['http', 'https'], true).run()).toMatchObject({
+    answers: { http: true, https: true },
+  });
+  expect(await createSurvey(['http'], true).run()).toMatchObject({ answers: { http: true, https: false } });
 });
 
-it('asks nobody otherwise', async () => {
-  const { asked, run } = look(['http', 'https']);
+it('does not probe the sites unless that is requested', async () => {
+  const { asked: probes, run } = createSurvey(['http', 'https']);
   expect(await run()).not.toHaveProperty('answers');
-  expect(asked).toEqual([]);
+  expect(probes).toEqual([]);
 });
 
-it('says which images the services run: not what has ended, nor what somebody tries out', async () => {
+it('reports image IDs only for running containers that are not one-off', async () => {
   const container = (service: string, more: Partial<Container> = {}): Partial<Container> => ({
     id: service,
     name: service,
@@ -80,10 +82,15 @@ it('says which images the services run: not what has ended, nor what somebody tr
     dependsOn: [],
     ...more,
   });
-  const ended = container('task', { state: 'exited' });
+  const exited = container('task', { state: 'exited' });
   const looping = container('loop', { state: 'restarting' });
-  const tried = container('db', { oneOff: true });
-  const { containers } = await look([], false, [container('web'), ended, looping, tried]).run();
+  const oneOffContainer = container('db', { oneOff: true });
+  const { containers } = await createSurvey([], false, [
+    container('web'),
+    exited,
+    looping,
+    oneOffContainer,
+  ]).run();
   const found = containers.map(({ service, imageId }) => [service, imageId]);
   expect(found).toEqual([
     ['web', 'sha256:web'],
@@ -94,21 +101,24 @@ it('says which images the services run: not what has ended, nor what somebody tr
 });
 
 it.each<[string, boolean, Container['aliases'], boolean?]>([
-  ['finds it', true, { one: ['db', 'db.shop'], other: ['db.shop'] }],
-  ['does not look for it, since it is a task beside the service', true, { one: ['shop-db-run-1a2b'] }, true],
+  ['has its scoped name on every network', true, { one: ['db', 'db.shop'], other: ['db.shop'] }],
+  ['is a one-off container, which needs no scoped name', true, { one: ['shop-db-run-1a2b'] }, true],
   [
-    'does not find it, since an older version has started it',
+    'has no scoped name on a network, as with older versions',
     false,
     { one: ['db', 'db.shop'], other: ['db'] },
   ],
-])('it may go on beside the next release where that %s', async (_, lasting, aliases, oneOff = false) => {
-  const db = { id: 'db', name: 'db', project: 'shop', service: 'db', image: 'x:1', imageId: 'sha256:1' };
-  const running = { ...db, state: 'running', oneOff, dependsOn: [], mounts: [], aliases };
-  expect((await look([], false, [running]).run()).containers).toMatchObject([{ lasting }]);
-});
+])(
+  'reports whether a container can keep running next to a new release if it %s',
+  async (_, lasting, aliases, oneOff = false) => {
+    const db = { id: 'db', name: 'db', project: 'shop', service: 'db', image: 'x:1', imageId: 'sha256:1' };
+    const running = { ...db, state: 'running', oneOff, dependsOn: [], mounts: [], aliases };
+    expect((await createSurvey([], false, [running]).run()).containers).toMatchObject([{ lasting }]);
+  },
+);
 
-it('says which names others have, and what of its own has none', async () => {
-  const unnamed = 'a'.repeat(64);
+it("reports the names that other projects use, and the app's anonymous volumes", async () => {
+  const anonymous = 'a'.repeat(64);
   const mount = (name: string, target: string, writable = true) => ({
     volume: true,
     source: '/v',
@@ -127,12 +137,12 @@ it('says which names others have, and what of its own has none', async () => {
     mounts,
   });
   const all = [
-    container('db', 'shop', [mount('data', '/data'), mount(unnamed, '/box')]),
+    container('db', 'shop', [mount('data', '/data'), mount(anonymous, '/box')]),
     container('web', 'bakery', [mount('data', '/srv')]),
     container('reader', 'butcher', [mount('data', '/srv', false)]),
   ];
   const names = { volumes: ['data', 'none'], containers: ['db', 'web', 'nobody'] };
-  expect(await look([], false, all, names).run()).toMatchObject({
+  expect(await createSurvey([], false, all, names).run()).toMatchObject({
     unnamed: ['db:/box'],
     others: [
       { kind: 'volume', value: 'data', project: 'bakery' },
@@ -141,7 +151,7 @@ it('says which names others have, and what of its own has none', async () => {
   });
 });
 
-it('names who else may write to a volume now, by its name or its path: not who reads, has ended, or is of the app', async () => {
+it("names other projects' running containers that can write to a volume, by its name or its path", async () => {
   const container = (name: string, project: string, by: 'name' | 'path', more: object = {}) => ({
     id: name,
     name,
@@ -170,7 +180,7 @@ it('names who else may write to a volume now, by its name or its path: not who r
     container('reader', '', 'name', { writable: false }),
     { ...container('ended', '', 'name'), state: 'exited' },
   ];
-  const { others } = await look([], false, all, { volumes: ['shop_db'], containers: [] }).run();
+  const { others } = await createSurvey([], false, all, { volumes: ['shop_db'], containers: [] }).run();
   expect(others).toEqual([
     { kind: 'volume', value: 'shop_db', project: '', writer: 'backup' },
     { kind: 'volume', value: 'shop_db', project: 'tools', writer: 'importer' },
@@ -178,7 +188,7 @@ it('names who else may write to a volume now, by its name or its path: not who r
   ]);
 });
 
-it('warns of volumes with subvolumes inside, and of what is in the way of one', () => {
+it('warns about subvolumes inside a volume, and about leftovers that block a volume', () => {
   const found = {
     volumes: ['db'],
     images: {},
