@@ -5,39 +5,43 @@ import { joinSentences } from '../../lib/output-block.ts';
 import { openStateFile } from '../../lib/state-file.ts';
 
 /**
- * The highest fencing number seen of each app's lock, on disk: who has lost the lock without
- * knowing it can do nothing more, also after a restart of this peer.
+ * Stores the highest fencing number seen for each app's lock on disk. A coordinator that has lost
+ * the lock without noticing can then no longer run steps, even after this peer restarts.
  */
 export interface Fences {
   /**
-   * A lower number passes only if Consul's leader says that it is the lock's present one: a Consul
-   * that was built anew, or restored, counts from a lower index.
-   * @throws CoveyError `refused` for any other, `unavailable` where Consul cannot say it, `failed`
-   * where it cannot be kept on disk
+   * Accepts and stores a fencing number. A lower number than before is accepted only if the Consul
+   * leader confirms that it is the lock's current index, because a rebuilt or restored Consul
+   * restarts from a lower index.
+   * @throws CoveyError `refused` for any other lower number, `unavailable` if Consul cannot be
+   * queried, `failed` if the number cannot be written to disk
    */
   pass(app: string, fence: number): Promise<void>;
 }
 
 interface FenceDeps {
-  /** The lock's index as Consul's leader knows it; it changes when it is taken or given back. */
+  /** Reads the lock's index from the Consul leader. It changes on each acquire and release. */
   lockIndex(app: string): Promise<number | undefined>;
   logger: { error(message: string): void };
 }
 
 /**
- * App -> the number that passed last. EARLIER and the app -> the highest one of before Consul
- * counted anew: up to there a number may be of either time. EARLIER alone is for all others.
+ * The contents of fences.json:
+ * - `APP`: the last accepted number.
+ * - `*APP`: the highest number from before Consul's index was reset. Any number up to it may be
+ *   from before or after the reset.
+ * - `*`: the default for `*APP`.
  */
-const stored = z.record(z.string(), z.number());
+const fencesSchema = z.record(z.string(), z.number());
 
-/** No app's name begins so. */
-const EARLIER = '*';
+/** No app name starts with this prefix. */
+const EARLIER_PREFIX = '*';
 
-/** @param deps absent: nobody can be asked, and no lower number passes */
-export async function openFences(folder: string, deps?: FenceDeps): Promise<Fences> {
+/** @param deps if absent, Consul cannot be queried, and every lower number is rejected */
+export async function openFences(directory: string, deps?: FenceDeps): Promise<Fences> {
   let isLost = false;
-  const file = await openStateFile(join(folder, 'fences.json'), {
-    schema: stored,
+  const file = await openStateFile(join(directory, 'fences.json'), {
+    schema: fencesSchema,
     empty: {},
     loss: {
       unreadable: ({ message }) => {
@@ -47,10 +51,11 @@ export async function openFences(folder: string, deps?: FenceDeps): Promise<Fenc
     },
     sync: true,
   });
-  if (isLost) await file.set({ [EARLIER]: Number.MAX_SAFE_INTEGER });
+  if (isLost) await file.set({ [EARLIER_PREFIX]: Number.MAX_SAFE_INTEGER });
 
   const lastOf = (app: string) => file.value()[app] ?? 0;
-  const earlierOf = (app: string) => file.value()[`${EARLIER}${app}`] ?? file.value()[EARLIER] ?? 0;
+  const earlierOf = (app: string) =>
+    file.value()[`${EARLIER_PREFIX}${app}`] ?? file.value()[EARLIER_PREFIX] ?? 0;
   const isInOrder = (app: string, fence: number) =>
     fence === lastOf(app) || fence > Math.max(lastOf(app), earlierOf(app));
 
@@ -58,11 +63,11 @@ export async function openFences(folder: string, deps?: FenceDeps): Promise<Fenc
     pass: async (app, fence) => {
       while (!isInOrder(app, fence)) {
         const last = lastOf(app);
-        if ((await presentIndex(app, deps)) !== fence) throw overtaken(app);
-        // Where somebody else passed meanwhile, only Consul knows who came later.
+        if ((await readLockIndex(app, deps)) !== fence) throw lostLockError(app);
+        // If another number was accepted meanwhile, only Consul can tell which one is newer.
         if (lastOf(app) !== last) continue;
         const earlier = Math.max(last, earlierOf(app));
-        await file.set({ ...file.value(), [app]: fence, [`${EARLIER}${app}`]: earlier });
+        await file.set({ ...file.value(), [app]: fence, [`${EARLIER_PREFIX}${app}`]: earlier });
         return;
       }
       await file.set({ ...file.value(), [app]: fence });
@@ -70,7 +75,7 @@ export async function openFences(folder: string, deps?: FenceDeps): Promise<Fenc
   };
 }
 
-async function presentIndex(app: string, deps: FenceDeps | undefined): Promise<number | undefined> {
+async function readLockIndex(app: string, deps: FenceDeps | undefined): Promise<number | undefined> {
   try {
     return await deps?.lockIndex(app);
   } catch (thrown) {
@@ -85,7 +90,7 @@ async function presentIndex(app: string, deps: FenceDeps | undefined): Promise<n
   }
 }
 
-function overtaken(app: string): CoveyError {
+function lostLockError(app: string): CoveyError {
   return new CoveyError(
     'refused',
     `This operation lost its lock, and another operation on ${app} has started since.`,

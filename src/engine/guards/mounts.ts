@@ -1,60 +1,66 @@
 import type { View } from '../../cluster/view.ts';
 
 /**
- * Who may mount a replicated volume: the node that the last known record names master. A move
- * starts the app on its new master before that; what it allows is void once the record changes.
+ * Allows a replicated volume to be mounted only on the master in the last known record. A move
+ * starts the app on its new master before the record changes, so a step can grant an exception,
+ * which expires when the record changes.
  */
 export interface MountGuard {
   /**
-   * Why it may not be mounted here, if so. What no record names is new, and is being deployed; but
-   * a node that has read no records yet does not know what is new.
+   * Returns the reason why the volume must not be mounted here, or undefined. A volume that is in
+   * no record is new and being deployed, so it is allowed, unless the node has read no records yet.
    */
   refusal(volume: string): string | undefined;
-  /** Whether a step has let it be mounted, and that still counts. */
+  /** Returns whether a step has granted an exception for the volume that is still valid. */
   allows(volume: string): boolean;
   allow(volumes: readonly string[]): void;
   revoke(volumes: readonly string[]): void;
-  /** The app whose data it is here. Null: this node has read no records yet. */
+  /**
+   * Returns the volume's app if this node is its master, or null if no records have been read yet.
+   */
   ownerHere(volume: string): { name: string; volumes: readonly string[] } | undefined | null;
 }
 
-/** @param forbids whether another node may have taken the app over, so that it must not run here */
+/** @param forbids returns whether an app must not run here, because it may have failed over */
 export function createMountGuard(
   node: string,
   view: () => View | undefined,
   forbids: (app: string) => boolean,
 ): MountGuard {
-  /** Volume -> generation of the record under which it was allowed; undefined: none known. */
+  /**
+   * Volume -> the record's generation when the volume was allowed, or undefined if it had no
+   * record.
+   */
   const allowed = new Map<string, number | undefined>();
-  /** In version 0.1.0 two apps may have one volume: the one counts that may run here. */
-  const owner = (volume: string) => {
+  /** In version 0.1.0, two apps can share a volume name. Prefer the app that may run here. */
+  const ownerOf = (volume: string) => {
     const owners = (view()?.apps ?? []).flatMap((app) =>
       'record' in app && app.record.volumes.includes(volume) ? [app] : [],
     );
-    const here = owners.filter(({ record }) => record.master === node);
-    return here.find(({ name }) => !forbids(name)) ?? here[0] ?? owners[0];
+    const localOwners = owners.filter(({ record }) => record.master === node);
+    return localOwners.find(({ name }) => !forbids(name)) ?? localOwners[0] ?? owners[0];
   };
   return {
     refusal: (volume) => {
       if (view() === undefined)
         return `Volume ${volume} may belong to another node: this node is still waiting for the app records from Consul.`;
-      const app = owner(volume);
+      const app = ownerOf(volume);
       if (app && forbids(app.name))
         return `Volume ${volume} belongs to ${app.name}, which may have failed over to another node: this node does not hold its lease.`;
       if (app === undefined || app.record.master === node || allowed.get(volume) === app.index)
         return undefined;
       return `Volume ${volume} belongs to ${app.name}, whose master is ${app.record.master}.`;
     },
-    allows: (volume) => allowed.has(volume) && allowed.get(volume) === owner(volume)?.index,
+    allows: (volume) => allowed.has(volume) && allowed.get(volume) === ownerOf(volume)?.index,
     allow: (volumes) => {
-      for (const volume of volumes) allowed.set(volume, owner(volume)?.index);
+      for (const volume of volumes) allowed.set(volume, ownerOf(volume)?.index);
     },
     revoke: (volumes) => {
       for (const volume of volumes) allowed.delete(volume);
     },
     ownerHere: (volume) => {
       if (view() === undefined) return null;
-      const app = owner(volume);
+      const app = ownerOf(volume);
       return app?.record.master === node ? { name: app.name, volumes: app.record.volumes } : undefined;
     },
   };

@@ -1,7 +1,7 @@
 import { CoveyError } from '../../lib/errors.ts';
 import { unlessAborted } from '../../lib/unless-aborted.ts';
 
-/** What is done on this node, and under which fencing number of the app's lock. */
+/** A step's app, the fencing number of the app's lock, and whether the step is being undone. */
 interface Turn {
   app: string;
   fence: number;
@@ -9,51 +9,54 @@ interface Turn {
 }
 
 /**
- * Keeps what a node does for one app in order. Where a coordinator's machine dies, its step goes on
- * here until the connection is found to be dead, which takes longer than the lock does. To undo it
- * meanwhile would start the old release beside what that step is still starting.
+ * Orders the steps that a node runs for an app.
+ *
+ * If a coordinator's machine dies, its step keeps running here until the dead connection is
+ * detected, which takes longer than the expiry of the lock. An undo during that time would start
+ * the previous release while the step is still starting the new one.
  */
 export interface Turns {
   /**
-   * Does `work` once what runs here under a lower number is aborted and has ended; to undo, what
-   * runs under the same one too. Errors: those of `work`; the reason of `signal` while it waits.
+   * Aborts the app's steps with a lower fencing number, waits for them to finish, and runs `work`.
+   * An undo also aborts the steps with the same number. Errors: those of `work`, and the reason of
+   * `signal` while waiting.
    */
   take<T>(turn: Turn, signal: AbortSignal, work: (signal: AbortSignal) => Promise<T>): Promise<T>;
 }
 
-interface Running extends Turn {
+interface RunningTurn extends Turn {
   giveUp: AbortController;
   ended: Promise<void>;
 }
 
 export function createTurns(): Turns {
-  const running = new Set<Running>();
+  const running = new Set<RunningTurn>();
 
   return {
     take: async (turn, signal, work) => {
-      const isGivenUp = ({ app, fence }: Running) =>
+      const isSuperseded = ({ app, fence }: RunningTurn) =>
         app === turn.app && (fence < turn.fence || (turn.undoes && fence === turn.fence));
-      const before = [...running].filter(isGivenUp);
-      const giveUp = new AbortController();
-      const ended = Promise.withResolvers<void>();
-      const own: Running = { ...turn, giveUp, ended: ended.promise };
+      const superseded = [...running].filter(isSuperseded);
+      const controller = new AbortController();
+      const finished = Promise.withResolvers<void>();
+      const own: RunningTurn = { ...turn, giveUp: controller, ended: finished.promise };
       running.add(own);
       try {
-        for (const each of before) each.giveUp.abort(givenUp(turn.app));
+        for (const each of superseded) each.giveUp.abort(supersededError(turn.app));
         signal.throwIfAborted();
-        await unlessAborted(Promise.all(before.map((each) => each.ended)), signal);
-        // Who was waited for may have been waited for by somebody who comes later still.
-        giveUp.signal.throwIfAborted();
-        return await work(AbortSignal.any([signal, giveUp.signal]));
+        await unlessAborted(Promise.all(superseded.map((each) => each.ended)), signal);
+        // A newer step may have aborted this one while it was waiting.
+        controller.signal.throwIfAborted();
+        return await work(AbortSignal.any([signal, controller.signal]));
       } finally {
         running.delete(own);
-        ended.resolve();
+        finished.resolve();
       }
     },
   };
 }
 
-function givenUp(app: string): CoveyError {
+function supersededError(app: string): CoveyError {
   const message = `Cancelled: the operation on ${app} is being undone, or another operation now holds the lock.`;
   const hint = `Check the app with \`covey app ${app}\`, then run the command again.`;
   return new CoveyError('cancelled', message, { hint });

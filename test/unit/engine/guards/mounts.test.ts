@@ -11,56 +11,61 @@ const app = (name: string, master: string, more: Partial<AppRecord> = {}, index 
 const broken = (name: string): ViewedApp => ({ name, index: 1, error: 'no JSON' });
 const view = (...apps: ViewedApp[]): View => ({ apps, maintenance: new Set(), members: [] });
 
-describe('refusal', () => {
+describe('the mount guard', () => {
   const volumes = ['foo_data', 'foo_db'];
 
   it.each<[string, View | undefined, string, string | undefined]>([
-    ['its own app’s', view(app('foo', 'n1', { volumes })), 'foo_data', undefined],
     [
-      'another node’s',
+      'allows a volume of an app whose master is this node',
+      view(app('foo', 'n1', { volumes })),
+      'foo_data',
+      undefined,
+    ],
+    [
+      'rejects a volume of an app on another node',
       view(app('foo', 'n2', { volumes })),
       'foo_db',
       'Volume foo_db belongs to foo, whose master is n2.',
     ],
     [
-      'that it is the slave of',
+      'rejects a volume of an app whose slave is this node',
       view(app('foo', 'n2', { slave: 'n1', volumes })),
       'foo_db',
       'Volume foo_db belongs to foo, whose master is n2.',
     ],
-    ['that nobody names: it is new', view(app('foo', 'n2', { volumes })), 'foo_other', undefined],
-    ['where a record cannot be read', view(broken('foo')), 'foo_data', undefined],
+    ['allows a new volume that is in no record', view(app('foo', 'n2', { volumes })), 'foo_other', undefined],
+    ['allows a volume if a record cannot be parsed', view(broken('foo')), 'foo_data', undefined],
     [
-      'before it has read any record',
+      'rejects any volume before the records have been read',
       undefined,
       'foo_data',
       'Volume foo_data may belong to another node: this node is still waiting for the app records from Consul.',
     ],
     [
-      'that a later app has',
+      "finds a volume's app after other apps and an invalid record",
       view(app('bar', 'n1', { volumes: ['bar_data'] }), broken('baz'), app('foo', 'n2', { volumes })),
       'foo_data',
       'Volume foo_data belongs to foo, whose master is n2.',
     ],
-  ])('judges a volume %s', (_, known, volume, expected) => {
+  ])('%s', (_, currentView, volume, expected) => {
     expect(
       createMountGuard(
         'n1',
-        () => known,
+        () => currentView,
         () => false,
       ).refusal(volume),
     ).toBe(expected);
   });
 });
 
-it('nothing of an app is mounted whose lease is not held, though this node is its master', () => {
-  const known = view(
+it("rejects an app's volumes on its master if the node does not hold the lease", () => {
+  const currentView = view(
     app('foo', 'n1', { volumes: ['foo_data'] }),
     app('bar', 'n1', { volumes: ['bar_data'] }),
   );
   const guard = createMountGuard(
     'n1',
-    () => known,
+    () => currentView,
     (name) => name === 'foo',
   );
   expect(guard.refusal('foo_data')).toBe(
@@ -70,9 +75,9 @@ it('nothing of an app is mounted whose lease is not held, though this node is it
   expect(guard.refusal('new_data')).toBeUndefined();
 });
 
-it('where two apps have a volume by one name, the one that runs here counts', () => {
+it('prefers the app that may run here if two apps share a volume name', () => {
   const volumes = ['street-data'];
-  const known = view(
+  const currentView = view(
     app('bar', 'n1', { volumes }),
     app('foo', 'n2', { volumes }),
     app('qux', 'n2', { volumes }),
@@ -80,7 +85,7 @@ it('where two apps have a volume by one name, the one that runs here counts', ()
   const guard = (node: string, ...lost: string[]) =>
     createMountGuard(
       node,
-      () => known,
+      () => currentView,
       (name) => lost.includes(name),
     );
   expect(guard('n2').refusal('street-data')).toBeUndefined();
@@ -90,23 +95,23 @@ it('where two apps have a volume by one name, the one that runs here counts', ()
   expect(guard('n3').refusal('street-data')).toBe('Volume street-data belongs to bar, whose master is n1.');
 });
 
-describe('what a move allows', () => {
+describe('the exception that a move grants', () => {
   const volumes = ['foo_data'];
 
-  it('holds while the record is the one under which it was allowed, and no longer', () => {
-    let known = view(app('foo', 'n2', { volumes }, 7));
+  it('expires when the record changes', () => {
+    let currentView = view(app('foo', 'n2', { volumes }, 7));
     const guard = createMountGuard(
       'n1',
-      () => known,
+      () => currentView,
       () => false,
     );
     guard.allow(volumes);
     expect(guard.refusal('foo_data')).toBeUndefined();
-    known = view(app('foo', 'n2', { volumes }, 8));
+    currentView = view(app('foo', 'n2', { volumes }, 8));
     expect(guard.refusal('foo_data')).toMatch(/whose master is n2/);
   });
 
-  it('is taken back by the undo', () => {
+  it('is revoked by the undo', () => {
     const guard = createMountGuard(
       'n1',
       () => view(app('foo', 'n2', { volumes })),
