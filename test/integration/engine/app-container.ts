@@ -6,12 +6,12 @@ import { run } from '../../../src/lib/command.ts';
 
 export const PORT = 8080;
 
-/** Docker's default network, where this machine and the proxies of a test reach the containers. */
+/** Docker's default network, on which this machine and a test's proxies reach the containers. */
 export const NETWORK = 'bridge';
 
 /**
- * By SIGUSR2 it begins to listen; `/slow` is answered by `/go`, `/never` is not answered; the rest
- * tells how many wait.
+ * The app's HTTP server. A request for `/slow` waits until `/go` is requested. Other paths return
+ * the number of waiting requests. See `startApp` for the environment variables.
  */
 const SERVER = `
 const waiting = [];
@@ -27,24 +27,25 @@ if (process.env.LATE) process.on('SIGUSR2', listen);
 else listen();
 console.log('ready');
 setInterval(() => undefined, 60_000);
-// a twentieth of a processor, as something that starts and waits for a disk
+// Use a small share of one CPU, like an app that is starting and waits for a disk.
 if (process.env.BUSY) setInterval(() => { for (const end = Date.now() + 15; Date.now() < end; ); }, 200);
 `;
 
-/** A container as compose would have made it for a project of its own. */
+/** A container that is labelled as the only one of a Compose project. */
 export interface AppContainer {
   project: string;
   name: string;
   address: string;
   ask(path: string): Promise<string>;
-  /** Has it listen, where it was to begin late. */
+  /** Makes an app that was started with `LATE=1` listen. */
   listen(): Promise<unknown>;
   remove(): Promise<void>;
 }
 
 /**
- * Needs the images of the lab. @param env `LATE=1`: it does not listen yet; `SILENT=/`: it does not
- * answer that path; `BUSY=1`: it works
+ * Starts the test app. Requires the lab's images.
+ * @param env with `LATE=1`, the app does not listen yet; with `SILENT=PATH`, it never responds on
+ * that path; with `BUSY=1`, it uses CPU; `STATUS` sets the status of its responses
  */
 export async function startApp(env: Readonly<Record<string, string>> = {}): Promise<AppContainer> {
   const engine = makeEngine();
@@ -55,7 +56,7 @@ export async function startApp(env: Readonly<Record<string, string>> = {}): Prom
     ...Object.entries(env).flatMap(([key, value]) => ['--env', `${key}=${value}`]),
     ...['--entrypoint', 'node', 'node:24-trixie-slim', '-e', SERVER],
   ]);
-  // It has to know the signal before it gets it.
+  // Wait until the signal handler is installed.
   await vi.waitFor(async () => expect(await engine.logs(name, { lines: 1 })).toContain('ready'), 30_000);
   const address = (await engine.container(name))?.networks[NETWORK] ?? '';
   return {

@@ -36,7 +36,7 @@ async function deploy(keys: string, image = TINY_IMAGE): Promise<void> {
   await compose.up(dir, project);
 }
 
-/** Prints 20 MB. */
+/** A shell command that prints 20 MB. */
 const FLOOD = 'for a in 1 2 3 4 5; do for b in 1 2 3 4; do printf %01000000d 0; done; done';
 
 it('runs post_start and pre_stop in order, with their user, directory and environment', async () => {

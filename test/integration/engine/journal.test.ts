@@ -9,7 +9,7 @@ const APP = 'foo_master.12345';
 const signal = new AbortController().signal;
 let lock: Lock;
 
-const take = () =>
+const acquireLock = () =>
   createLocks(consul.client).acquire(
     `lock/app/${APP}`,
     { node: 'n1', operation: 'deploy', requestId: 'r', since: '2026-01-02T03:04:05Z' },
@@ -18,7 +18,7 @@ const take = () =>
 
 useConsul();
 beforeEach(async () => {
-  lock = await take();
+  lock = await acquireLock();
 });
 afterEach(async () => {
   await lock.release();
@@ -36,15 +36,15 @@ const stop = step('stop@n1', { kind: 'stop', folder: '/deploy/x', project: 'x', 
 const commit = step('commit@n1', { kind: 'commit' });
 const acknowledge = step('acknowledge@n1', { kind: 'acknowledge' }, true);
 const plan: Plan = { app: APP, operation: 'deploy', steps: [stop, commit, acknowledge], warnings: [] };
-const begin = (of: Pick<Plan, 'operation' | 'steps'> = plan) => {
-  const entry = newEntry({ requestId: 'r', coordinator: 'n1', plan: of });
+const createJournal = (planned: Pick<Plan, 'operation' | 'steps'> = plan) => {
+  const entry = newEntry({ requestId: 'r', coordinator: 'n1', plan: planned });
   return journalOf(kv, lock.guard, APP, { entry, index: 0 });
 };
 const stored = async () => (await readJournal(kv, APP, signal))?.entry;
 
-describe('a journal', () => {
-  it('tells the next holder what has begun, what came of it, and what is undone', async () => {
-    const journal = begin();
+describe('the journal', () => {
+  it("shows the next lock holder the started steps, their results and the undo's progress", async () => {
+    const journal = createJournal();
     expect(await stored()).toBeUndefined();
     await journal.begin(stop);
     expect(await stored()).toMatchObject({ begun: ['stop@n1'], results: {}, committed: false });
@@ -57,40 +57,40 @@ describe('a journal', () => {
     await journal.undone(commit);
     expect(await stored()).toMatchObject({ begun: ['stop@n1'], results });
 
-    const left = await readJournal(kv, APP, signal);
-    if (!left) throw new Error('nothing was left');
-    const next = journalOf(kv, lock.guard, APP, left);
+    const abandoned = await readJournal(kv, APP, signal);
+    if (!abandoned) throw new Error('nothing was left');
+    const next = journalOf(kv, lock.guard, APP, abandoned);
     await next.undone(stop);
     expect(await stored()).toMatchObject({ begun: [] });
     await next.close();
     expect(await stored()).toBeUndefined();
   });
 
-  it('has what only watches or registers begin with the step before it, until that is undone', async () => {
+  it('marks light steps as started with the previous step, and clears them on an undo', async () => {
     const start = step('start@n1', { kind: 'start', folder: '/deploy/x', project: 'x', newVolumes: [] });
     const health = step('health@n1', { kind: 'health', folder: '/deploy/x', project: 'x', sites: [] });
     const register = step('register@n1', registerAction('x', undefined, undefined));
     const steps = [stop, start, health, register, commit, acknowledge];
-    const journal = begin({ ...plan, steps });
-    const begun = async () => (await stored())?.begun;
+    const journal = createJournal({ ...plan, steps });
+    const startedSteps = async () => (await stored())?.begun;
     await journal.begin(stop);
-    expect(await begun()).toEqual(['stop@n1']);
+    expect(await startedSteps()).toEqual(['stop@n1']);
     await journal.begin(start);
-    expect(await begun()).toEqual(['stop@n1', 'start@n1', 'health@n1', 'register@n1']);
+    expect(await startedSteps()).toEqual(['stop@n1', 'start@n1', 'health@n1', 'register@n1']);
     await journal.begin(health);
     await journal.end(health, { ids: 'x' });
     expect(await stored()).toMatchObject({ revision: 2, results: {} });
-    // It fails there, and register has never begun.
+    // `health` fails, so `register` never started.
     await journal.undone(health);
-    expect(await begun()).toEqual(['stop@n1', 'start@n1']);
+    expect(await startedSteps()).toEqual(['stop@n1', 'start@n1']);
     await journal.undone(start);
     await journal.undone(stop);
-    expect(await begun()).toEqual([]);
+    expect(await startedSteps()).toEqual([]);
     expect(journal.isPending()).toBe(false);
   });
 
-  it('is committed by the transaction of the record, or not at all', async () => {
-    const journal = begin();
+  it('is marked as committed in the same transaction as the record', async () => {
+    const journal = createJournal();
     await journal.begin(commit);
     const record = { op: 'cas' as const, key: `app/${APP}`, value: '{}', index: 0 };
     expect((await kv.transaction([lock.guard, record, ...journal.commitOps(commit)])).ok).toBe(true);
@@ -98,7 +98,7 @@ describe('a journal', () => {
     await journal.end(commit, undefined);
     expect(journal.inDoubt()).toBe(false);
     expect(await stored()).toMatchObject({ committed: true });
-    // What comes after the commit is still to be done, by somebody.
+    // The steps after the commit still have to run.
     expect(journal.isPending()).toBe(true);
     await journal.end(acknowledge, undefined);
     expect(await stored()).toMatchObject({ results: { 'acknowledge@n1': null } });
@@ -106,15 +106,15 @@ describe('a journal', () => {
     await kv.remove(`app/${APP}`);
   });
 
-  it('finds out that a commit without an answer was made', async () => {
-    const journal = begin();
+  it('resolves a commit whose response was lost as committed', async () => {
+    const journal = createJournal();
     await journal.begin(commit);
     await kv.transaction([lock.guard, ...journal.commitOps(commit)]);
     expect(await journal.resolve()).toBe(true);
   });
 
-  it('finds out that it was not, and then it cannot be made any more', async () => {
-    const journal = begin();
+  it('resolves a commit that has not arrived as uncommitted, and rejects it if it arrives later', async () => {
+    const journal = createJournal();
     await journal.begin(commit);
     const late = journal.commitOps(commit);
     expect(await journal.resolve()).toBe(false);
@@ -122,12 +122,12 @@ describe('a journal', () => {
     expect(await stored()).toMatchObject({ committed: false });
   });
 
-  it('takes nothing from who has lost the lock, who then stays in doubt', async () => {
-    const journal = begin();
+  it('rejects writes from a coordinator that has lost the lock, which stays in doubt', async () => {
+    const journal = createJournal();
     await journal.begin(commit);
     journal.commitOps(commit);
     await lock.release();
-    const other = await take();
+    const other = await acquireLock();
     await expect(journal.undone(commit)).rejects.toMatchObject({
       code: 'conflict',
       message: `The operation lost its lock on ${APP}.`,
@@ -138,7 +138,7 @@ describe('a journal', () => {
     await other.release();
   });
 
-  it('that cannot be read is an error that names it', async () => {
+  it('fails with an error that names the key if it cannot be parsed', async () => {
     await kv.put(`${JOURNAL_PREFIX}${APP}`, '{"steps": 7}');
     await expect(readJournal(kv, APP, signal)).rejects.toMatchObject({
       code: 'invalid',
@@ -147,7 +147,7 @@ describe('a journal', () => {
   });
 });
 
-describe('what is fetched before there is a plan', () => {
+describe('a fetch before the plan exists', () => {
   const fetch = (node: string, from = ''): Step => ({
     ...step(`fetch@${node}`, {
       kind: 'fetch',
@@ -161,11 +161,11 @@ describe('what is fetched before there is a plan', () => {
     node,
   });
   const draft = { operation: 'deploy', by: 'alice', begun: 1 };
-  const unplanned = () => begin({ operation: 'deploy', steps: [] });
+  const unplanned = () => createJournal({ operation: 'deploy', steps: [] });
 
-  it('is written down before it begins, each node once, until it is undone', async () => {
+  it('is journaled before it starts, once per node, until it is undone', async () => {
     const journal = unplanned();
-    await journal.prepare(stop); // leaves nothing that is not in the plan
+    await journal.prepare(stop); // Ignored, because `stop` never runs before the plan.
     expect(await stored()).toBeUndefined();
     await journal.prepare(fetch('n1'));
     await journal.prepare(fetch('n2'));
@@ -183,7 +183,7 @@ describe('what is fetched before there is a plan', () => {
     expect(await stored()).toBeUndefined();
   });
 
-  it('stands in front of the plan, and is nothing that keeps its journal open', async () => {
+  it("is listed before the plan's steps, and does not keep the journal pending", async () => {
     const journal = unplanned();
     await journal.prepare(fetch('n2'));
     await journal.prepare(fetch('n1'));
@@ -204,11 +204,11 @@ describe('what is fetched before there is a plan', () => {
     await journal.close();
   });
 
-  it('begins only under the lock', async () => {
+  it('cannot be journaled after the lock is lost', async () => {
     const journal = unplanned();
     await journal.prepare(fetch('n1'));
     await lock.release();
-    const other = await take();
+    const other = await acquireLock();
     await expect(journal.prepare(fetch('n2'))).rejects.toMatchObject({ code: 'conflict' });
     await expect(journal.close()).rejects.toMatchObject({ code: 'conflict' });
     expect(await stored()).toMatchObject({ begun: ['prepare-fetch@n1'] });

@@ -27,7 +27,7 @@ it('a failed one-shot service puts the end of its output into the error', async 
   const message = await failureOf(`command: [sh, -c, "${script}"]`, 'service_completed_successfully');
   expect(message).toMatch(/^\w+-first-1 exited with 3\.\n {4}…0+\n {4}column exists already\n/);
   expect(message).toContain(`service "first" didn't complete successfully`);
-  // A longer message would be cut on its way to the user.
+  // A longer message would be truncated on its way to the user.
   expect(message.length).toBeLessThan(4_000);
 });
 

@@ -27,7 +27,9 @@ afterEach(async () => {
   await rm(dir, { recursive: true });
 }, 120_000);
 
-/** On SIGTERM it goes on for a second, which what it needs has to see. */
+/**
+ * Returns a service that runs for another second after SIGTERM. Its dependencies must outlive it.
+ */
 const service = (needs = '') => `
     image: ${TINY_IMAGE}
     init: false
@@ -35,17 +37,17 @@ const service = (needs = '') => `
     stop_grace_period: 30s
     ${needs}`;
 
-/** When each container was stopped, in milliseconds. */
+/** Returns the time at which each service's container exited, in milliseconds. */
 async function finishedAt(): Promise<Record<string, number>> {
   const containers = await engine.containers({ project, signal });
-  const times = containers.map(async ({ service: of, id }) => {
+  const times = containers.map(async ({ service: serviceName, id }) => {
     const { stdout } = await run('docker', ['inspect', '--format', '{{.State.FinishedAt}}', id], { signal });
-    return [of, Date.parse(stdout.trim())] as const;
+    return [serviceName, Date.parse(stdout.trim())] as const;
   });
   return Object.fromEntries(await Promise.all(times));
 }
 
-it('containers stop before what they need, and those that need nothing of each other at once', async () => {
+it('stops containers before their dependencies, and unrelated containers in parallel', async () => {
   const file = `services:
   db:${service()}
   cache:${service()}
@@ -57,17 +59,21 @@ it('containers stop before what they need, and those that need nothing of each o
   await compose.up(dir, project, { signal });
   const app = (await engine.containers({ project, signal })).find((each) => each.service === 'app');
   expect(app).toMatchObject({ dependsOn: expect.arrayContaining(['db', 'cache']), oneOff: false });
-  const begun: { name: string; at: number }[] = [];
-  const report = (_: number, name: string) => void begun.push({ name, at: Date.now() });
+  const stopStarts: { name: string; at: number }[] = [];
+  const report = (_: number, name: string) => void stopStarts.push({ name, at: Date.now() });
   const started = Date.now();
   await stopContainers(engine, project, { signal, report });
   const took = Date.now() - started;
-  const ended = await finishedAt();
-  const beginOf = (of: string) => begun.find(({ name }) => name.includes(`-${of}-`))?.at ?? 0;
-  expect(beginOf('app')).toBeGreaterThanOrEqual(ended.zweb ?? Infinity);
-  for (const needed of ['db', 'cache']) expect(beginOf(needed)).toBeGreaterThanOrEqual(ended.app ?? Infinity);
-  // Each takes a second, and they overlap.
-  expect(beginOf('mail')).toBeLessThan(ended.zweb ?? 0);
-  expect(Math.max(beginOf('db'), beginOf('cache'))).toBeLessThan(Math.min(ended.db ?? 0, ended.cache ?? 0));
+  const exitedAt = await finishedAt();
+  const stopStartOf = (serviceName: string) =>
+    stopStarts.find(({ name }) => name.includes(`-${serviceName}-`))?.at ?? 0;
+  expect(stopStartOf('app')).toBeGreaterThanOrEqual(exitedAt.zweb ?? Infinity);
+  for (const needed of ['db', 'cache'])
+    expect(stopStartOf(needed)).toBeGreaterThanOrEqual(exitedAt.app ?? Infinity);
+  // Each stop takes a second, and unrelated stops overlap.
+  expect(stopStartOf('mail')).toBeLessThan(exitedAt.zweb ?? 0);
+  expect(Math.max(stopStartOf('db'), stopStartOf('cache'))).toBeLessThan(
+    Math.min(exitedAt.db ?? 0, exitedAt.cache ?? 0),
+  );
   expect(took).toBeGreaterThan(2_900);
 }, 120_000);

@@ -28,7 +28,7 @@ beforeEach(async () => {
 });
 
 async function startWith(grace: string): Promise<void> {
-  // It does not listen to SIGTERM, as many a shell does not.
+  // The container ignores SIGTERM, as many shell scripts do.
   const file = `services:
   web:
     image: ${TINY_IMAGE}
@@ -47,42 +47,42 @@ afterEach(async () => {
 const container = async () => (await engine.containers({ project, signal }))[0];
 const actions = () => actionsWith({ compose, engine, dockerConfig: '' } as unknown as StepFakes);
 const action = (): Action => ({ kind: 'stop', folder, project, images: {}, running: true });
-const ending = () => engine.ending(project, { signal });
+const stoppingIds = () => engine.ending(project, { signal });
 
-/** It still runs when its grace would be over. */
-async function goesOn(begun: Date | undefined): Promise<void> {
+/** Asserts that the container is running, was restarted, and has no stop in progress. */
+async function expectRestarted(previousStart: Date | undefined): Promise<void> {
   expect(await container()).toMatchObject({ state: 'running' });
-  expect((await container())?.startedAt).not.toEqual(begun);
-  expect(await ending()).toEqual([]);
+  expect((await container())?.startedAt).not.toEqual(previousStart);
+  expect(await stoppingIds()).toEqual([]);
 }
 
-it('a stop that is given up in its middle is undone when it is over', async () => {
+it('an aborted stop runs to completion, and its undo restarts the container', async () => {
   const before = await container();
   const { run: stop, undo } = actions();
   const caller = new AbortController();
   const stopping = stop(action(), { ...options, signal: caller.signal });
-  await expect.poll(ending, { timeout: 10_000 }).toEqual([before?.id]);
+  await expect.poll(stoppingIds, { timeout: 10_000 }).toEqual([before?.id]);
   caller.abort(new Error('given up'));
-  await stopping.catch(() => undefined); // it had begun its last stop: whether it ends well is not what this is about
+  await stopping.catch(() => undefined); // Its last stop had already started, so it may succeed or fail.
   expect((await container())?.state).toBe('exited');
   await undo(action(), undefined, options);
-  await goesOn(before?.startedAt);
+  await expectRestarted(before?.startedAt);
 }, 120_000);
 
-it('so is one that a peer did not live to see the end of', async () => {
+it('the undo waits for a stop that a dead peer left in progress, then restarts the container', async () => {
   const before = await container();
   const stopping = run('docker', ['stop', before?.id ?? ''], { signal });
-  await expect.poll(ending, { timeout: 10_000 }).toEqual([before?.id]);
+  await expect.poll(stoppingIds, { timeout: 10_000 }).toEqual([before?.id]);
   await actions().undo(action(), undefined, options);
   await stopping;
-  await goesOn(before?.startedAt);
+  await expectRestarted(before?.startedAt);
 }, 120_000);
 
-it('also where so much happened since that Docker has forgotten the stop', async () => {
+it("the undo waits for a stop in progress even if Docker's event log no longer shows it", async () => {
   await startWith('25s');
   const before = await container();
   const stopping = run('docker', ['stop', before?.id ?? ''], { signal });
-  await expect.poll(ending, { timeout: 10_000 }).toEqual([before?.id]);
+  await expect.poll(stoppingIds, { timeout: 10_000 }).toEqual([before?.id]);
   const noise = `covey-test/${project}:1`;
   for (let tags = 0; tags < 260; tags += 20)
     await Promise.all(Array.from({ length: 20 }, () => engine.tagImage(TINY_IMAGE, noise, { signal })));
@@ -93,15 +93,15 @@ it('also where so much happened since that Docker has forgotten the stop', async
   expect((await container())?.state).toBe('running');
   await actions().undo(action(), undefined, options);
   await stopping;
-  await goesOn(before?.startedAt);
+  await expectRestarted(before?.startedAt);
 }, 120_000);
 
-it('who was asked to read its settings anew, or has had its grace and runs on, is not waited for', async () => {
+it('does not report a container as stopping after a SIGHUP or a completed restart', async () => {
   const { id = '', startedAt } = (await container()) ?? {};
   await run('docker', ['kill', '--signal', 'HUP', id], { signal });
   await run('docker', ['start', id], { signal });
-  expect(await ending()).toEqual([]);
+  expect(await stoppingIds()).toEqual([]);
   await run('docker', ['restart', id], { signal });
-  await expect.poll(ending, { timeout: 20_000 }).toEqual([]);
+  await expect.poll(stoppingIds, { timeout: 20_000 }).toEqual([]);
   expect((await container())?.startedAt).not.toEqual(startedAt);
 }, 120_000);

@@ -22,13 +22,15 @@ const options = {
 const row = (volume = DATA) => path.join(store.volumePath(volume), 'row');
 const read = (volume?: string) => readFile(row(volume), 'utf8');
 const inSnapshot = (name = '') => readFile(path.join(store.snapshotPath(name), 'row'), 'utf8');
-const aside = async () => (await store.snapshots()).filter(({ kind }) => kind === 'aside');
+const safetySnapshots = async () => (await store.snapshots()).filter(({ kind }) => kind === 'aside');
 
-/** A node with a real store; `others` are containers that are not of the app. */
+/** Returns a node with a real store. `others` are containers that do not belong to the app. */
 function node(others: Partial<Container>[] = []) {
-  const all = others.map((one) => ({ state: 'running', mounts: [], ...one }) as unknown as Container);
+  const all = others.map(
+    (container) => ({ state: 'running', mounts: [], ...container }) as unknown as Container,
+  );
   const engine = {
-    // Docker knows who has a volume by its name, and not who has its folder.
+    // Docker's volume filter finds mounts by volume name, but not bind mounts of its path.
     containers: async ({ project, volume }: { project?: string; volume?: string } = {}) =>
       project !== undefined
         ? []
@@ -54,62 +56,65 @@ beforeEach(async () => {
 });
 
 describe('the undo of a redeploy', () => {
-  it('names what it puts aside, and how it comes back', async () => {
+  it('saves the newer data in a safety snapshot, and reports how to restore it', async () => {
     const { actions } = node();
     const result = await actions.run(snapshot, options);
     await writeFile(row(), 'before, order 4711');
     const remarks = remarksOf(await actions.undo(snapshot, result, options));
     expect(remarksOf(await actions.undo(snapshot, result, options))).toEqual([]);
     expect(await read()).toBe('before');
-    const [kept, ...more] = await aside();
-    expect([kept?.mark, await inSnapshot(kept?.name), more]).toEqual(['undone', 'before, order 4711', []]);
+    const [saved, ...more] = await safetySnapshots();
+    expect([saved?.mark, await inSnapshot(saved?.name), more]).toEqual(['undone', 'before, order 4711', []]);
     expect(remarks).toEqual([
-      `saved volume ${DATA} before the undo. To get that data back, run \`covey restore ${APP} --snapshot ${kept?.name}\``,
+      `saved volume ${DATA} before the undo. To get that data back, run \`covey restore ${APP} --snapshot ${saved?.name}\``,
     ]);
   });
 
-  it('that finds what it has left does not replace it', async () => {
+  it('does not replace a volume that is unchanged since the snapshot', async () => {
     const { all, actions } = node();
     const result = await actions.run(snapshot, options);
     all.push(...node([mounted('importer')]).all);
     expect(remarksOf(await actions.undo(snapshot, result, options))).toEqual([]);
-    expect([await read(), await aside()]).toEqual(['before', []]);
+    expect([await read(), await safetySnapshots()]).toEqual(['before', []]);
   });
 
   it.each([
-    ['a volume', {}],
-    ['its folder', { volume: false }],
-    ['a folder in it', { volume: false, inside: 'uploads' }],
-  ])('waits for a container that has %s and writes, and loses nothing of it', async (_, how) => {
-    const { all, actions } = node([mounted('importer', how)]);
-    const result = await actions.run(snapshot, options);
-    const inside = beside('container');
-    mkdirSync(inside, { recursive: true });
-    await run('mount', ['--bind', store.volumePath(DATA), inside]);
-    const log = openSync(path.join(inside, 'row'), 'a');
-    try {
-      writeSync(log, ', a row');
-      await expect(actions.undo(snapshot, result, options)).rejects.toMatchObject({
-        code: 'refused',
-        message: expect.stringContaining(`${DATA} is in use outside the app, by importer. `),
-      });
-      writeSync(log, ', another');
-      fsyncSync(log);
-      appendFileSync(path.join(inside, 'row'), ', a third');
-    } finally {
-      closeSync(log);
-      await run('umount', [inside]);
-    }
-    expect(await read()).toBe('before, a row, another, a third');
-    all.length = 0;
-    await actions.undo(snapshot, result, options);
-    expect([await read(), await inSnapshot((await aside())[0]?.name)]).toEqual([
-      'before',
-      'before, a row, another, a third',
-    ]);
-  });
+    ['the volume', {}],
+    ["the volume's directory", { volume: false }],
+    ['a subdirectory of the volume', { volume: false, inside: 'uploads' }],
+  ])(
+    'waits for a container that mounts %s and writes to it, and loses none of its writes',
+    async (_, how) => {
+      const { all, actions } = node([mounted('importer', how)]);
+      const result = await actions.run(snapshot, options);
+      const inside = beside('container');
+      mkdirSync(inside, { recursive: true });
+      await run('mount', ['--bind', store.volumePath(DATA), inside]);
+      const log = openSync(path.join(inside, 'row'), 'a');
+      try {
+        writeSync(log, ', a row');
+        await expect(actions.undo(snapshot, result, options)).rejects.toMatchObject({
+          code: 'refused',
+          message: expect.stringContaining(`${DATA} is in use outside the app, by importer. `),
+        });
+        writeSync(log, ', another');
+        fsyncSync(log);
+        appendFileSync(path.join(inside, 'row'), ', a third');
+      } finally {
+        closeSync(log);
+        await run('umount', [inside]);
+      }
+      expect(await read()).toBe('before, a row, another, a third');
+      all.length = 0;
+      await actions.undo(snapshot, result, options);
+      expect([await read(), await inSnapshot((await safetySnapshots())[0]?.name)]).toEqual([
+        'before',
+        'before, a row, another, a third',
+      ]);
+    },
+  );
 
-  it('does not wait for who only reads, and names it', async () => {
+  it('does not wait for a read-only container, and reports its name', async () => {
     const { actions } = node([mounted('backup', { writable: false })]);
     const result = await actions.run(snapshot, options);
     await writeFile(row(), 'after');
@@ -122,15 +127,15 @@ describe('the undo of a redeploy', () => {
   });
 });
 
-describe('what a release has written to volumes that were not there before it', () => {
+describe('data that a release wrote to a new volume', () => {
   const folder = '/deploy/shop';
-  const place = { volumes: ['new'], present: [], from: '' };
+  const volumeFields = { volumes: ['new'], present: [], from: '' };
   it.each<[string, Action]>([
     ['start', { kind: 'start', folder, project: 'shop', newVolumes: ['new'] }],
     ['script', { kind: 'script', folder, project: 'shop', script: 'x', args: [], newVolumes: ['new'] }],
-    ['adopt', { kind: 'adopt', ...place, snapshots: {}, project: 'shop' }],
-    ['restore', { kind: 'restore', ...place, snapshots: { new: 'new@x' }, kept: {}, project: 'shop' }],
-  ])('is kept when its %s is undone', async (_, action) => {
+    ['adopt', { kind: 'adopt', ...volumeFields, snapshots: {}, project: 'shop' }],
+    ['restore', { kind: 'restore', ...volumeFields, snapshots: { new: 'new@x' }, kept: {}, project: 'shop' }],
+  ])('is saved when the %s step is undone', async (_, action) => {
     const { all, actions } = node();
     await store.create('new');
     await writeFile(row('new'), 'mail');
@@ -145,12 +150,12 @@ describe('what a release has written to volumes that were not there before it', 
     all.length = 0;
     const remarks = remarksOf(await actions.undo(action, undefined, options));
     expect(await store.exists('new')).toBe(false);
-    const [kept] = await aside();
-    expect(await inSnapshot(kept?.name)).toBe('mail');
-    expect(remarks).toEqual([expect.stringContaining(`as snapshot ${kept?.name}`)]);
+    const [saved] = await safetySnapshots();
+    expect(await inSnapshot(saved?.name)).toBe('mail');
+    expect(remarks).toEqual([expect.stringContaining(`as snapshot ${saved?.name}`)]);
   });
 
-  it('is put back where it was somebody’s before', async () => {
+  it('is saved, and the volume is reverted, if the volume had appeared after the plan was made', async () => {
     const { actions } = node();
     const sent = await store.snapshot(DATA);
     await store.create('other');
@@ -169,7 +174,7 @@ describe('what a release has written to volumes that were not there before it', 
     await writeFile(row(), 'of the release');
     await actions.undo(action, result, options);
     expect(await read()).toBe('came meanwhile');
-    expect(await Promise.all((await aside()).map(({ name }) => inSnapshot(name)))).toContain(
+    expect(await Promise.all((await safetySnapshots()).map(({ name }) => inSnapshot(name)))).toContain(
       'of the release',
     );
   });

@@ -35,11 +35,11 @@ afterEach(async () => {
 }, 120_000);
 
 /**
- * A release of two services whose image has files where the volumes come. In the place of our
- * driver, which a Docker Engine never forgets again, Docker's own mounts the live volumes of the
- * store.
+ * Builds a release with two services. The image of `web` has files at its volumes' mount points.
+ * The store's volumes are bind-mounted through the `local` driver, because Docker Engine never
+ * forgets a plugin driver such as covey's.
  */
-async function release(): Promise<void> {
+async function buildRelease(): Promise<void> {
   const volume = (name: string) =>
     `  ${name}:\n    driver_opts: {type: none, o: bind, device: ${store.volumePath(`${project}_${name}`)}}\n`;
   const file = `services:
@@ -64,10 +64,10 @@ ${volume('data')}${volume('empty')}  cache:
 }
 
 /**
- * What two sends have brought of both volumes: `data` was written to before each, `empty` only
- * before the second.
+ * Creates the snapshots that two sends would deliver for both volumes. `data` is written before
+ * each send, and `empty` only before the second.
  */
-async function received() {
+async function receiveSnapshots() {
   const first: Record<string, string> = {};
   const last: Record<string, string> = {};
   for (const [name, rows] of [
@@ -85,9 +85,9 @@ async function received() {
   return { first, last, volumes: Object.keys(first) };
 }
 
-async function prepared() {
-  await release();
-  const { first, last, volumes } = await received();
+async function prepareMove() {
+  await buildRelease();
+  const { first, last, volumes } = await receiveSnapshots();
   const allowed: string[] = [];
   const mounts = { allow: () => void allowed.push('allow'), revoke: () => void allowed.push('revoke') };
   const actions = actionsWith({
@@ -97,12 +97,12 @@ async function prepared() {
     mounts,
     dockerConfig: '',
   } as unknown as StepFakes);
-  const here = { folder, project };
+  const location = { folder, project };
   const newVolumes = [`${project}_cache`];
   const snapshots = { snapshots: first, from: '' };
-  const create: Action = { kind: 'create', ...here, volumes, ...snapshots, newVolumes, scripted: false };
+  const create: Action = { kind: 'create', ...location, volumes, ...snapshots, newVolumes, scripted: false };
   const adopt: Action = { kind: 'adopt', project, volumes, snapshots: last, from: '', present: [] };
-  const start: Action = { kind: 'start', ...here, newVolumes };
+  const start: Action = { kind: 'start', ...location, newVolumes };
   return { actions, create, adopt, start, allowed, volumes };
 }
 
@@ -110,11 +110,11 @@ const containers = async () =>
   (await engine.containers({ project, signal })).map(({ id, service, state }) => ({ id, service, state }));
 const read = (name: string, file: string) =>
   readFile(path.join(store.volumePath(`${project}_${name}`), file), 'utf8');
-const kinds = async () => (await store.snapshots()).map(({ kind }) => kind);
-const known = () => engine.volumes({ project, signal });
+const snapshotKinds = async () => (await store.snapshots()).map(({ kind }) => kind);
+const dockerVolumes = () => engine.volumes({ project, signal });
 
-it('what is created before is what starts, on the data that came after it', async () => {
-  const { actions, create, adopt, start, allowed, volumes } = await prepared();
+it('starts the containers that were created in advance, on the data that arrived later', async () => {
+  const { actions, create, adopt, start, allowed, volumes } = await prepareMove();
   await actions.run(create, options);
   expect(allowed).toEqual(['allow', 'revoke']);
   const created = await containers();
@@ -123,7 +123,7 @@ it('what is created before is what starts, on the data that came after it', asyn
     ['web', 'created'],
   ]);
   expect(await store.provisional()).toEqual(volumes);
-  // Docker has filled the one that was empty.
+  // Docker has filled the empty volume from the image.
   expect([await read('data', 'row'), await read('empty', 'seed')]).toEqual(['first', 'of the image']);
 
   expect(await actions.run(adopt, options)).toEqual({ kept: {} });
@@ -134,24 +134,24 @@ it('what is created before is what starts, on the data that came after it', asyn
   const seen = await engine.exec(id, ['cat', '/data/row', '/empty/row', '/cache/seed'], { signal });
   expect(seen.stdout).toBe('lastlastof the image');
   await expect(read('empty', 'seed')).rejects.toMatchObject({ code: 'ENOENT' });
-  expect(await kinds()).toEqual(['plain', 'plain', 'plain', 'plain']);
+  expect(await snapshotKinds()).toEqual(['plain', 'plain', 'plain', 'plain']);
 }, 120_000);
 
 it.each([
-  ['was created', ['create']],
-  ['was put in place', ['create', 'adopt']],
-  ['was started', ['create', 'adopt', 'start']],
+  ['create', ['create']],
+  ['adopt', ['create', 'adopt']],
+  ['start', ['create', 'adopt', 'start']],
 ])(
-  'what %s is undone to nothing but the snapshots that came',
-  async (_, begun) => {
-    const { actions, ...steps } = await prepared();
-    const chain = begun.map((kind) => steps[kind as 'create' | 'adopt' | 'start']);
+  'an undo after the %s step leaves only the received snapshots',
+  async (_, stepNames) => {
+    const { actions, ...steps } = await prepareMove();
+    const chain = stepNames.map((kind) => steps[kind as 'create' | 'adopt' | 'start']);
     for (const each of chain) await actions.run(each, options);
     for (let i = 0; i < 2; i++) {
       for (const each of chain.toReversed()) await actions.undo(each, undefined, options);
-      expect([await containers(), await known(), await store.list()]).toEqual([[], [], []]);
+      expect([await containers(), await dockerVolumes(), await store.list()]).toEqual([[], [], []]);
     }
-    expect(await kinds()).toEqual(['plain', 'plain', 'plain', 'plain']);
+    expect(await snapshotKinds()).toEqual(['plain', 'plain', 'plain', 'plain']);
   },
   120_000,
 );

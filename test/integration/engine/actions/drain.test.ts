@@ -15,7 +15,7 @@ let node: Node;
 let app: AppContainer;
 
 beforeAll(async () => {
-  // As on a node: the servers of the configuration before stay for a moment.
+  // As on a real node, the servers of the previous configuration keep running for a moment.
   node = await startNode({ network: NETWORK, leaving: 500 });
   app = await startApp();
   const members = [{ name: 'n1', address: '192.0.2.7' }];
@@ -29,7 +29,7 @@ afterAll(async () => {
 });
 beforeEach(() => serve(`reverse_proxy ${app.address}:${PORT}`));
 
-/** What Caddy does with requests for the app. */
+/** Loads a Caddy configuration in which `body` handles the app's requests. */
 async function serve(body: string): Promise<void> {
   const caddyfile = `http://${HOST} {\n ${body}\n}`;
   const apps = [{ name: 'shop', master: 'n1', caddyfile, maintenance: false }];
@@ -38,36 +38,36 @@ async function serve(body: string): Promise<void> {
 }
 
 /**
- * What is under way is waited for: as Caddy tells, while nothing new comes; or after it has a
- * configuration that asks somebody else.
+ * The two ways to drain: by Caddy's request counts while new requests are held, or by its
+ * connections after it has loaded a configuration that routes elsewhere.
  */
-const WAYS = { 'by what Caddy tells': drainOn(NETWORK), 'by its connections': undefined } as const;
+const WAYS = { 'by the request counts of Caddy': drainOn(NETWORK), 'by its connections': undefined } as const;
 type Way = keyof typeof WAYS;
 const ways = Object.keys(WAYS) as Way[];
 
-async function drained(way: Way, bound: number) {
-  const said: string[] = [];
+async function startDrain(way: Way, timeoutMs: number) {
+  const reported: string[] = [];
   const deps = {
     engine,
     caddyContainer: node.settings.caddyContainer,
     proxiesIdle: node.caddy.idle,
     caddyRequests: node.caddy.requests,
-    cutover: { hold: 30_000, drain: bound },
+    cutover: { hold: 30_000, drain: timeoutMs },
   } as unknown as StepFakes;
   const { project } = app;
-  const report = (_: number, detail: string) => void said.push(detail);
+  const report = (_: number, detail: string) => void reported.push(detail);
   const options = { signal, report, mandate: { app: 'shop', fence: 1, operation: 'o' } };
   const wait = async () => {
-    const act = WAYS[way];
-    if (act) return act.run(deps, { kind: 'drain', project, sites: [] }, options);
+    const step = WAYS[way];
+    if (step) return step.run(deps, { kind: 'drain', project, sites: [] }, options);
     await serve('respond wait');
     return untilQuiet(deps, { project, network: NETWORK }, options);
   };
   const state = { ended: false };
-  const ending = wait().then(() => {
+  const finished = wait().then(() => {
     state.ended = true;
   });
-  return { said, state, ending };
+  return { said: reported, state, ending: finished };
 }
 
 const connections = async () => {
@@ -75,33 +75,33 @@ const connections = async () => {
   return connectionsTo(stdout, [app.address]);
 };
 
-it.each(ways)('a request that the app is answering is waited for, and gets its answer: %s', async (way) => {
+it.each(ways)('waits for a request in flight, which gets its response: %s', async (way) => {
   const slow = node.visit(HOST, '/slow');
   await expect.poll(() => app.ask('/'), { timeout: 10_000 }).toBe('1');
-  const { said, state, ending } = await drained(way, 60_000);
-  await expect.poll(() => said, { timeout: 10_000 }).toEqual(['1 in flight']);
+  const { said: reported, state, ending: finished } = await startDrain(way, 60_000);
+  await expect.poll(() => reported, { timeout: 10_000 }).toEqual(['1 in flight']);
   expect(state.ended).toBe(false);
   await app.ask('/go');
   expect(await slow).toMatchObject({ status: 200, body: 'slow' });
-  await ending;
-  expect(said).toEqual(['1 in flight']);
+  await finished;
+  expect(reported).toEqual(['1 in flight']);
 });
 
-it.each(ways)('a connection that Caddy keeps for later is not: %s', async (way) => {
+it.each(ways)('does not wait for an idle keep-alive connection: %s', async (way) => {
   await node.visit(HOST);
   expect(await connections()).toBe(1);
-  const { said, ending } = await drained(way, 60_000);
-  await ending;
-  expect(said).toEqual([]);
+  const { said: reported, ending: finished } = await startDrain(way, 60_000);
+  await finished;
+  expect(reported).toEqual([]);
   expect(await connections()).toBe(way === 'by its connections' ? 0 : 1);
 });
 
-it.each(ways)('who takes too long is no longer waited for: %s', async (way) => {
+it.each(ways)('stops waiting for a request that exceeds the timeout: %s', async (way) => {
   const slow = node.visit(HOST, '/slow');
   await expect.poll(() => app.ask('/'), { timeout: 10_000 }).toBe('1');
-  const { said, ending } = await drained(way, 900);
-  await ending;
-  expect(said.at(-1)).toBe('timed out with 1 still in flight');
+  const { said: reported, ending: finished } = await startDrain(way, 900);
+  await finished;
+  expect(reported.at(-1)).toBe('timed out with 1 still in flight');
   await app.ask('/go');
   await slow;
 });

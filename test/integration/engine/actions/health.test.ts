@@ -13,25 +13,25 @@ beforeAll(() => ensureImages(() => undefined, undefined, images.node), 600_000);
 afterEach(() => app?.remove());
 
 /**
- * Waits until the one container is up, to which a site sends requests. A container that is no
- * site's would have to run for an hour.
+ * Starts waiting for the app's container, to which a site sends requests. Without the site, the
+ * container would have to run for an hour.
  */
-function waiting(
+function startWaiting(
   { project, name }: AppContainer,
   { http = true, timeout = 60_000, patience }: { http?: boolean; timeout?: number; patience?: number } = {},
 ) {
-  const said: string[] = [];
+  const reported: string[] = [];
   const sites = [{ container: name, port: PORT, http }];
   const deps = { engine, health: { timeout, steady: 3_600_000 } };
-  const report = (_: number, detail: string) => void said.push(detail);
-  return { said, up: untilUp(deps, { project, sites, patience }, { signal, report }, NETWORK) };
+  const report = (_: number, detail: string) => void reported.push(detail);
+  return { said: reported, up: untilUp(deps, { project, sites, patience }, { signal, report }, NETWORK) };
 }
 
-it('a container whose port opens late is waited for', async () => {
+it('waits for a container that opens its port late', async () => {
   app = await startApp({ LATE: '1' });
   const { name, listen, ask } = app;
-  const { said, up } = waiting(app);
-  await expect.poll(() => said, { timeout: 10_000 }).toEqual([`waiting for ${name}`]);
+  const { said: reported, up } = startWaiting(app);
+  await expect.poll(() => reported, { timeout: 10_000 }).toEqual([`waiting for ${name}`]);
   await expect(ask('/')).rejects.toMatchObject({ code: 'ECONNREFUSED' });
   await listen();
   await up;
@@ -39,32 +39,32 @@ it('a container whose port opens late is waited for', async () => {
 });
 
 it.each([
-  ['an error of its own is an answer', { STATUS: '500' }, true],
-  ['a connection is enough where it is no plain HTTP', { SILENT: '/' }, false],
+  ['treats an HTTP 500 response as ready', { STATUS: '500' }, true],
+  ['treats an accepted connection as ready if the site does not use plain HTTP', { SILENT: '/' }, false],
 ])('%s', async (_, env, http) => {
   app = await startApp(env);
-  await waiting(app, { http }).up;
+  await startWaiting(app, { http }).up;
 });
 
 it.each([
-  ['one that does not listen', { LATE: '1' }],
-  ['one that takes connections, and answers none', { SILENT: '/' }],
-])('%s fails within the bound', async (_, env) => {
+  ['a container that does not listen', { LATE: '1' }],
+  ['a container that accepts connections but never responds', { SILENT: '/' }],
+])('%s fails at the timeout', async (_, env) => {
   app = await startApp(env);
-  await expect(waiting(app, { timeout: 1_500 }).up).rejects.toMatchObject({
+  await expect(startWaiting(app, { timeout: 1_500 }).up).rejects.toMatchObject({
     code: 'failed',
     message: `Container ${app.name} did not respond on port 8080 within 1.5 s.`,
     hint: expect.stringContaining('that the app listens on all addresses'),
   });
 });
 
-describe('while requests wait', () => {
+describe('the health check while requests are held', () => {
   it.each([
-    ['one that does not listen', { LATE: '1' }],
-    ['one that takes connections, and answers none', { SILENT: '/' }],
-  ])('%s, and does nothing, is given up early', async (_, env) => {
+    ['a container that does not listen', { LATE: '1' }],
+    ['a container that accepts connections but never responds', { SILENT: '/' }],
+  ])('%s fails early if it is idle', async (_, env) => {
     app = await startApp(env);
-    await expect(waiting(app, { patience: 1_000 }).up).rejects.toMatchObject({
+    await expect(startWaiting(app, { patience: 1_000 }).up).rejects.toMatchObject({
       code: 'failed',
       message: expect.stringMatching(
         `^Container ${app.name} did not respond on port 8080 within \\d+ s, and is idle while requests are held\\.$`,
@@ -73,26 +73,26 @@ describe('while requests wait', () => {
     });
   });
 
-  it('the step knows by when from how long they have waited', async () => {
+  it('derives the hang timeout from how long the requests have been held', async () => {
     app = await startApp({ LATE: '1' });
     const { name, project } = app;
     const deps = { engine, health: { timeout: 60_000, steady: 0 }, cutover: { hold: 20_000, drain: 0 } };
     const sites = [{ container: name, port: PORT, http: true }];
     const mandate = { app: 'shop', fence: 1, operation: 'o' };
-    const begun = performance.now();
-    const gate = health.run(
+    const startedAt = performance.now();
+    const running = health.run(
       deps as unknown as StepFakes,
       { kind: 'health', folder: '', project, sites, waited: 2_000 },
       { signal, report: () => undefined, mandate },
     );
-    await expect(gate).rejects.toThrow('and is idle while requests are held.');
-    // That leaves 6 s before there is only the time to go back.
-    expect(performance.now() - begun).toBeGreaterThan(5_900);
+    await expect(running).rejects.toThrow('and is idle while requests are held.');
+    // The hold of 20 s, minus 2 s already waited and 12 s for the undo, leaves 6 s.
+    expect(performance.now() - startedAt).toBeGreaterThan(5_900);
   });
 
-  it('one that works is waited for', async () => {
+  it('waits until the full timeout for a busy container', async () => {
     app = await startApp({ LATE: '1', BUSY: '1' });
-    await expect(waiting(app, { patience: 1_000, timeout: 9_000 }).up).rejects.toThrow(
+    await expect(startWaiting(app, { patience: 1_000, timeout: 9_000 }).up).rejects.toThrow(
       'did not respond on port 8080 within 9 s.',
     );
   });

@@ -47,13 +47,13 @@ const step = (more: object = {}): Action => ({
 });
 const stored = () => readFile(join(store.volumePath(volume), 'rows'), 'utf8');
 const crash = () => Promise.reject(new Error('crash'));
-/** Stands for a crash while Docker deletes the local volume's files. */
+/** Simulates a crash while Docker deletes the local volume's files. */
 const crashInRemoval = async () => {
   await writeFile(join(directory, 'rows'), '');
   return crash();
 };
 
-it('replaces the local volume by a store volume with the same data and owner, once', async () => {
+it('replaces the local volume with a store volume that has the same data and owner, idempotently', async () => {
   const survey = { kind: 'survey', name: 'foo', project, volumes: [volume], replicas: false } as Action;
   expect(surveyResult.parse(await actions().run(survey, options)).outsideStore).toEqual({
     [volume]: { driver: 'local', isPlain: true },
@@ -103,18 +103,18 @@ it("copies again instead of trusting an earlier plan's copy, and keeps that one"
   expect((await store.snapshots()).map(({ mark }) => mark)).toContain('before-restore');
 });
 
-it('turns copy-on-write off for the copied files if the volume asks for it', async () => {
+it('turns copy-on-write off for the copied files if the volume disables it', async () => {
   await actions().run(step({ volumes: [{ name: volume, copyOnWrite: false }] }), options);
   const { stdout } = await run('lsattr', [join(store.volumePath(volume), 'rows')]);
   expect(stdout.split(' ')[0]).toContain('C');
 });
 
-it('refuses in the check if a container of another project mounts the volume', async () => {
+it('fails the check if a container of another project mounts the volume', async () => {
   await run('docker', ['create', '--name', `${project}-other`, '--volume', `${volume}:/x`, TINY_IMAGE, 'sh']);
   await expect(actions().run(step({ checkOnly: true }), options)).rejects.toThrow(`${project}-other`);
 });
 
-it('refuses in the check if the copy would leave out a mount inside the volume', async () => {
+it('fails the check if the copy would omit a mount inside the volume', async () => {
   const inner = join(directory, 'inner');
   await mkdir(inner);
   await run('mount', ['-t', 'tmpfs', 'tmpfs', inner]);
@@ -126,9 +126,9 @@ it('refuses in the check if the copy would leave out a mount inside the volume',
 });
 
 it.each([
-  ['its data directory', () => directory],
-  ['the parent of its data directory', () => dirname(directory)],
-])('refuses in the check if %s is a mount point, which Docker cannot remove', async (_, mountPoint) => {
+  ["the volume's data directory", () => directory],
+  ["the parent of the volume's data directory", () => dirname(directory)],
+])('fails the check if %s is a mount point, which Docker cannot remove', async (_, mountPoint) => {
   await run('mount', ['--bind', mountPoint(), mountPoint()]);
   try {
     await expect(actions().run(step({ checkOnly: true }), options)).rejects.toThrow('is a mount point');
