@@ -117,16 +117,16 @@ export const bindingMessage = ({ issuer = '', subject = '' }: Binding): LoginBin
 
 /** Replaces or removes the binding of a name, and revokes the sessions of the previous account. */
 export function bindUser({ kv, logger }: Pick<Deps, 'kv' | 'logger'>): Handlers['Cluster']['BindUser'] {
-  return async ({ name: given, subject, next, disable }, { signal, caller }) => {
-    assertUserName(given);
+  return async ({ name: requestedName, subject, next, disable }, { signal, caller }) => {
+    assertUserName(requestedName);
     if ([subject !== '', next, disable].filter(Boolean).length !== 1)
       throw new CoveyError('invalid', 'Specify exactly one of `--subject`, `--next` and `--disable`.');
     if (subject.length > MAX_SUBJECT_LENGTH)
       throw new CoveyError('invalid', `The subject must have at most ${MAX_SUBJECT_LENGTH} characters.`);
     const state = await loadBindings(kv, signal);
-    const previous = bindingsIn(state, given);
-    const name = matchUserName(state.userNames, given) ?? previous[0]?.name;
-    if (name === undefined) throw noUser(given);
+    const previous = bindingsIn(state, requestedName);
+    const name = matchUserName(state.userNames, requestedName) ?? previous[0]?.name;
+    if (name === undefined) throw noUser(requestedName);
     const other = state.bindings.find((each) => each.value.subject === subject && !previous.includes(each));
     if (other !== undefined) {
       throw new CoveyError('conflict', `This account is already bound to ${other.name}.`, {

@@ -25,51 +25,56 @@ import { redactForTenant } from './seen.ts';
 export interface GuardDeps {
   kv: Kv;
   memory: Pick<Memory, 'view' | 'members'>;
-  /** Of service Cluster, as its proto file has them. */
+  /** The methods of the Cluster service, as its proto file declares them. */
   methods: Readonly<Record<string, { requestStream: boolean; responseStream: boolean }>>;
 }
 
-/** One call of somebody who may make it. */
-interface Admitted {
+/** A call that has passed the access check, with the filters for its results. */
+interface FilteredCall {
   request: unknown;
-  /** What he gets to see of a message; undefined: nothing. */
+  /** Returns the part of a message that the caller may see, or undefined to drop the message. */
   show(message: unknown): unknown;
-  /** The same of an error. */
+  /** Returns the error that the caller may see. */
   failed(thrown: unknown): unknown;
 }
 
-type Once = (request: unknown, call: CallContext) => Promise<unknown>;
-type Streamed = (request: unknown, call: CallContext) => AsyncIterable<unknown>;
+type UnaryCall = (request: unknown, call: CallContext) => Promise<unknown>;
+type StreamingCall = (request: unknown, call: CallContext) => AsyncIterable<unknown>;
 
 /**
- * The handlers of service Cluster behind the rules of src/access, for whoever makes them be called:
- * the handlers themselves do not ask who may do what.
+ * Wraps the handlers of the Cluster service in the access rules of src/access. The rules apply
+ * however a handler is called, and the handlers do not check roles themselves.
  */
 export function guard(handlers: Handlers['Cluster'], deps: GuardDeps): Handlers['Cluster'] {
   const guarded = Object.entries(deps.methods).map(([name, { requestStream, responseStream }]) => {
     if (!Object.hasOwn(RULES, name))
       throw new CoveyError('internal', `No access rule is defined for the call ${name}.`);
     const call = name as Call;
-    const handler = handlers[call] as unknown as Once & Streamed;
-    const wrap: (name: Call, handler: Once & Streamed, deps: GuardDeps) => Once | Streamed = requestStream
-      ? ofStream
+    const handler = handlers[call] as unknown as UnaryCall & StreamingCall;
+    const wrap: (
+      name: Call,
+      handler: UnaryCall & StreamingCall,
+      deps: GuardDeps,
+    ) => UnaryCall | StreamingCall = requestStream
+      ? guardRequestStream
       : responseStream
-        ? streamed
-        : once;
-    const cut = wrap(call, handler, deps);
-    const answer = (request: unknown, context: CallContext) => {
+        ? guardResponseStream
+        : guardUnary;
+    const filtered = wrap(call, handler, deps);
+    const checked = (request: unknown, context: CallContext) => {
       assertRole(RULES[call], context.caller);
-      return (seesAll(context.caller) ? handler : cut)(request, context);
+      return (isUnfiltered(context.caller) ? handler : filtered)(request, context);
     };
-    return [name, answer];
+    return [name, checked];
   });
   return Object.fromEntries(guarded) as Handlers['Cluster'];
 }
 
-const seesAll = ({ role }: Caller): boolean => role !== 'tenant' && role !== 'viewer' && role !== 'monitor';
+const isUnfiltered = ({ role }: Caller): boolean =>
+  role !== 'tenant' && role !== 'viewer' && role !== 'monitor';
 
-const once =
-  (name: Call, handler: Once, deps: GuardDeps): Once =>
+const guardUnary =
+  (name: Call, handler: UnaryCall, deps: GuardDeps): UnaryCall =>
   async (request, call) => {
     const admitted = await admit(name, request, call, deps);
     try {
@@ -79,48 +84,51 @@ const once =
     }
   };
 
-const streamed = (name: Call, handler: Streamed, deps: GuardDeps): Streamed =>
+const guardResponseStream = (name: Call, handler: StreamingCall, deps: GuardDeps): StreamingCall =>
   async function* (request, call) {
-    yield* shown(await admit(name, request, call, deps), (asked) => handler(asked, call));
+    yield* filterStream(await admit(name, request, call, deps), (rewritten) => handler(rewritten, call));
   };
 
-/** The first message says what it is about. */
-const ofStream = (name: Call, handler: Streamed, deps: GuardDeps): Streamed =>
+/** Guards a call with a request stream. Access is decided by the first request message. */
+const guardRequestStream = (name: Call, handler: StreamingCall, deps: GuardDeps): StreamingCall =>
   async function* (requests, call) {
     const iterator = (requests as AsyncIterable<unknown>)[Symbol.asyncIterator]();
     const first = await iterator.next();
-    let isGiven = false;
-    // No generator: it could not be ended while it waits for the next message.
-    const all: AsyncIterator<unknown> = {
+    let isFirstReplayed = false;
+    // This is not a generator, because a generator cannot be closed while it awaits a message.
+    const replaying: AsyncIterator<unknown> = {
       next: async () => {
-        if (isGiven) return await iterator.next();
-        isGiven = true;
+        if (isFirstReplayed) return await iterator.next();
+        isFirstReplayed = true;
         return first;
       },
       return: async () => (await iterator.return?.()) ?? { done: true, value: undefined },
     };
-    const again = { [Symbol.asyncIterator]: () => all };
-    yield* shown(await admit(name, first.value ?? {}, call, deps), () => handler(again, call));
+    const replayed = { [Symbol.asyncIterator]: () => replaying };
+    yield* filterStream(await admit(name, first.value ?? {}, call, deps), () => handler(replayed, call));
   };
 
-async function* shown(admitted: Admitted, ask: (request: unknown) => AsyncIterable<unknown>) {
+async function* filterStream(admitted: FilteredCall, invoke: (request: unknown) => AsyncIterable<unknown>) {
   try {
-    for await (const message of ask(admitted.request)) {
-      const seen = admitted.show(message);
-      if (seen !== undefined) yield seen;
+    for await (const message of invoke(admitted.request)) {
+      const visible = admitted.show(message);
+      if (visible !== undefined) yield visible;
     }
   } catch (thrown) {
     throw admitted.failed(thrown);
   }
 }
 
-/** @throws CoveyError `denied`; `not-found` for an app that a tenant does not have */
+/**
+ * Checks the request and returns the response filters for a tenant, a viewer or a monitor.
+ * @throws CoveyError `denied`, or `not-found` for an app that the tenant does not own
+ */
 async function admit(
   name: Call,
   request: unknown,
   { caller, signal }: CallContext,
   deps: GuardDeps,
-): Promise<Admitted> {
+): Promise<FilteredCall> {
   if (caller.role === 'tenant') return await admitTenant(name, request, tenantOf(caller), signal, deps);
   const withoutSecrets = (message: unknown) => withTexts(message, redactText);
   return { request, show: withoutSecrets, failed: (thrown) => thrown };
@@ -137,48 +145,49 @@ async function admitTenant(
   tenant: Tenant,
   signal: AbortSignal,
   deps: GuardDeps,
-): Promise<Admitted> {
-  const { staff, tenant: given } = RULES[name];
-  // The request is that of the call, as its proto file says.
-  const rule = given as unknown as TenantRule<unknown, unknown>;
+): Promise<FilteredCall> {
+  const { staff, tenant: tenantRule } = RULES[name];
+  // The cast is safe, because the request has the type that the proto file declares for the call.
+  const rule = tenantRule as unknown as TenantRule<unknown, unknown>;
   const isRead = staff.some((role) => role === 'viewer');
-  const who = await ownApps(rule.about(request), { tenant, isRead, signal }, deps);
-  rule.within?.(request, who);
-  const sightOf = follow(tenant.name, textsOf(request), deps);
+  const tenantCaller = await loadTenantApps(rule.about(request), { tenant, isRead, signal }, deps);
+  rule.within?.(request, tenantCaller);
+  const currentView = trackTenantView(tenant.name, requestStrings(request), deps);
   return {
     request: rule.ask?.(request) ?? request,
     show: (message) => {
-      const sight = sightOf();
-      const lost = who.found.find((app) => sight.isForeign(app.name));
-      if (lost) throw noApp(lost.name);
-      const seen = rule.cut ? rule.cut(message, sight, request) : message;
-      return seen === undefined ? undefined : redactForTenant(seen, sight);
+      const tenantView = currentView();
+      const foreign = tenantCaller.found.find((app) => tenantView.isForeign(app.name));
+      if (foreign) throw noApp(foreign.name);
+      const visible = rule.cut ? rule.cut(message, tenantView, request) : message;
+      return visible === undefined ? undefined : redactForTenant(visible, tenantView);
     },
-    failed: (thrown) => seenError(thrown, sightOf().text),
+    failed: (thrown) => seenError(thrown, currentView().text),
   };
 }
 
 /**
- * The tenant's apps, and those of them that are meant. To look at something the records do that
- * this node knows, also without Consul; only where an app is not among them the newest are read.
+ * Returns the tenant's apps, and those of them that the request targets. A read-only call uses this
+ * node's cached records, so it works without Consul. It reads the records from Consul only if a
+ * targeted app is not in the cache.
  */
-async function ownApps(
-  about: readonly Meant[],
+async function loadTenantApps(
+  targets: readonly Meant[],
   { tenant, isRead, signal }: { tenant: Tenant; isRead: boolean; signal: AbortSignal },
   { kv, memory }: GuardDeps,
 ): Promise<Asking> {
-  if (about.length === 0) return { tenant, apps: [], found: [] };
+  if (targets.length === 0) return { tenant, apps: [], found: [] };
   const view = isRead ? ifHeard(() => memory.view()) : undefined;
-  const known = view && recordsOf(view.apps);
-  const early = known && unlessMissing(() => findAll(about, known, tenant));
-  const found = early ?? findAll(about, await loadRecords(kv, signal), tenant);
-  for (const app of found.fresh) await assertOwn(kv, app, tenant, signal);
-  return { tenant, apps: found.own.map(seenApp), found: found.meant.map(seenApp) };
+  const cached = view && recordsOf(view.apps);
+  const fromCache = cached && unlessNotFound(() => findTargets(targets, cached, tenant));
+  const found = fromCache ?? findTargets(targets, await loadRecords(kv, signal), tenant);
+  for (const app of found.newNames) await assertOwn(kv, app, tenant, signal);
+  return { tenant, apps: found.own.map(seenApp), found: found.targeted.map(seenApp) };
 }
 
-function unlessMissing<T>(look: () => T): T | undefined {
+function unlessNotFound<T>(find: () => T): T | undefined {
   try {
-    return look();
+    return find();
   } catch (thrown) {
     if (asCoveyError(thrown).code === 'not-found') return undefined;
     throw thrown;
@@ -186,46 +195,52 @@ function unlessMissing<T>(look: () => T): T | undefined {
 }
 
 /**
- * Looks among the tenant's own apps alone: so the answer for one of somebody else is that for one
- * that does not exist.
+ * Searches only the tenant's own apps, so that another user's app gives the same error as an app
+ * that does not exist. `newNames` has the targeted apps that the call would create.
  */
-function findAll(about: readonly Meant[], records: Records, { name }: Tenant) {
+function findTargets(targets: readonly Meant[], records: Records, { name }: Tenant) {
   const own = records.readable.filter(({ record }) => record.owner === name);
-  const meant: Existing[] = [];
-  const fresh: string[] = [];
-  for (const { mayBeNew = false, ...app } of about) {
+  const targeted: Existing[] = [];
+  const newNames: string[] = [];
+  for (const { mayBeNew = false, ...app } of targets) {
     if (app.name === '' && app.repo === '' && app.branch === '') {
       throw new CoveyError('invalid', 'No app was specified.', {
         hint: 'Run `covey apps` to list the apps.',
       });
     }
-    const before = meant.at(-1)?.record;
-    const place = { repo: app.repo || before?.repo_url || '', branch: app.branch || before?.branch || '' };
+    const previous = targeted.at(-1)?.record;
+    const source = {
+      repo: app.repo || previous?.repo_url || '',
+      branch: app.branch || previous?.branch || '',
+    };
     const find = () =>
       app.name === ''
-        ? findAppOf({ readable: own, unreadable: [] }, place)
+        ? findAppOf({ readable: own, unreadable: [] }, source)
         : findApp({ readable: own, unreadable: [] }, app.name);
-    const found = mayBeNew ? unlessMissing(find) : find();
-    if (found) meant.push(found);
+    const found = mayBeNew ? unlessNotFound(find) : find();
+    if (found) targeted.push(found);
     else {
-      assertFree(records, place);
-      fresh.push(identify(place.repo, place.branch).name);
+      assertBranchNotDeployed(records, source);
+      newNames.push(identify(source.repo, source.branch).name);
     }
   }
-  return { own, meant, fresh };
+  return { own, targeted, newNames };
 }
 
-/** @throws CoveyError `conflict`: that somebody has it is all that a tenant hears of it */
-function assertFree({ readable }: Records, place: { repo: string; branch: string }): void {
-  const isTaken = unlessMissing(() => findAppOf({ readable, unreadable: [] }, place)) !== undefined;
-  if (!isTaken) return;
-  throw new CoveyError('conflict', `${place.repo} (${place.branch}) is already deployed by another user.`, {
+/**
+ * Checks that no app is deployed from the branch.
+ * @throws CoveyError `conflict`, which reveals only that another user has deployed it
+ */
+function assertBranchNotDeployed({ readable }: Records, source: { repo: string; branch: string }): void {
+  const isDeployed = unlessNotFound(() => findAppOf({ readable, unreadable: [] }, source)) !== undefined;
+  if (!isDeployed) return;
+  throw new CoveyError('conflict', `${source.repo} (${source.branch}) is already deployed by another user.`, {
     hint: 'Deploy another branch, or ask an operator of the cluster.',
   });
 }
 
-/** All that somebody has written into a request, but bytes. */
-function textsOf(request: unknown): string {
+/** Returns all strings of a request, joined by newlines. Byte fields are skipped. */
+function requestStrings(request: unknown): string {
   const texts: string[] = [];
   withTexts(request, (text) => {
     texts.push(text);
@@ -235,20 +250,21 @@ function textsOf(request: unknown): string {
 }
 
 /**
- * What the tenant sees by the newest records. What was its own and has no record any more stays so:
- * that it is gone is told too.
+ * Returns a function that builds the tenant's view from the newest cached records. An app whose
+ * record is deleted during the call stays in the tenant's view, so that its removal is reported
+ * too.
  */
-function follow(tenant: string, asked: string, { memory }: GuardDeps): () => Sight {
-  let last: { view: View; sight: Sight } | undefined;
+function trackTenantView(tenant: string, requestText: string, { memory }: GuardDeps): () => Sight {
+  let last: { view: View; tenantView: Sight } | undefined;
   return () => {
     const view = memory.view();
-    if (last?.view === view) return last.sight;
+    if (last?.view === view) return last.tenantView;
     const present = view.apps.map(seenApp);
     const names = new Set(present.map(({ name }) => name));
-    const gone = last?.sight.apps.filter(({ name }) => !names.has(name)) ?? [];
+    const removed = last?.tenantView.apps.filter(({ name }) => !names.has(name)) ?? [];
     const nodes = ifHeard(() => memory.members()) ?? [];
-    const sight = createSight(tenant, { apps: [...present, ...gone], nodes }, asked);
-    last = { view, sight };
-    return sight;
+    const tenantView = createSight(tenant, { apps: [...present, ...removed], nodes }, requestText);
+    last = { view, tenantView };
+    return tenantView;
   };
 }

@@ -11,15 +11,15 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { ifHeard } from '../status/happen.ts';
 import type { Memory } from '../status/memory.ts';
 
-/** An entry of Consul as it was read, or why it can't be. */
-type Read<T> = { name: string; index: number } & ({ value: T } | { error: string });
+/** A Consul entry with its modify index, and either its parsed value or the parse error. */
+type ParsedEntry<T> = { name: string; index: number } & ({ value: T } | { error: string });
 
-export type ReadUser = Read<User>;
-export type ReadToken = Read<TokenRecord>;
+export type ReadUser = ParsedEntry<User>;
+export type ReadToken = ParsedEntry<TokenRecord>;
 
-const reader =
+const entryParser =
   <T>(prefix: string, parse: (name: string, value: string) => T) =>
-  ({ key, value, modifyIndex: index }: KvEntry): Read<T> => {
+  ({ key, value, modifyIndex: index }: KvEntry): ParsedEntry<T> => {
     const name = key.slice(prefix.length);
     try {
       return { name, index, value: parse(name, value) };
@@ -28,32 +28,32 @@ const reader =
     }
   };
 
-const readUser = reader(USER_PREFIX, parseUser);
-const readToken = reader(TOKEN_PREFIX, parseToken);
+const parseUserEntry = entryParser(USER_PREFIX, parseUser);
+const parseTokenEntry = entryParser(TOKEN_PREFIX, parseToken);
 
-/** Those that were removed are none. */
+/** Returns all users except removed ones. */
 export async function loadUsers(kv: Kv, signal: AbortSignal): Promise<ReadUser[]> {
-  const all = (await kv.list(USER_PREFIX, { signal, consistent: true })).map(readUser);
+  const all = (await kv.list(USER_PREFIX, { signal, consistent: true })).map(parseUserEntry);
   return all.filter((user) => user.name !== '' && !('value' in user && user.value.removed));
 }
 
 export async function loadTokens(kv: Kv, signal: AbortSignal): Promise<ReadToken[]> {
-  const all = (await kv.list(TOKEN_PREFIX, { signal, consistent: true })).map(readToken);
+  const all = (await kv.list(TOKEN_PREFIX, { signal, consistent: true })).map(parseTokenEntry);
   return all.filter(({ name }) => name !== '');
 }
 
-/** Also one who was removed; undefined where nobody ever had that name. */
+/** Returns a user, even a removed one, or undefined if no user ever had that name. */
 export async function loadUser(kv: Kv, name: string, signal: AbortSignal): Promise<ReadUser | undefined> {
   const entry = await kv.get(`${USER_PREFIX}${name}`, { signal, consistent: true });
-  return entry && readUser(entry);
+  return entry && parseUserEntry(entry);
 }
 
 export async function loadToken(kv: Kv, id: string, signal: AbortSignal): Promise<ReadToken | undefined> {
   const entry = await kv.get(`${TOKEN_PREFIX}${id}`, { signal, consistent: true });
-  return entry && readToken(entry);
+  return entry && parseTokenEntry(entry);
 }
 
-/** Of a token whose record can't be read it is not known whose it is. */
+/** Returns false for a token whose record cannot be parsed, because its user is unknown. */
 export const isTokenOf = (token: ReadToken, user: string): boolean =>
   'value' in token && token.value.user === user;
 
@@ -84,28 +84,33 @@ export function noUser(name: string): CoveyError {
   });
 }
 
-/** By the records that this node knows. */
-function ownedBy(memory: Pick<Memory, 'view'>, tenant: string): Existing[] {
+/** Returns the tenant's apps according to this node's cached records. */
+function appsOwnedBy(memory: Pick<Memory, 'view'>, tenant: string): Existing[] {
   const view = ifHeard(() => memory.view());
   return recordsOf(view?.apps ?? []).readable.filter(({ record }) => record.owner === tenant);
 }
 
-/** Names of the apps of a tenant. */
+/** Returns the names of a tenant's apps. */
 export const appsOf = (memory: Pick<Memory, 'view'>, tenant: string): string[] =>
-  ownedBy(memory, tenant).map(({ name }) => name);
+  appsOwnedBy(memory, tenant).map(({ name }) => name);
 
-/** Tells how much of his limits a tenant uses. All that nodes tell is looked at once for all. */
+/**
+ * Returns a function that computes a tenant's resource usage. The disk usage that the nodes report
+ * is collected once for all tenants.
+ */
 export function usesIn(memory: Pick<Memory, 'view' | 'nodes'>): (tenant: string) => TenantUse {
   const disks = (ifHeard(() => memory.nodes()) ?? []).flatMap(({ tenants = [] }) => tenants);
   return (tenant) => {
-    const { cpus, memory: memoryBytes } = sumOf(ownedBy(memory, tenant).map(({ record }) => record.takes));
+    const { cpus, memory: memoryBytes } = sumOf(
+      appsOwnedBy(memory, tenant).map(({ record }) => record.takes),
+    );
     return { cpus, memoryBytes, disks: disks.filter((each) => each.tenant === tenant) };
   };
 }
 
 export const unixTime = (text: string | undefined): number => Date.parse(text ?? '') || 0;
 
-/** What there is to see of a token. */
+/** Converts a token to its API message, which does not contain the hash. */
 export function toldToken(token: ReadToken): Token {
   if ('error' in token) return { id: token.name, error: token.error };
   const { user, note, by, since, until } = token.value;

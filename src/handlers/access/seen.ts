@@ -11,6 +11,6 @@ const PROBLEM_CONSTANTS: ReadonlySet<string> = new Set([
  * Redacts every string of a reply, except the constants of problems and warnings. Otherwise another
  * app's volume named `backup` would corrupt the reason `backup-late`.
  */
-export function redactForTenant<T>(reply: T, sight: Sight): T {
-  return withTexts(reply, (text) => (PROBLEM_CONSTANTS.has(text) ? text : sight.text(text)));
+export function redactForTenant<T>(reply: T, tenantView: Sight): T {
+  return withTexts(reply, (text) => (PROBLEM_CONSTANTS.has(text) ? text : tenantView.text(text)));
 }

@@ -7,18 +7,21 @@ import type { Deps } from '../deps.ts';
 import { bindAccount, type StoredBinding } from './bindings.ts';
 import { loadToken, loadTokens } from './people.ts';
 
-/** Ended ones that go with a new one; with it Consul takes 64 operations at a time. */
-const MOST_ENDED = 60;
+/**
+ * The number of expired sessions that one sign-in deletes. They share its transaction, which Consul
+ * limits to 64 operations.
+ */
+const MAX_EXPIRED_PER_SIGN_IN = 60;
 
 /**
- * Tokens of people who sign in by a provider of logins: each node knows them, they can be taken
- * back as others can, and they end.
+ * The sessions of users who sign in through a login provider. A session is a token that expires.
+ * Like any other token, it is valid on every node and can be revoked.
  */
 export interface Sessions {
   /** See `bindAccount`. */
-  bind(person: Parameters<typeof bindAccount>[1], signal: AbortSignal): ReturnType<typeof bindAccount>;
+  bind(identity: Parameters<typeof bindAccount>[1], signal: AbortSignal): ReturnType<typeof bindAccount>;
   /**
-   * Gives the token, which nobody keeps.
+   * Starts a session and returns its token. Only a hash of the token is stored.
    * @throws CoveyError `refused` if the binding has changed since it was read
    */
   begin(
@@ -31,7 +34,7 @@ export interface Sessions {
     },
     signal: AbortSignal,
   ): Promise<string>;
-  /** Takes one back. A token that an admin has made stays. */
+  /** Revokes a session. Does nothing for a token that an admin has created. */
   end(id: string, signal: AbortSignal): Promise<void>;
 }
 
@@ -41,7 +44,7 @@ export function createSessions({
   authority,
 }: Pick<Deps, 'kv' | 'logger' | 'authority'>): Sessions {
   return {
-    bind: (person, signal) => bindAccount(kv, person, signal),
+    bind: (identity, signal) => bindAccount(kv, identity, signal),
     begin: async ({ name, role, by, milliseconds, binding }, signal) => {
       const now = Date.now();
       const { id, text, hash } = makeToken(authority());
@@ -55,7 +58,7 @@ export function createSessions({
         note: role === undefined ? 'signed in' : `signed in as ${role}`,
         session: { ...(role && { role }) },
       };
-      const ended = (await loadTokens(kv, signal)).filter(
+      const expired = (await loadTokens(kv, signal)).filter(
         (token) => 'value' in token && token.value.session && Date.parse(token.value.until ?? '') <= now,
       );
       const remove = ({ name: old }: { name: string }): KvOp => ({
@@ -66,7 +69,7 @@ export function createSessions({
         [
           { op: 'check-index', key: `${LOGIN_PREFIX}${binding.name}`, index: binding.index },
           { op: 'set', key: `${TOKEN_PREFIX}${id}`, value: JSON.stringify(value) },
-          ...ended.slice(0, MOST_ENDED).map(remove),
+          ...expired.slice(0, MAX_EXPIRED_PER_SIGN_IN).map(remove),
         ],
         signal,
       );

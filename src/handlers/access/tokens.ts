@@ -6,9 +6,9 @@ import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import { isTokenOf, loadToken, loadTokens, loadUser, noUser, toldToken } from './people.ts';
 
-/** In seconds: some hundred years, which a date can still say. */
-const LONGEST = 100 * 366 * 86_400;
-const LONGEST_NOTE = 200;
+/** About 100 years. The limit keeps the expiry within the range of a date. */
+const MAX_LIFETIME_SECONDS = 100 * 366 * 86_400;
+const MAX_NOTE_LENGTH = 200;
 
 export function tokens({ kv }: Pick<Deps, 'kv'>): Handlers['Cluster']['Tokens'] {
   return async ({ user }, { signal }) => {
@@ -17,14 +17,14 @@ export function tokens({ kv }: Pick<Deps, 'kv'>): Handlers['Cluster']['Tokens'] 
   };
 }
 
-/** Only the answer has the token: what is kept is a hash. */
+/** Creates a token. Only the response contains the token, and Consul stores its hash. */
 export function addToken({
   kv,
   logger,
   authority,
 }: Pick<Deps, 'kv' | 'logger' | 'authority'>): Handlers['Cluster']['MakeToken'] {
   return async ({ user, note, seconds }, { signal, caller }) => {
-    assertAsked(note, seconds);
+    assertTokenRequest(note, seconds);
     const found = await loadUser(kv, user, signal);
     if (found === undefined || !('value' in found) || found.value.removed) throw noUser(user);
     if (found.value.blocked) {
@@ -50,7 +50,7 @@ export function addToken({
     };
     const written = await kv.transaction(
       [
-        // Else it might be one of a user who was removed meanwhile.
+        // This check prevents a token for a user who has been removed in the meantime.
         { op: 'check-index', key: `${USER_PREFIX}${user}`, index: found.index },
         { op: 'cas', key: `${TOKEN_PREFIX}${id}`, value: JSON.stringify(value), index: 0 },
       ],
@@ -67,14 +67,14 @@ export function addToken({
 }
 
 /** @throws CoveyError `invalid` */
-function assertAsked(note: string, seconds: number): void {
-  if (note.length > LONGEST_NOTE) {
+function assertTokenRequest(note: string, seconds: number): void {
+  if (note.length > MAX_NOTE_LENGTH) {
     throw new CoveyError(
       'invalid',
-      `The note must have at most ${LONGEST_NOTE} characters, not ${note.length}.`,
+      `The note must have at most ${MAX_NOTE_LENGTH} characters, not ${note.length}.`,
     );
   }
-  if (!Number.isSafeInteger(seconds) || seconds < 0 || seconds > LONGEST) {
+  if (!Number.isSafeInteger(seconds) || seconds < 0 || seconds > MAX_LIFETIME_SECONDS) {
     throw new CoveyError('invalid', `${seconds} seconds is not a valid token lifetime.`, {
       hint: 'Use at most 100 years, or 0 for a token that never expires.',
     });

@@ -35,7 +35,7 @@ import {
 
 type UserDeps = Pick<Deps, 'kv' | 'logger' | 'memory' | 'members'>;
 
-/** Who asks. */
+/** Returns the caller's name and role, and for a tenant also their limits, apps and usage. */
 export function whoAmI({ memory }: Pick<Deps, 'memory'>): Handlers['Cluster']['WhoAmI'] {
   return async (_, { caller }) => {
     const { name, role, user = name, tokenId: token = '', tenant } = caller;
@@ -44,7 +44,7 @@ export function whoAmI({ memory }: Pick<Deps, 'memory'>): Handlers['Cluster']['W
       role,
       token,
       ...(tenant && {
-        limits: toldLimits(tenant.limits),
+        limits: toLimitsMessage(tenant.limits),
         apps: appsOf(memory, tenant.name),
         use: usesIn(memory)(tenant.name),
       }),
@@ -55,7 +55,7 @@ export function whoAmI({ memory }: Pick<Deps, 'memory'>): Handlers['Cluster']['W
 export function users({ kv, memory }: Pick<Deps, 'kv' | 'memory'>): Handlers['Cluster']['Users'] {
   return async (_, { signal }) => {
     const [all, tokens] = await Promise.all([loadUsers(kv, signal), loadTokens(kv, signal)]);
-    const useOf = usesIn(memory);
+    const usageOf = usesIn(memory);
     const logins = await loadBindings(kv, signal);
     const loginOf = (name: string) => {
       const [binding] = bindingsIn(logins, name);
@@ -63,17 +63,17 @@ export function users({ kv, memory }: Pick<Deps, 'kv' | 'memory'>): Handlers['Cl
     };
     return {
       users: all.map((user) => ({
-        ...told(user),
+        ...toUserMessage(user),
         ...loginOf(user.name),
         apps: appsOf(memory, user.name),
-        use: 'value' in user && user.value.role === 'tenant' ? useOf(user.name) : null,
+        use: 'value' in user && user.value.role === 'tenant' ? usageOf(user.name) : null,
         tokens: tokens.filter((token) => isTokenOf(token, user.name)).length,
       })),
     };
   };
 }
 
-function told(user: ReadUser): UserMessage {
+function toUserMessage(user: ReadUser): UserMessage {
   const { name, index: generation } = user;
   if ('error' in user) return { name, generation, error: user.error };
   const { role, limits, blocked, by, since } = user.value;
@@ -84,11 +84,11 @@ function told(user: ReadUser): UserMessage {
     blocked,
     by,
     since: unixTime(since),
-    limits: limits ? toldLimits(limits) : null,
+    limits: limits ? toLimitsMessage(limits) : null,
   };
 }
 
-function toldLimits({ repositories, domains, nodes, ports, ...amounts }: Limits): LimitsMessage {
+function toLimitsMessage({ repositories, domains, nodes, ports, ...amounts }: Limits): LimitsMessage {
   const { apps = 0, cpus = 0, memory = 0, disk = 0, images = 0, runtime = '' } = amounts;
   const [firstPort, lastPort] = ports ?? [0, 0];
   return {
@@ -107,49 +107,52 @@ function toldLimits({ repositories, domains, nodes, ports, ...amounts }: Limits)
 }
 
 export function setUser(deps: UserDeps): Handlers['Cluster']['SetUser'] {
-  return async ({ user: given }, { signal, caller }) => {
+  return async ({ user: requested }, { signal, caller }) => {
     const { kv, logger } = deps;
-    const { name = '', generation = 0, blocked = false } = given ?? {};
+    const { name = '', generation = 0, blocked = false } = requested ?? {};
     assertUserName(name);
-    let role = roleOf(given?.role ?? '');
-    const before = await loadUser(kv, name, signal);
-    const present = before && 'value' in before && before.value.removed ? undefined : before;
-    if (generation === 0 && present) {
+    let role = parseRole(requested?.role ?? '');
+    const previous = await loadUser(kv, name, signal);
+    const existing = previous && 'value' in previous && previous.value.removed ? undefined : previous;
+    if (generation === 0 && existing) {
       throw new CoveyError('conflict', `The user ${name} already exists.`, {
         hint: `Run \`covey user set ${name}\` to change the user.`,
       });
     }
-    if (generation !== 0 && present?.index !== generation) {
+    if (generation !== 0 && existing?.index !== generation) {
       throw new CoveyError('refused', `The user ${name} was changed or removed concurrently.`, {
         hint: `Run \`covey user show ${name}\` to see the current settings, then try again.`,
       });
     }
-    if (blocked && !present) await assertNoNode(name, deps);
-    const limits = await limitsOf(role, given, present, deps);
-    // What a removal that broke off has left would count again.
-    if (!present && before) await revokeTokens(kv, belongsTo(name), signal);
-    const bindings = present ? [] : bindingsIn(await loadBindings(kv, signal), name);
+    if (blocked && !existing) await assertNotNodeName(name, deps);
+    const limits = await validateLimits(role, requested, existing, deps);
+    // An interrupted removal may have left tokens, which would become valid again.
+    if (!existing && previous) await revokeTokens(kv, belongsTo(name), signal);
+    const bindings = existing ? [] : bindingsIn(await loadBindings(kv, signal), name);
     // Clients block an unknown name as an admin, the role of its certificate. For a name that signs
     // in through the provider, unblocking would then be a promotion.
     if (blocked && role === 'admin' && bindings[0]) role = bindings[0].value.groupRole ?? 'monitor';
-    const since = present && 'value' in present ? present.value.since : new Date().toISOString();
+    const since = existing && 'value' in existing ? existing.value.since : new Date().toISOString();
     const value: User = { role, blocked, removed: false, by: caller.name, since, ...(limits && { limits }) };
     const key = `${USER_PREFIX}${name}`;
-    const ops: KvOp[] = [{ op: 'cas', key, value: JSON.stringify(value), index: before?.index ?? 0 }];
+    const ops: KvOp[] = [{ op: 'cas', key, value: JSON.stringify(value), index: previous?.index ?? 0 }];
     // The account of a removed user must not get the role of a new user with the same name.
-    if (before && !blocked) ops.push(...bindings.map(removeBindingOp));
+    if (previous && !blocked) ops.push(...bindings.map(removeBindingOp));
     const written = await kv.transaction(ops, signal);
     const index = written.ok ? written.indexes.get(key) : undefined;
     if (index === undefined) {
       throw new CoveyError('refused', `The user ${name} was changed concurrently.`, { hint: 'Try again.' });
     }
     logger.info({ user: name, role, blocked, by: caller.name }, 'Saved a user');
-    return { user: told({ name, index, value }) };
+    return { user: toUserMessage({ name, index, value }) };
   };
 }
 
-/** @throws CoveyError `refused` for a lost certificate that would be good still */
-async function assertNoNode(name: string, { members }: UserDeps): Promise<void> {
+/**
+ * Rejects blocking the name of a node, because the node's certificate would stay valid.
+ * @throws CoveyError `refused`
+ */
+async function assertNotNodeName(name: string, { members }: UserDeps): Promise<void> {
   if (!(await members()).some((member) => member.name === name)) return;
   throw new CoveyError('refused', `${name} is a node, and the certificate of a node cannot be blocked.`, {
     hint: 'If the certificate was stolen, replace the CA. See docs/guides/node-certificates.md, "Stolen certificates".',
@@ -157,7 +160,7 @@ async function assertNoNode(name: string, { members }: UserDeps): Promise<void> 
 }
 
 /** @throws CoveyError `invalid` */
-function roleOf(text: string): PersonRole {
+function parseRole(text: string): PersonRole {
   const role = ROLES.find((each) => each === text);
   if (role) return role;
   throw new CoveyError('invalid', `"${text}" is not a valid role.`, {
@@ -165,49 +168,57 @@ function roleOf(text: string): PersonRole {
   });
 }
 
-/** @throws CoveyError `invalid` */
-async function limitsOf(
+/**
+ * Returns the validated limits of a tenant, or undefined for any other role. A node that the
+ * previous limits already had is accepted even if it is no longer a member.
+ * @throws CoveyError `invalid`
+ */
+async function validateLimits(
   role: PersonRole,
-  given: GivenUser | null,
-  before: ReadUser | undefined,
+  requested: GivenUser | null,
+  previous: ReadUser | undefined,
   { members }: UserDeps,
 ): Promise<Limits | undefined> {
-  const limits = given?.limits;
+  const limits = requested?.limits;
   if (role !== 'tenant') {
     if (!limits) return undefined;
     throw new CoveyError(
       'invalid',
-      `Only tenants have limits, and ${given?.name} would have the role ${role}.`,
+      `Only tenants have limits, and ${requested?.name} would have the role ${role}.`,
       { hint: 'Omit the limits, or use `--role tenant`.' },
     );
   }
-  const wanted = readLimits(limits ?? null);
-  for (const pattern of wanted.repositories) assertRepositoryPattern(pattern);
-  const wrong = wanted.domains.find((domain) => !DOMAIN.test(domain));
-  if (wrong !== undefined) {
-    throw new CoveyError('invalid', `"${wrong}" is not a valid domain.`, {
+  const parsed = parseLimits(limits ?? null);
+  for (const pattern of parsed.repositories) assertRepositoryPattern(pattern);
+  const invalidDomain = parsed.domains.find((domain) => !DOMAIN_PATTERN.test(domain));
+  if (invalidDomain !== undefined) {
+    throw new CoveyError('invalid', `"${invalidDomain}" is not a valid domain.`, {
       hint: 'Use a name such as shop.example.com, or *.example.com for all subdomains.',
     });
   }
-  const had = (before && 'value' in before && before.value.limits?.nodes) || [];
-  const unknown = wanted.nodes.filter((node) => !had.includes(node));
-  if (unknown.length === 0) return wanted;
+  const previousNodes = (previous && 'value' in previous && previous.value.limits?.nodes) || [];
+  const addedNodes = parsed.nodes.filter((node) => !previousNodes.includes(node));
+  if (addedNodes.length === 0) return parsed;
   const names = (await members()).map(({ name }) => name);
-  const stranger = unknown.find((node) => !names.includes(node));
-  if (stranger === undefined) return wanted;
-  throw new CoveyError('invalid', `There is no node ${stranger}.`, {
+  const unknownNode = addedNodes.find((node) => !names.includes(node));
+  if (unknownNode === undefined) return parsed;
+  throw new CoveyError('invalid', `There is no node ${unknownNode}.`, {
     hint: `Use one of these nodes: ${names.join(', ')}.`,
   });
 }
 
-const DOMAIN = /^[*]$|^(?:[*][.])?[a-z0-9](?:[a-z0-9-]*[a-z0-9])?(?:[.][a-z0-9](?:[a-z0-9-]*[a-z0-9])?)*$/;
+const DOMAIN_PATTERN =
+  /^[*]$|^(?:[*][.])?[a-z0-9](?:[a-z0-9-]*[a-z0-9])?(?:[.][a-z0-9](?:[a-z0-9-]*[a-z0-9])?)*$/;
 
-/** @throws CoveyError `invalid` */
-function readLimits(given: GivenLimits | null): Limits {
-  const { apps = 0, cpus = 0, memoryBytes = 0, diskBytes = 0, imageBytes = 0 } = given ?? {};
-  const { firstPort = 0, lastPort = 0, repositories = [], domains = [], nodes = [] } = given ?? {};
+/**
+ * Converts the limits of a request, in which 0 means no limit.
+ * @throws CoveyError `invalid`
+ */
+function parseLimits(requested: GivenLimits | null): Limits {
+  const { apps = 0, cpus = 0, memoryBytes = 0, diskBytes = 0, imageBytes = 0 } = requested ?? {};
+  const { firstPort = 0, lastPort = 0, repositories = [], domains = [], nodes = [] } = requested ?? {};
   const limit = (amount: number) => (amount === 0 ? undefined : amount);
-  const read = limitsSchema.safeParse({
+  const result = limitsSchema.safeParse({
     repositories,
     domains: domains.map((domain) => domain.toLowerCase()),
     nodes,
@@ -217,13 +228,13 @@ function readLimits(given: GivenLimits | null): Limits {
     disk: limit(diskBytes),
     images: limit(imageBytes),
     ports: firstPort === 0 && lastPort === 0 ? undefined : [firstPort, lastPort],
-    runtime: given?.runtime || undefined,
+    runtime: requested?.runtime || undefined,
   });
-  if (!read.success) {
-    const problems = read.error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`);
+  if (!result.success) {
+    const problems = result.error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`);
     throw new CoveyError('invalid', `The tenant's limits are not valid: ${problems.join('; ')}.`);
   }
-  if (firstPort <= lastPort) return read.data;
+  if (firstPort <= lastPort) return result.data;
   throw new CoveyError('invalid', `${firstPort}-${lastPort} is not a valid port range.`, {
     hint: 'Specify the lower port first.',
   });
@@ -234,7 +245,7 @@ export function removeUser({ kv, logger, memory }: UserDeps): Handlers['Cluster'
     const found = name === '' ? undefined : await loadUser(kv, name, signal);
     const isRemoved = found && 'value' in found && found.value.removed;
     if (found && !isRemoved) {
-      // His apps go on, and as they ran: by gVisor, say.
+      // The tenant's apps keep running, and must keep their container runtime, such as gVisor.
       const { runtime } = ('value' in found && found.value.limits) || {};
       const value: User = {
         role: 'viewer',
@@ -251,7 +262,7 @@ export function removeUser({ kv, logger, memory }: UserDeps): Handlers['Cluster'
         });
       }
     }
-    // From here on none of his tokens counts, nor can there be another one.
+    // The user's tokens are already invalid at this point, and no new one can be created.
     const tokens = found ? await revokeTokens(kv, belongsTo(name), signal) : [];
     if (!found || (isRemoved && tokens.length === 0)) throw noUser(name || '(no name given)');
     logger.info({ user: name, tokens, by: caller.name }, 'Removed a user');

@@ -31,8 +31,8 @@ function cluster(...users: string[]) {
     bind,
     /** Returns the name that the account has in the cluster. */
     nameOf: async (...account: Parameters<typeof bind>) => (await bind(...account))?.name,
-    rebind: (name: string, how: object) =>
-      bindUser(deps)({ name, subject: '', next: false, disable: false, ...how }, call),
+    rebind: (name: string, fields: object) =>
+      bindUser(deps)({ name, subject: '', next: false, disable: false, ...fields }, call),
     set: async (user: object) => (await setUser(deps)({ user } as SetUserRequest__Output, call)).user,
     remove: (name: string) => removeUser(deps)({ name }, call),
   };
@@ -127,10 +127,10 @@ test.each([
   ['bob', { subject: '1' }, 'This account is already bound to eve.'],
   ['carl', { next: true }, 'There is no user carl.'],
   ['../x', { next: true }, 'is not a valid user name'],
-])('rejects binding %s with %j', async (name, how, message) => {
+])('rejects binding %s with %j', async (name, fields, message) => {
   const { nameOf, rebind } = cluster('bob');
   await nameOf('1', 'eve', 'viewer');
-  await expect(rebind(name, how)).rejects.toThrow(message);
+  await expect(rebind(name, fields)).rejects.toThrow(message);
 });
 
 test('rejects the second of two concurrent rebindings', async () => {
@@ -150,7 +150,7 @@ test('a removed user stays bound until the name is given to a new user', async (
   expect(await nameOf('2', 'bob')).toBe('bob');
 });
 
-test('blocking a person who has the role of their groups does not make them an admin', async () => {
+test('blocking a user whose role comes from their groups does not make them an admin', async () => {
   const { nameOf, set } = cluster();
   await nameOf('1', 'Zoe', 'viewer');
   expect(await set({ name: 'zoe', role: 'admin', blocked: true })).toMatchObject({ role: 'viewer' });

@@ -7,7 +7,7 @@ import { livingMemory } from '../../../support/living-memory.ts';
 import { plainKv } from '../../../support/plain-kv.ts';
 import { limits, own, records } from '../../../support/tenants.ts';
 
-const owned = (owner: string) => ({ [own]: JSON.stringify({ ...records[own], owner }) });
+const ownedBy = (owner: string) => ({ [own]: JSON.stringify({ ...records[own], owner }) });
 const call: CallContext = {
   signal: new AbortController().signal,
   caller: {
@@ -17,41 +17,42 @@ const call: CallContext = {
   },
 };
 
-/** A cluster whose records change between two messages of a call. */
-function changing() {
-  const memory = livingMemory({ nodes: [{ name: 'n1' }], records: owned('agency') });
+/** Simulates a cluster whose records can change between two messages of a call. */
+function changingCluster() {
+  const memory = livingMemory({ nodes: [{ name: 'n1' }], records: ownedBy('agency') });
   const kv = plainKv();
-  for (const [name, value] of Object.entries(owned('agency'))) kv.write(`app/${name}`, value);
-  const become = (now: Record<string, string>) => memory.becomes({ nodes: [{ name: 'n1' }], records: now });
-  const behind = (handlers: Partial<Handlers['Cluster']>) =>
+  for (const [name, value] of Object.entries(ownedBy('agency'))) kv.write(`app/${name}`, value);
+  const setRecords = (now: Record<string, string>) =>
+    memory.becomes({ nodes: [{ name: 'n1' }], records: now });
+  const guardHandlers = (handlers: Partial<Handlers['Cluster']>) =>
     guard(handlers as Handlers['Cluster'], { kv, memory, methods: clusterMethods });
-  return { become, behind };
+  return { setRecords, guardHandlers };
 }
 
-test('a tenant hears that its app is gone, and nothing of who has the name next', async () => {
-  const { become, behind } = changing();
-  const about = (kind: string): Occurrence => ({ kind, app: own, text: `${own}: ${kind}` });
-  const { Watch } = behind({
+test('a tenant receives the removal of their app, but no events about the next owner of its name', async () => {
+  const { setRecords, guardHandlers } = changingCluster();
+  const eventOf = (kind: string): Occurrence => ({ kind, app: own, text: `${own}: ${kind}` });
+  const { Watch } = guardHandlers({
     async *Watch() {
-      yield about('app.changed');
-      become({});
-      yield about('app.gone');
-      become({});
-      yield about('operation.done');
-      become(owned('rival'));
-      yield about('app.deployed');
+      yield eventOf('app.changed');
+      setRecords({});
+      yield eventOf('app.gone');
+      setRecords({});
+      yield eventOf('operation.done');
+      setRecords(ownedBy('rival'));
+      yield eventOf('app.deployed');
     },
   });
   const seen = await Array.fromAsync(Watch({ app: '', node: '', kinds: [] }, call));
   expect(seen.map(({ kind }) => kind)).toEqual(['app.changed', 'app.gone', 'operation.done']);
 });
 
-test('a log that is followed ends where the app is somebody else’s by now', async () => {
-  const { become, behind } = changing();
-  const { Logs } = behind({
+test('a followed log fails once the app belongs to another tenant', async () => {
+  const { setRecords, guardHandlers } = changingCluster();
+  const { Logs } = guardHandlers({
     async *Logs() {
       yield { container: 'web', line: Buffer.from('mine') };
-      become(owned('rival'));
+      setRecords(ownedBy('rival'));
       yield { container: 'web', line: Buffer.from('not mine') };
     },
   });

@@ -20,13 +20,16 @@ const requestOf = (call: string, app: keyof typeof records) => {
   return requestAbout(resolvedRequestType, appOf(app));
 };
 
-/** What each role may call. A new method is refused to all but admins until it stands here. */
-const reads = [
+/**
+ * The calls that each role may make. A new call must be added here unless only operators and admins
+ * may make it.
+ */
+const viewerCalls = [
   ...['Apps', 'App', 'Nodes', 'Status', 'Watch', 'Logs', 'Volumes', 'Snapshots', 'Releases', 'History'],
   ...['Events', 'Records', 'Doctor', 'RootCertificate', 'WhoAmI', 'Loads', 'Traffic', 'Steps'],
   ...['Backups', 'BackupStore', 'Outdated'],
 ];
-const decides = [
+const adminCalls = [
   'Users',
   'SetUser',
   'RemoveUser',
@@ -36,15 +39,15 @@ const decides = [
   'RemoveToken',
   'RestoreCluster',
 ];
-const may: Record<string, readonly string[]> = {
+const allowedCalls: Record<string, readonly string[]> = {
   monitor: ['Status', 'WhoAmI'],
-  viewer: reads,
-  operator: calls.filter((call) => !decides.includes(call)),
+  viewer: viewerCalls,
+  operator: calls.filter((call) => !adminCalls.includes(call)),
 };
-/** What a tenant may call that is about no app. */
-const general = ['Apps', 'Nodes', 'Status', 'Events', 'RootCertificate', 'WhoAmI'];
-/** What it may call about its own. */
-const about = [
+/** The calls that a tenant may make and that target no app. */
+const tenantGeneralCalls = ['Apps', 'Nodes', 'Status', 'Events', 'RootCertificate', 'WhoAmI'];
+/** The calls that a tenant may make for their own apps. */
+const tenantAppCalls = [
   ...['Deploy', 'Destroy', 'Rollback', 'Maintenance', 'Snapshot', 'Restore', 'Clone', 'Migrate', 'Plan'],
   ...['Follow', 'Push'],
   ...['Traffic', 'Steps', 'Outdated'],
@@ -52,7 +55,7 @@ const about = [
   ...['Secrets', 'SetSecret', 'RemoveSecret'],
 ];
 
-test('each call of the proto file has a rule, and one without stops the peer', () => {
+test('every call in the proto file has an access rule, and the guard rejects a call without one', () => {
   expect(Object.keys(RULES).toSorted()).toEqual(calls.toSorted());
   const methods = { ...clusterMethods, Invented: { requestStream: false, responseStream: false } };
   const { cluster } = guarded();
@@ -64,14 +67,14 @@ test('each call of the proto file has a rule, and one without stops the peer', (
 describe.each(calls)('%s', (call) => {
   const request = requestOf(call, foreign[0]);
 
-  test.each(Object.keys(may))('by the role %s', async (role) => {
+  test.each(Object.keys(allowedCalls))('is allowed or denied according to the role %s', async (role) => {
     const peer = guarded();
-    const asked = callBy(role, peer, call, request);
-    if (may[role]?.includes(call)) {
-      await asked;
+    const result = callBy(role, peer, call, request);
+    if (allowedCalls[role]?.includes(call)) {
+      await result;
       expect(peer.called).toHaveLength(1);
     } else {
-      await expect(asked).rejects.toMatchObject({
+      await expect(result).rejects.toMatchObject({
         code: 'denied',
         message: expect.stringMatching(
           new RegExp(`^${role} has the role ${role} and may not .+ This requires the role `),
@@ -82,43 +85,49 @@ describe.each(calls)('%s', (call) => {
     }
   });
 
-  test('by a tenant, about an app of somebody else', async () => {
+  test("is rejected if a tenant targets another user's app", async () => {
     const peer = guarded();
-    const asked = callBy('agency', peer, call, request);
-    if (general.includes(call)) {
-      await asked;
+    const result = callBy('agency', peer, call, request);
+    if (tenantGeneralCalls.includes(call)) {
+      await result;
       return;
     }
-    const code = about.includes(call) ? (/Deploy|Plan|Push/.test(call) ? /conflict/ : /not-found/) : /denied/;
-    await expect(asked).rejects.toMatchObject({ code: expect.stringMatching(code) });
+    const code = tenantAppCalls.includes(call)
+      ? /Deploy|Plan|Push/.test(call)
+        ? /conflict/
+        : /not-found/
+      : /denied/;
+    await expect(result).rejects.toMatchObject({ code: expect.stringMatching(code) });
     expect(peer.called).toEqual([]);
   });
 
-  test('by a tenant, about its own app', async () => {
+  test("is allowed for a tenant's own app only if it is a tenant call", async () => {
     const peer = guarded();
-    const asked = callBy('agency', peer, call, requestOf(call, own));
-    if (!general.includes(call) && !about.includes(call)) {
-      await expect(asked).rejects.toMatchObject({ code: 'denied' });
+    const result = callBy('agency', peer, call, requestOf(call, own));
+    if (!tenantGeneralCalls.includes(call) && !tenantAppCalls.includes(call)) {
+      await expect(result).rejects.toMatchObject({ code: 'denied' });
       return;
     }
-    await asked;
+    await result;
     expect(peer.called).toHaveLength(1);
   });
 
-  test('with rights that have ended', async () => {
+  test('is denied for a blocked user and for an expired token', async () => {
     const { id, text, hash } = token;
     const past = '2020-01-01T00:00:00.000Z';
-    const known = readPeople({
+    const accessData = readPeople({
       users: { blocked: '{"role": "admin", "blocked": true}', admin: '{"role": "admin"}' },
       tokens: { [id]: JSON.stringify({ user: 'admin', hash, until: past }) },
     });
     const peer = guarded();
-    for (const shown of ['blocked', { token: text }])
-      await expect(callBy(shown, peer, call, request, known)).rejects.toMatchObject({ code: 'denied' });
+    for (const credentials of ['blocked', { token: text }])
+      await expect(callBy(credentials, peer, call, request, accessData)).rejects.toMatchObject({
+        code: 'denied',
+      });
     expect(peer.called).toEqual([]);
   });
 
-  test('by an admin and by a node', async () => {
+  test('is allowed for an admin and for a node', async () => {
     const peer = guarded();
     await callBy('somebody', peer, call, request);
     await callBy({ certificate: { name: 'n1', role: 'peer' } }, peer, call, request);

@@ -6,7 +6,7 @@ import { callBy, foreign, guarded, own, records, secrets } from '../../../suppor
 
 const words = [own, 'shopmaster11111_data', 'n1', 'alive', 'node.lost', 'container.died', 'watch.begun'];
 
-/** Names and sentences, most of which are not for the tenant. */
+/** Names and sentences, most of which the tenant must not see. */
 const texts = fc.oneof(
   fc.constantFrom(...words, ...secrets),
   fc
@@ -16,20 +16,20 @@ const texts = fc.oneof(
         `${one} on n1: ${other}_data, (${other}-web-1) and /deploy/${other}-id of "${other}".`,
     ),
 );
-const named = (field: string) =>
+const valuesFor = (field: string) =>
   field === 'app' || field === 'name' ? fc.constantFrom(own, ...foreign) : texts;
 
 const { repo_url: repo, branch } = records[own];
-const open = clusterService.methodsArray.filter(({ name }) => RULES[name as Call].tenant);
+const tenantMethods = clusterService.methodsArray.filter(({ name }) => RULES[name as Call].tenant);
 
-test.each(open.map((method) => [method.name, method] as const))(
-  'no message of %s for a tenant has the name of an app of somebody else',
+test.each(tenantMethods.map((method) => [method.name, method] as const))(
+  "no response of %s to a tenant contains the name of another user's app",
   async (name, { resolvedRequestType, resolvedResponseType }) => {
     if (!resolvedRequestType || !resolvedResponseType) throw new Error(`${name} has no types`);
     const request = requestAbout(resolvedRequestType, { name: own, repo, branch });
-    const property = fc.asyncProperty(messagesOf(resolvedResponseType, named), async (answer) => {
+    const property = fc.asyncProperty(messagesOf(resolvedResponseType, valuesFor), async (response) => {
       const isStream = clusterService.methods[name]?.responseStream === true;
-      const peer = guarded({ [name]: isStream ? [answer] : answer });
+      const peer = guarded({ [name]: isStream ? [response] : response });
       const seen = JSON.stringify(await callBy('agency', peer, name, request));
       expect(secrets.filter((secret) => seen.includes(secret))).toEqual([]);
     });

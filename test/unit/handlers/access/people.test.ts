@@ -16,38 +16,39 @@ const call: CallContext = { signal: new AbortController().signal, caller: { name
 
 function cluster({ ca = pem, tenants = [] }: { ca?: string; tenants?: TenantDisk[] } = {}) {
   const kv = plainKv();
-  const known = memoryOf({
+  const cached = memoryOf({
     nodes: [{ name: 'n1', tenants }, { name: 'n2' }],
     records: Object.fromEntries(Object.entries(records).map(([name, each]) => [name, JSON.stringify(each)])),
   });
-  let looks = 0;
+  let nodeReads = 0;
   const nodes = () => {
-    looks += 1;
-    return known.nodes();
+    nodeReads += 1;
+    return cached.nodes();
   };
-  const memory = { ...known, nodes };
+  const memory = { ...cached, nodes };
   const log: Record<string, unknown>[] = [];
   const logger = createLogger({ level: 'info' }, { write: (line) => log.push(JSON.parse(line)) });
   const deps = { kv, memory, logger, members: async () => [...memory.members()], authority: () => ca };
   return {
     kv,
     log,
-    looks: () => looks,
+    nodeReads: () => nodeReads,
     whoAmI: (caller: CallContext['caller']) => whoAmI(deps)({}, { ...call, caller }),
     list: async () => (await users(deps)({}, call)).users ?? [],
     set: async (user: object) =>
       (await setUser(deps)({ user } as unknown as SetUserRequest__Output, call)).user ?? {},
     remove: (name: string) => removeUser(deps)({ name }, call),
     tokens: async (user = '') => (await tokens(deps)({ user }, call)).tokens ?? [],
-    add: (user: string, more: object = {}) => addToken(deps)({ user, note: '', seconds: 0, ...more }, call),
-    takeBack: (id: string) => removeToken(deps)({ id }, call),
+    add: (user: string, overrides: object = {}) =>
+      addToken(deps)({ user, note: '', seconds: 0, ...overrides }, call),
+    revoke: (id: string) => removeToken(deps)({ id }, call),
   };
 }
 
 const tenant = (limits: object = {}) => ({ name: 'agency', role: 'tenant', limits });
 
 describe('a user', () => {
-  test('is made, changed and listed, with who did it', async () => {
+  test('can be created, changed and listed, and the change records who made it', async () => {
     const { set, list, log } = cluster();
     const { generation } = await set(tenant({ domains: ['*.Agency.example'], apps: 3, memoryBytes: 1024 }));
     expect(await list()).toMatchObject([
@@ -66,7 +67,7 @@ describe('a user', () => {
     expect(log).toMatchObject([{ user: 'agency', by: 'alice' }, { role: 'viewer' }]);
   });
 
-  test('who is a tenant sees how much of his limits is used, and so does an admin', async () => {
+  test('who is a tenant has their resource usage reported to them and to an admin', async () => {
     const disk = { node: 'n1', tenant: 'agency', diskBytes: 2048, imageBytes: 1024 };
     const { set, list, whoAmI } = cluster({ tenants: [disk, { ...disk, tenant: 'rival' }] });
     await set(tenant({ memoryBytes: 4096 }));
@@ -77,14 +78,14 @@ describe('a user', () => {
     expect(await list()).toMatchObject([{ use }, { use: null }]);
   });
 
-  test('who is one of many tenants costs no look at all nodes of his own', async () => {
-    const { set, list, looks } = cluster();
+  test('list reads the node reports only once for several tenants', async () => {
+    const { set, list, nodeReads } = cluster();
     for (const name of ['agency', 'rival', 'third']) await set({ ...tenant(), name });
     expect(await list()).toHaveLength(3);
-    expect(looks()).toBe(1);
+    expect(nodeReads()).toBe(1);
   });
 
-  test('is changed only as he was seen', async () => {
+  test('is changed only if the request has the current generation', async () => {
     const { set, list } = cluster();
     const { generation = 0 } = await set({ name: 'anna', role: 'viewer' });
     await expect(set({ name: 'anna', role: 'admin' })).rejects.toThrow('The user anna already exists.');
@@ -108,7 +109,7 @@ describe('a user', () => {
     [tenant({ apps: -1 }), "The tenant's limits are not valid: apps: "],
     [tenant({ firstPort: 0, lastPort: 5 }), "The tenant's limits are not valid: ports.0: "],
     [tenant({ firstPort: 9, lastPort: 5 }), '9-5 is not a valid port range.'],
-  ])('%o is refused, and changes nothing', async (user, message) => {
+  ])('request %o is rejected and changes nothing', async (user, message) => {
     const { set, kv } = cluster();
     await expect(set(user)).rejects.toMatchObject({
       code: 'invalid',
@@ -117,20 +118,20 @@ describe('a user', () => {
     expect(kv.entries.size).toBe(0);
   });
 
-  test('is not blocked where a node is meant, which would go on', async () => {
+  test('with the name of a node cannot be created as blocked', async () => {
     const { set, kv } = cluster();
-    const lost = { name: 'n1', role: 'admin', blocked: true };
-    await expect(set(lost)).rejects.toMatchObject({
+    const blockedNode = { name: 'n1', role: 'admin', blocked: true };
+    await expect(set(blockedNode)).rejects.toMatchObject({
       code: 'refused',
       message: 'n1 is a node, and the certificate of a node cannot be blocked.',
     });
     expect(kv.entries.size).toBe(0);
-    // Somebody may be called like one.
+    // An existing user who has the same name as a node can be blocked.
     const { generation } = await set({ name: 'n1', role: 'viewer' });
-    expect(await set({ ...lost, generation })).toMatchObject({ blocked: true });
+    expect(await set({ ...blockedNode, generation })).toMatchObject({ blocked: true });
   });
 
-  test('who can not be read is shown, and can be made anew', async () => {
+  test('whose entry is unreadable is listed with the error and can be replaced', async () => {
     const { set, list, kv } = cluster();
     kv.write('covey/users/anna', '{"role": "king"}');
     const [anna] = await list();
@@ -142,7 +143,7 @@ describe('a user', () => {
     expect(await list()).toMatchObject([{ name: 'anna', role: 'viewer' }]);
   });
 
-  test('has a runtime, which his apps keep when he is removed', async () => {
+  test('who is removed keeps the runtime for their apps', async () => {
     const { set, list, remove, kv } = cluster();
     await set(tenant({ runtime: 'runsc', apps: 3 }));
     expect(await list()).toMatchObject([{ limits: { runtime: 'runsc', apps: 3 } }]);
@@ -151,7 +152,7 @@ describe('a user', () => {
     expect(limits).toEqual({ repositories: [], domains: [], nodes: [], runtime: 'runsc' });
   });
 
-  test('is removed with his tokens, and made anew without them', async () => {
+  test('is removed with their tokens, and does not get leftover tokens back when recreated', async () => {
     const { set, list, remove, add, tokens: all, kv } = cluster();
     await set(tenant());
     await set({ name: 'ci', role: 'viewer' });
@@ -161,7 +162,7 @@ describe('a user', () => {
     expect(await all()).toMatchObject([{ id: other.token?.id }]);
     await expect(remove('agency')).rejects.toThrow('There is no user agency.');
     await expect(remove('')).rejects.toThrow('There is no user (no name given).');
-    // As if the peer had died before it came to the tokens.
+    // Simulates a peer that died before it had revoked the tokens.
     kv.write('covey/tokens/late', '{"user": "agency", "hash": "x"}');
     await set(tenant());
     expect(await all('agency')).toEqual([]);
@@ -169,50 +170,50 @@ describe('a user', () => {
 });
 
 describe('a token', () => {
-  test('is kept as a hash, ends, and is taken back', async () => {
-    const { set, add, tokens: all, takeBack, kv, log } = cluster();
+  test('is stored only as a hash, has an expiry time, and can be revoked', async () => {
+    const { set, add, tokens: all, revoke, kv, log } = cluster();
     await set({ name: 'ci', role: 'viewer' });
     const { text = '', token } = await add('ci', { note: 'for CI', seconds: 60 });
     const { id = '' } = token ?? {};
     expect(text).toContain(`covey_${id}_`);
-    const kept = JSON.stringify([...kv.entries.values(), ...log]);
-    expect(kept).toContain(id);
-    expect(kept).not.toContain(text.split('_')[2]);
+    const stored = JSON.stringify([...kv.entries.values(), ...log]);
+    expect(stored).toContain(id);
+    expect(stored).not.toContain(text.split('_')[2]);
     const [listed] = await all();
     expect(listed).toMatchObject({ id, user: 'ci', note: 'for CI', by: 'alice' });
     expect(Number(listed?.until) - Number(listed?.since)).toBe(60_000);
-    expect(await takeBack(id)).toMatchObject({ token: { id } });
+    expect(await revoke(id)).toMatchObject({ token: { id } });
     expect(await all()).toEqual([]);
-    await expect(takeBack(id)).rejects.toThrow(`There is no token ${id}.`);
+    await expect(revoke(id)).rejects.toThrow(`There is no token ${id}.`);
   });
 
-  test('that can not be read is shown, and can be taken back', async () => {
-    const { tokens: all, takeBack, kv } = cluster();
+  test('that is unreadable is listed with the error and can be revoked', async () => {
+    const { tokens: all, revoke, kv } = cluster();
     kv.write('covey/tokens/abc', '{}');
     expect(await all()).toMatchObject([{ error: expect.stringContaining('Cannot read the token abc: ') }]);
-    await takeBack('abc');
+    await revoke('abc');
     expect(await all()).toEqual([]);
   });
 
-  test('is made for nobody who could not use it', async () => {
+  test('is not created for an unknown or blocked user, with invalid options, or without TLS', async () => {
     const { set, add } = cluster();
-    const refused = async (asked: Promise<unknown>) =>
-      await asked.then(
+    const errorOf = async (result: Promise<unknown>) =>
+      await result.then(
         () => '',
         ({ code, message }: CoveyError) => `${code}: ${message}`,
       );
-    expect(await refused(add('ci'))).toBe('not-found: There is no user ci.');
+    expect(await errorOf(add('ci'))).toBe('not-found: There is no user ci.');
     await set({ name: 'ci', role: 'viewer', blocked: true });
-    expect(await refused(add('ci'))).toBe('refused: Cannot create a token for ci: the user is blocked.');
-    expect(await refused(add('ci', { note: 'x'.repeat(201) }))).toBe(
+    expect(await errorOf(add('ci'))).toBe('refused: Cannot create a token for ci: the user is blocked.');
+    expect(await errorOf(add('ci', { note: 'x'.repeat(201) }))).toBe(
       'invalid: The note must have at most 200 characters, not 201.',
     );
-    expect(await refused(add('ci', { seconds: -1 }))).toBe(
+    expect(await errorOf(add('ci', { seconds: -1 }))).toBe(
       'invalid: -1 seconds is not a valid token lifetime.',
     );
     const plain = cluster({ ca: '' });
     await plain.set({ name: 'ci', role: 'viewer' });
-    expect(await refused(plain.add('ci'))).toContain(
+    expect(await errorOf(plain.add('ci'))).toContain(
       'Cannot create a token: the peers have no TLS certificates.',
     );
   });

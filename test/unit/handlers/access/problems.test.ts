@@ -18,7 +18,7 @@ const hidden = [
   statusProblem('commit-waiting', { app: bank, message: `Waiting for ${own}.` }),
 ];
 
-test('a tenant sees a status problem only if it owns the app, whichever apps the text names', async () => {
+test('a tenant sees a status problem only if they own the app, whichever apps the text names', async () => {
   const details = [...hidden, mine, myNotice];
   const times = [...hidden, mine].map((problem) => ({ problem, text: problem.message, until: 5 }));
   expect(await asTenant('Status', { details, ...statusTexts(details), times })).toEqual({
@@ -31,7 +31,7 @@ test('a tenant sees a status problem only if it owns the app, whichever apps the
   });
 });
 
-test.each(['Outdated', 'History'])('a tenant sees only the problems of its apps in %s', async (call) => {
+test.each(['Outdated', 'History'])('a tenant sees only the problems of their apps in %s', async (call) => {
   const details = [...hidden, mine];
   const reply = { details, problems: details.map(problemText) };
   expect(await asTenant(call, reply, { app: '', limit: 0 })).toMatchObject({
@@ -52,11 +52,11 @@ test("other apps and node addresses are redacted in a tenant's own problem", asy
 
 test("the kind and reason are not redacted if they match the name of another app's volume", () => {
   const other = { name: bank, project: 'bank', repo: '', master: 'n1', volumes: ['replica'] };
-  const sight = createSight('agency', {
+  const tenantView = createSight('agency', {
     apps: [{ ...other, owner: undefined, slave: undefined }],
     nodes: [],
   });
-  expect(redactForTenant({ ...mine, message: 'It uses replica.' }, sight)).toEqual({
+  expect(redactForTenant({ ...mine, message: 'It uses replica.' }, tenantView)).toEqual({
     ...mine,
     message: 'It uses another app.',
   });
@@ -65,10 +65,10 @@ test("the kind and reason are not redacted if they match the name of another app
 test("a warning's constants are not redacted if they match the names of another app's volumes", () => {
   const volumes = ['images', 'release', 'warning'];
   const other = { name: bank, project: 'bank', repo: '', master: 'n1', volumes };
-  const sight = createSight('agency', {
+  const tenantView = createSight('agency', {
     apps: [{ ...other, owner: undefined, slave: undefined }],
     nodes: [],
   });
   const warning = createWarning('images-rebuilt', { subject: bank, message: 'Rebuilt.' });
-  expect(redactForTenant(warning, sight)).toEqual({ ...warning, subject: 'another app' });
+  expect(redactForTenant(warning, tenantView)).toEqual({ ...warning, subject: 'another app' });
 });

@@ -3,20 +3,20 @@ import { CoveyError } from '../../../../src/lib/errors.ts';
 import { callBy, foreign, guarded, own } from '../../../support/tenants.ts';
 
 const [bank, blog] = foreign;
-const ask = async (name: string, answer: unknown, request: object = {}) => {
-  const peer = guarded({ [name]: answer });
+const asTenant = async (name: string, response: unknown, request: object = {}) => {
+  const peer = guarded({ [name]: response });
   return { seen: await callBy('agency', peer, name, request), called: peer.called };
 };
 
 describe('a tenant sees', () => {
-  test('its apps, and of nodes whether they are there', async () => {
-    const { seen } = await ask('Apps', {
+  test('only their own apps, and only the state of nodes', async () => {
+    const { seen } = await asTenant('Apps', {
       apps: [{ name: own, master: 'n1', owner: 'agency' }, { name: bank }, { name: blog }],
     });
     expect(seen).toEqual([{ apps: [{ name: own, master: 'n1' }] }]);
     const node = { state: 'alive', silent: false, address: '10.9.8.1', version: '1.2.3', load: { load: 1 } };
     const nodes = ['n1', 'n2'].map((name) => ({ name, ...node, masters: 9, slaves: 8, servicesOf: 7 }));
-    expect((await ask('Nodes', { nodes })).seen).toEqual([
+    expect((await asTenant('Nodes', { nodes })).seen).toEqual([
       {
         nodes: [
           { name: 'n1', state: 'alive', silent: false, masters: 1, slaves: 0 },
@@ -26,7 +26,7 @@ describe('a tenant sees', () => {
     ]);
   });
 
-  test('of the status what is about its apps', async () => {
+  test('only the parts of the status that concern their apps', async () => {
     const each = (part: object) => [own, bank].map((app) => ({ app, ...part }));
     const reply = {
       nodes: [
@@ -48,7 +48,7 @@ describe('a tenant sees', () => {
       balanced: each({ node: 'n1' }),
     };
     const one = (part: object) => [{ app: own, ...part }];
-    expect((await ask('Status', reply)).seen).toEqual([
+    expect((await asTenant('Status', reply)).seen).toEqual([
       {
         nodes: [
           {
@@ -69,8 +69,8 @@ describe('a tenant sees', () => {
     ]);
   });
 
-  test('as it happens what becomes of its apps and of nodes', async () => {
-    const happened = [
+  test('only the cluster events about their apps and about the availability of nodes', async () => {
+    const clusterEvents = [
       { kind: 'watch.begun', node: 'n1', text: 'n1 is streaming cluster events' },
       {
         kind: 'container.died',
@@ -84,54 +84,54 @@ describe('a tenant sees', () => {
       { kind: 'node.version', node: 'n3', text: 'n3 runs 1.2.3' },
       { kind: 'maintenance.on', app: 'swarm/x', text: 'swarm/x is in maintenance' },
     ];
-    const { seen } = await ask('Watch', happened, { app: '' });
+    const { seen } = await asTenant('Watch', clusterEvents, { app: '' });
     expect(seen).toEqual([
-      happened[0],
-      happened[1],
+      clusterEvents[0],
+      clusterEvents[1],
       { kind: 'node.joined', node: 'n3', text: 'n3 (n2) has joined', details: {} },
     ]);
   });
 
-  test('the newest of its own history, however much was done to others since', async () => {
+  test('the newest entries of their own history, even if other apps have many newer ones', async () => {
     const operations = Array.from({ length: 50 }, (_, id) => ({ id: `${id}`, app: id < 30 ? own : bank }));
-    const { seen, called } = await ask('History', { operations }, { app: '', limit: 3 });
+    const { seen, called } = await asTenant('History', { operations }, { app: '', limit: 3 });
     expect(called).toMatchObject([{ request: { limit: 1_000 } }]);
     expect(seen).toMatchObject([{ operations: [{ id: '27' }, { id: '28' }, { id: '29' }] }]);
-    // What is refused to all is refused to a tenant.
-    expect((await ask('History', {}, { app: '', limit: -1 })).called).toMatchObject([
+    // An invalid limit is passed on unchanged, so that the handler rejects it as for any caller.
+    expect((await asTenant('History', {}, { app: '', limit: -1 })).called).toMatchObject([
       { request: { limit: -1 } },
     ]);
     const events = [{ apps: [own] }, { apps: [own, bank] }, { apps: [] }];
-    expect((await ask('Events', { events, enabled: true }, { limit: 0 })).seen).toEqual([
+    expect((await asTenant('Events', { events, enabled: true }, { limit: 0 })).seen).toEqual([
       { events: [{ apps: [own] }], enabled: true },
     ]);
   });
 
-  test('of the proxies the Caddyfile of its app', async () => {
+  test("only their app's Caddyfile in the rendered proxy configuration", async () => {
     const files = ['haproxy.cfg', 'domains.map', 'Caddyfile'].map((name) => ({ name, text: 'x' }));
     const shown = { node: 'n1', files: [{ name: 'Caddyfile', text: 'x' }], refused: [] };
     for (const differs of [false, true]) {
-      const { seen } = await ask('Render', { node: 'n1', files, refused: [], differs }, { app: own });
+      const { seen } = await asTenant('Render', { node: 'n1', files, refused: [], differs }, { app: own });
       expect(seen).toEqual([{ ...shown, differs }]);
     }
     const others = { node: 'n1', files: files.slice(0, 2), refused: [{ app: bank }], differs: true };
-    expect((await ask('Render', others, { app: own })).seen).toEqual([
+    expect((await asTenant('Render', others, { app: own })).seen).toEqual([
       { node: 'n1', files: [], refused: [], differs: false },
     ]);
   });
 });
 
-const deploy = (more: object = {}) => ({
+const deploy = (overrides: object = {}) => ({
   repo: 'https://git.example.com/agency/blog',
   branch: 'master',
   master: 'n1',
   slave: '',
   fromReplica: false,
   sameCommit: false,
-  ...more,
+  ...overrides,
 });
 
-describe('before anything begins it is refused', () => {
+describe("the guard rejects, before the handler runs, a tenant's request", () => {
   test.each([
     [
       { repo: 'https://git.example.com/rival/x' },
@@ -140,10 +140,10 @@ describe('before anything begins it is refused', () => {
     ],
     [{ master: 'n3' }, 'agency may not use the node n3. Allowed nodes: n1, n2.', '--node'],
     [{ slave: 'n3' }, 'agency may not use the node n3. Allowed nodes: n1, n2.', '--node'],
-  ])('to deploy with %o', async (more, message, flag) => {
+  ])('to deploy with %o', async (overrides, message, flag) => {
     for (const [name, request] of [
-      ['Deploy', deploy(more)],
-      ['Plan', { deploy: deploy(more) }],
+      ['Deploy', deploy(overrides)],
+      ['Plan', { deploy: deploy(overrides) }],
     ] as const) {
       const peer = guarded();
       const hint = expect.stringContaining(`covey user set agency ${flag}`);
@@ -156,7 +156,7 @@ describe('before anything begins it is refused', () => {
     }
   });
 
-  test('to look into the folder of a release, which has more than its repository', async () => {
+  test('to read a release directory, which contains more than the repository', async () => {
     const peer = guarded();
     await expect(callBy('agency', peer, 'Files', { app: own, release: true })).rejects.toMatchObject({
       code: 'denied',
@@ -165,7 +165,7 @@ describe('before anything begins it is refused', () => {
     expect(peer.called).toEqual([]);
   });
 
-  test('to have more apps than it may, and not to deploy one again', async () => {
+  test('to exceed the app limit, but allows a redeploy at the limit', async () => {
     const peer = guarded({}, { more: 1 });
     await expect(callBy('agency', peer, 'Deploy', deploy())).rejects.toThrow(
       'agency has reached the app limit: 2 of 2 in use.',
@@ -174,7 +174,7 @@ describe('before anything begins it is refused', () => {
     expect(peer.called).toHaveLength(1);
   });
 
-  test.each(['Clone', 'Restore'])('by %s to write to a volume of others', async (name) => {
+  test.each(['Clone', 'Restore'])("to write to another app's volume with %s", async (name) => {
     const peer = guarded();
     const request = { app: own, to: 'bankmaster22222_data' };
     await expect(callBy('agency', peer, name, request)).rejects.toThrow('may not write to the volume');
@@ -182,61 +182,65 @@ describe('before anything begins it is refused', () => {
     expect(peer.called).toHaveLength(1);
   });
 
-  test('to restore from a backup, which may be of whoever had the name before', async () => {
+  test('to restore from a backup, which may belong to a previous owner of the name', async () => {
     const peer = guarded();
-    const asked = callBy('agency', peer, 'Restore', { app: own, fromBackup: true });
-    await expect(asked).rejects.toThrow('agency may not restore from backups.');
+    const result = callBy('agency', peer, 'Restore', { app: own, fromBackup: true });
+    await expect(result).rejects.toThrow('agency may not restore from backups.');
     expect(peer.called).toEqual([]);
   });
 
-  test('to migrate where either app is somebody else’s', async () => {
+  test('to migrate if either app belongs to another user', async () => {
     const [mine, other] = [own, bank].map((name) => ({ name, repo: '', branch: '' }));
     for (const [source, target] of [
       [mine, other],
       [other, mine],
     ]) {
       const peer = guarded();
-      const asked = callBy('agency', peer, 'Migrate', { source, target });
-      await expect(asked).rejects.toThrow(`There is no app ${bank}.`);
+      const result = callBy('agency', peer, 'Migrate', { source, target });
+      await expect(result).rejects.toThrow(`There is no app ${bank}.`);
       expect(peer.called).toEqual([]);
     }
   });
 });
 
-describe.each(['Secrets', 'SetSecret', 'RemoveSecret'])('by %s a tenant reaches', (name) => {
+describe.each(['Secrets', 'SetSecret', 'RemoveSecret'])('%s by a tenant', (name) => {
   const repo = 'https://git.example.com/agency';
-  const nothing = { app: '', repo: '', branch: '' };
+  const emptyRequest = { app: '', repo: '', branch: '' };
   test.each([
-    ['an app of his', { app: own }],
-    ['one that he could deploy', { repo: `${repo}/new`, branch: 'master' }],
-  ])('%s', async (_, request) => {
+    ['their own app', { app: own }],
+    ['an app that they may deploy', { repo: `${repo}/new`, branch: 'master' }],
+  ])('is allowed for %s', async (_, request) => {
     const peer = guarded();
-    await callBy('agency', peer, name, { ...nothing, ...request });
+    await callBy('agency', peer, name, { ...emptyRequest, ...request });
     expect(peer.called).toHaveLength(1);
   });
   test.each([
-    ['an app of somebody else', { app: bank }, 'not-found'],
-    ['its repository', { repo: 'https://git.example.com/rival/bank', branch: 'master' }, 'conflict'],
+    ["another user's app", { app: bank }, 'not-found'],
     [
-      'its repository beside an app of his',
+      "the repository of another user's app",
+      { repo: 'https://git.example.com/rival/bank', branch: 'master' },
+      'conflict',
+    ],
+    [
+      "the repository of another user's app together with their own app",
       { app: own, repo: 'https://git.example.com/rival/bank', branch: 'master' },
       'conflict',
     ],
     [
-      'a repository that he may not deploy from beside an app of his',
+      'a forbidden repository together with their own app',
       { app: own, repo: 'https://git.example.com/rival/new', branch: 'master' },
       'denied',
     ],
-    ['nothing', {}, 'invalid'],
-  ])('not %s', async (_, request, code) => {
+    ['an empty request', {}, 'invalid'],
+  ])('is rejected for %s', async (_, request, code) => {
     const peer = guarded();
-    const asked = callBy('agency', peer, name, { ...nothing, ...request });
-    await expect(asked).rejects.toMatchObject({ code });
+    const result = callBy('agency', peer, name, { ...emptyRequest, ...request });
+    await expect(result).rejects.toMatchObject({ code });
     expect(peer.called).toEqual([]);
   });
 });
 
-test('what somebody else has deployed is taken, and no more is told', async () => {
+test("deploying another user's branch is a conflict that names no user, and an empty app name is invalid", async () => {
   const peer = guarded();
   const request = deploy({ repo: 'https://git.example.com/rival/bank' });
   await expect(callBy('agency', peer, 'Deploy', request)).rejects.toMatchObject({
@@ -249,7 +253,7 @@ test('what somebody else has deployed is taken, and no more is told', async () =
 test.each([
   ['app/new_master.2812e', 'no record'],
   ['covey/left/newmaster2812e', 'rival'],
-])('what %s keeps is taken as well', async (key, value) => {
+])('an app name is taken if the key %s exists', async (key, value) => {
   const request = { app: '', repo: 'https://git.example.com/agency/new', branch: 'master' };
   for (const name of ['Deploy', 'Secrets']) {
     const peer = guarded({}, { keys: { [key]: value } });
@@ -261,8 +265,8 @@ test.each([
   }
 });
 
-test('an app of somebody else is like one that does not exist', async () => {
-  const answers = await Promise.all(
+test("another user's app gives the same error as an app that does not exist", async () => {
+  const errors = await Promise.all(
     [bank, 'nothing_master.22222'].map((app) =>
       callBy('agency', guarded(), 'App', { app }).catch((thrown: CoveyError) => ({
         code: thrown.code,
@@ -271,15 +275,15 @@ test('an app of somebody else is like one that does not exist', async () => {
       })),
     ),
   );
-  expect(answers[0]).toEqual({
+  expect(errors[0]).toEqual({
     code: 'not-found',
     message: 'There is no app APP.',
     hint: expect.any(String),
   });
-  expect(answers[1]).toEqual(answers[0]);
+  expect(errors[1]).toEqual(errors[0]);
 });
 
-test('an error tells that something is taken, not by whom; and what was asked is told again', async () => {
+test("an error hides other apps' names, except those that the tenant has put in the request", async () => {
   const clash = new CoveyError('conflict', `The domain a.example belongs to ${bank} on 10.9.8.1.`, {
     hint: `Take it out of ${bank}, or of bankmaster22222-web-1.`,
   });
@@ -289,14 +293,14 @@ test('an error tells that something is taken, not by whom; and what was asked is
   });
   const container = 'bankmaster22222-web-1';
   const missing = new CoveyError('not-found', `${own} has no container ${container}.`);
-  const asked = callBy('agency', guarded({ Logs: missing }), 'Logs', { app: own, container });
-  await expect(asked).rejects.toThrow(`${own} has no container ${container}.`);
+  const result = callBy('agency', guarded({ Logs: missing }), 'Logs', { app: own, container });
+  await expect(result).rejects.toThrow(`${own} has no container ${container}.`);
 });
 
-test('who may only look sees no passwords', async () => {
+test('a viewer does not see passwords in URLs, but an operator does', async () => {
   const apps = [{ name: own, repo: 'https://anna:secret@git.example.com/x' }];
-  const seen = async (who: string) =>
-    JSON.stringify(await callBy(who, guarded({ Apps: { apps } }), 'Apps', {}));
+  const seen = async (role: string) =>
+    JSON.stringify(await callBy(role, guarded({ Apps: { apps } }), 'Apps', {}));
   expect(await seen('viewer')).not.toContain('secret');
   expect(await seen('operator')).toContain('secret');
 });
