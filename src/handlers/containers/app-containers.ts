@@ -8,26 +8,27 @@ import type { Engine } from '../../docker/engine.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { assertMasterAlive } from '../apps/targets.ts';
 
+/** Selects containers of an app. An empty `service` or `container` matches all. */
 export interface Wanted {
   app: string;
   service: string;
   container: string;
 }
 
-export function isWanted({ service, container }: Wanted, { service: its, name }: Container): boolean {
-  return (service === '' || its === service) && (container === '' || name === container);
+export function isWanted({ service, container }: Wanted, { service: ownService, name }: Container): boolean {
+  return (service === '' || ownService === service) && (container === '' || name === container);
 }
 
 /**
- * Those of them that are on this node, in any state, by name.
- * @throws CoveyError `not-found`, with what there is instead
+ * Returns the matching containers on this node, in any state, sorted by name.
+ * @throws CoveyError `not-found`, with a hint that lists the existing services or containers
  */
 export async function containersOf(
   { node, engine }: { node: string; engine: Pick<Engine, 'containers'> },
-  wanted: Wanted,
+  selector: Wanted,
   signal: AbortSignal,
 ): Promise<Container[]> {
-  const { app, service, container } = wanted;
+  const { app, service, container } = selector;
   const all = await engine.containers({ project: projectOf(app), signal });
   if (all.length === 0) {
     throw new CoveyError('not-found', `${app} has no container on ${node}.`, {
@@ -40,7 +41,7 @@ export async function containersOf(
       hint: `Choose one of these services: ${services.join(', ')}.`,
     });
   }
-  const found = all.filter((one) => isWanted(wanted, one));
+  const found = all.filter((one) => isWanted(selector, one));
   if (found.length > 0) return found;
   throw new CoveyError('not-found', `${app} has no container ${container} on ${node}.`, {
     hint: `Choose one of these containers: ${all.map(({ name }) => name).join(', ')}.`,
@@ -48,23 +49,23 @@ export async function containersOf(
 }
 
 /**
- * The node whose containers of an app are meant: the one that is named, or its master where none is
- * (empty).
- * @throws CoveyError `refused` where it runs nothing of the app, or is not alive
+ * Returns the node whose containers a request targets: `requested`, or the app's master if that is
+ * empty.
+ * @throws CoveyError `refused` if the node runs no services of the app or is not alive
  */
-export function nodeMeant(existing: Existing, named: string, members: readonly Member[]): string {
+export function nodeMeant(existing: Existing, requested: string, members: readonly Member[]): string {
   const { name, record } = existing;
   const live = liveNames(members);
-  const node = named === '' ? record.master : named;
-  const all = [record.master, ...furtherNodes(record)];
+  const node = requested === '' ? record.master : requested;
+  const appNodes = [record.master, ...furtherNodes(record)];
   if (node === record.master) assertMasterAlive(existing, live);
-  else if (!all.includes(node)) {
+  else if (!appNodes.includes(node)) {
     throw new CoveyError('refused', `${name} runs no services on ${node}.`, {
-      hint: `Choose one of the app's nodes: ${all.join(', ')}.`,
+      hint: `Choose one of the app's nodes: ${appNodes.join(', ')}.`,
     });
   } else if (!live.includes(node)) {
     throw new CoveyError('refused', `${node}, which runs services of ${name}, is down or unreachable.`, {
-      hint: `Choose another of the app's nodes: ${all.join(', ')}. Run \`covey nodes\` to see which are alive.`,
+      hint: `Choose another of the app's nodes: ${appNodes.join(', ')}. Run \`covey nodes\` to see which are alive.`,
     });
   }
   return node;

@@ -10,7 +10,7 @@ import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import { containersOf, nodeMeant } from './app-containers.ts';
 
-/** Runs a command in a container of an app, on the app's master or the node that is named. */
+/** Runs a command in a container of an app, on the requested node or else on the app's master. */
 export function exec(deps: Pick<Deps, 'kv' | 'members' | 'peer' | 'logger'>): Handlers['Cluster']['Exec'] {
   return async function* (inputs, { signal, caller }) {
     const { start, first, rest } = await readStart(inputs);
@@ -21,11 +21,11 @@ export function exec(deps: Pick<Deps, 'kv' | 'members' | 'peer' | 'logger'>): Ha
       { app, service, container, argv, caller: caller.name, on },
       "Forwarding an exec request to the app's node",
     );
-    yield* deps.peer(on).ContainerExec(joined(first, rest), { signal });
+    yield* deps.peer(on).ContainerExec(prepend(first, rest), { signal });
   };
 }
 
-async function* joined(first: ExecInput, rest: AsyncIterable<ExecInput>): AsyncGenerator<ExecInput, void> {
+async function* prepend(first: ExecInput, rest: AsyncIterable<ExecInput>): AsyncGenerator<ExecInput, void> {
   yield first;
   yield* rest;
 }
@@ -41,14 +41,19 @@ export function containerExec(deps: ExecDeps): Handlers['Peer']['ContainerExec']
   const { node, engine, logger } = deps;
   return async function* (inputs, { signal, caller }) {
     const { start, rest } = await readStart(inputs);
-    const { id, name } = choose(await containersOf(deps, start, signal), start, node);
+    const { id, name } = chooseContainer(await containersOf(deps, start, signal), start, node);
     const { app, argv, size } = start;
     logger.info({ app, container: name, argv, from: caller.name }, 'Running a command in a container');
-    const ending = new AbortController();
-    const within = AbortSignal.any([signal, ending.signal]);
-    const session = await engine.openExec(id, { ...start, size: size ?? undefined, name, signal: within });
-    // It may wait for input when the command has ended; nobody waits for it.
-    feed(rest, session).catch((thrown: unknown) => ending.abort(asCoveyError(thrown)));
+    const inputFailure = new AbortController();
+    const sessionSignal = AbortSignal.any([signal, inputFailure.signal]);
+    const session = await engine.openExec(id, {
+      ...start,
+      size: size ?? undefined,
+      name,
+      signal: sessionSignal,
+    });
+    // This is not awaited, because it may still be waiting for input after the command has exited.
+    forwardInput(rest, session).catch((thrown: unknown) => inputFailure.abort(asCoveyError(thrown)));
     try {
       for await (const { stream, data } of session.output) yield { [stream]: data };
       yield { exitCode: await session.exitCode() };
@@ -58,22 +63,26 @@ export function containerExec(deps: ExecDeps): Handlers['Peer']['ContainerExec']
   };
 }
 
-/** Hands on what the caller sends, as fast as the command takes it. */
-async function feed(inputs: AsyncIterable<ExecInput__Output>, session: ExecSession): Promise<void> {
+/** Forwards the caller's input and terminal sizes, no faster than the command reads its input. */
+async function forwardInput(inputs: AsyncIterable<ExecInput__Output>, session: ExecSession): Promise<void> {
   for await (const { stdin, resize, start } of inputs) {
     if (start)
       throw new CoveyError(
         'invalid',
         'Only the first message of an exec request may contain the `start` field.',
       );
-    if (resize) await session.resize(readSize(resize));
+    if (resize) await session.resize(parseTerminalSize(resize));
     else if (stdin) await session.write(stdin);
   }
   session.endInput();
 }
 
-/** @throws CoveyError `invalid` where there are several services, `refused` where none runs */
-function choose(
+/**
+ * Returns the first running container.
+ * @throws CoveyError `invalid` if the app has several services and none was selected, or `refused`
+ * if no container is running
+ */
+function chooseContainer(
   found: readonly Container[],
   { app, service, container }: ExecStart,
   node: string,
@@ -96,8 +105,8 @@ function choose(
   );
 }
 
-// An argument may be anything but what no program can be given.
-const argument = z.string().regex(/^[^\0]*$/u, 'must not contain a NUL character');
+// An argument may contain any character but NUL, which cannot be passed to a program.
+const argumentSchema = z.string().regex(/^[^\0]*$/u, 'must not contain a NUL character');
 const size = z.object({
   rows: z.number().int().min(1).max(10_000),
   columns: z.number().int().min(1).max(10_000),
@@ -107,9 +116,9 @@ const startSchema = z.object({
   app: z.string().min(1),
   service: z.string(),
   container: z.string(),
-  argv: z.tuple([argument.min(1, 'must not be empty')], argument),
+  argv: z.tuple([argumentSchema.min(1, 'must not be empty')], argumentSchema),
   tty: z.boolean(),
-  environment: z.array(argument.regex(/^[A-Za-z_][A-Za-z0-9_]*=/, 'must have the form NAME=value')),
+  environment: z.array(argumentSchema.regex(/^[A-Za-z_][A-Za-z0-9_]*=/, 'must have the form NAME=value')),
   user: z.string().regex(/^[A-Za-z0-9._:-]*$/, 'must be a valid user name or ID'),
   size: size.nullish(),
   node: z.string(),
@@ -118,7 +127,8 @@ const startSchema = z.object({
 export type ExecStart = z.output<typeof startSchema>;
 
 /**
- * The first message, which says what to run, and the ones after it.
+ * Reads and validates the first message, which specifies the command. Returns it together with the
+ * remaining messages.
  * @throws CoveyError `invalid`
  */
 export async function readStart(
@@ -136,8 +146,8 @@ export async function readStart(
 }
 
 /** @throws CoveyError `invalid` */
-function readSize(given: unknown): { rows: number; columns: number } {
-  const { success, data } = size.safeParse(given);
+function parseTerminalSize(input: unknown): { rows: number; columns: number } {
+  const { success, data } = size.safeParse(input);
   if (success) return data;
   throw new CoveyError('invalid', 'Invalid terminal size: rows and columns must be between 1 and 10000.');
 }

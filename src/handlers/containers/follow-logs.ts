@@ -22,61 +22,69 @@ export interface FollowDeps {
 }
 
 /**
- * What the containers of an app on this node have written within bounds, and write from now on;
- * those that come meanwhile from their first line. Ends once nothing is written here any more and
- * another node is the app's master, or none is; where this one is named, once it runs no services
- * of the app.
+ * Yields the existing log lines of the app's containers on this node within `range`, and then all
+ * new lines. A container that appears later is followed from its first line.
+ *
+ * The stream closes when no container's log is open and either the app is gone or another node is
+ * its master. If the request names this node, the stream stays open as long as the node runs
+ * services of the app.
  */
 export async function* followLogs(
   { node, engine, kv }: FollowDeps,
-  wanted: Wanted & { node: string },
-  bounds: LogBounds,
+  selector: Wanted & { node: string },
+  range: LogBounds,
   signal: AbortSignal,
 ): AsyncGenerator<LogsEvent, void> {
-  const ending = new AbortController();
-  const within = AbortSignal.any([signal, ending.signal]);
+  const stop = new AbortController();
+  const followSignal = AbortSignal.any([signal, stop.signal]);
   const funnel = createFunnel<LogsEvent>();
   const tasks = new Map<string, Promise<void>>();
   const present = createWatched<ReadonlyMap<string, Container>>(new Map());
-  let isMeant = true;
-  let open = 0;
+  let isAppHere = true;
+  let openLogs = 0;
 
-  const endIfOver = () => {
-    if (!isMeant && open === 0) funnel.end();
+  const endIfFinished = () => {
+    if (!isAppHere && openLogs === 0) funnel.end();
   };
 
   async function followContainers(): Promise<void> {
-    let first: LogBounds | undefined = bounds;
+    let initialRange: LogBounds | undefined = range;
     const onError = (error: Error) => funnel.end(error);
     for await (const all of engine.watchContainers({
-      project: projectOf(wanted.app),
-      signal: within,
+      project: projectOf(selector.app),
+      signal: followSignal,
       onError,
     })) {
-      present.set(new Map(all.filter((one) => isWanted(wanted, one)).map((one) => [one.id, one])));
+      present.set(new Map(all.filter((one) => isWanted(selector, one)).map((one) => [one.id, one])));
       for (const id of present.get().keys()) {
         if (!tasks.has(id))
-          tasks.set(id, endingAll(followContainer(id, first ?? { tail: LONGEST_TAIL, since: undefined })));
+          tasks.set(
+            id,
+            failStreamOnError(followContainer(id, initialRange ?? { tail: LONGEST_TAIL, since: undefined })),
+          );
       }
-      first = undefined;
+      initialRange = undefined;
     }
   }
 
-  async function followContainer(id: string, from: LogBounds): Promise<void> {
-    let { tail, since }: { tail: number; since: number | string | undefined } = from;
+  async function followContainer(id: string, startRange: LogBounds): Promise<void> {
+    let { tail, since }: { tail: number; since: number | string | undefined } = startRange;
     for (;;) {
       const container = present.get().get(id);
-      if (container === undefined || within.aborted) break;
+      if (container === undefined || followSignal.aborted) break;
       const last = await followRun(container, tail, since);
       tail = LONGEST_TAIL;
       since = last ?? since;
       const started = container.startedAt.getTime();
-      await present.until((now) => now.get(id)?.startedAt.getTime() !== started || undefined, within);
+      await present.until((now) => now.get(id)?.startedAt.getTime() !== started || undefined, followSignal);
     }
     tasks.delete(id);
   }
 
-  /** Until the container stops; gives the time of its last line. No line comes twice. */
+  /**
+   * Follows a container until it stops, and returns the time of its last line. Skips the lines that
+   * the previous run has already yielded.
+   */
   async function followRun(
     container: Container,
     tail: number,
@@ -84,53 +92,59 @@ export async function* followLogs(
   ): Promise<string | undefined> {
     const { id, name } = container;
     let last: string | undefined;
-    open++;
+    openLogs++;
     try {
-      for await (const line of engine.logLines(id, { tail, since, follow: true, name, signal: within })) {
+      for await (const line of engine.logLines(id, {
+        tail,
+        since,
+        follow: true,
+        name,
+        signal: followSignal,
+      })) {
         if (typeof since === 'string' && line.time <= since) continue;
         last = line.time;
-        await funnel.put(eventOf(container, line), within);
+        await funnel.put(eventOf(container, line), followSignal);
       }
     } catch (thrown) {
-      // It was removed before it could be asked: there is nothing more of it.
+      // The container was removed before its log was opened, so it has no more lines.
       if (asCoveyError(thrown).code !== 'not-found') throw thrown;
     } finally {
-      open--;
-      endIfOver();
+      openLogs--;
+      endIfFinished();
     }
     return last;
   }
 
-  const isIn = (record: AppRecord): boolean =>
-    record.master === node || (wanted.node === node && servicesOn(node, record).length > 0);
+  const runsHere = (record: AppRecord): boolean =>
+    record.master === node || (selector.node === node && servicesOn(node, record).length > 0);
 
   async function followRecord(): Promise<void> {
-    const key = `${APP_PREFIX}${wanted.app}`;
-    for await (const { entries } of kv.watch(key, within)) {
+    const key = `${APP_PREFIX}${selector.app}`;
+    for await (const { entries } of kv.watch(key, followSignal)) {
       const entry = entries.find((each) => each.key === key);
-      const app = entry && readApp(wanted.app, entry.value, entry.modifyIndex);
-      // While a record cannot be read, nobody acts on it.
-      isMeant = app !== undefined && (!('record' in app) || isIn(app.record));
-      endIfOver();
+      const app = entry && readApp(selector.app, entry.value, entry.modifyIndex);
+      // An unreadable record changes nothing on any node, so the stream stays open.
+      isAppHere = app !== undefined && (!('record' in app) || runsHere(app.record));
+      endIfFinished();
     }
   }
 
-  const endingAll = (work: Promise<void>) =>
+  const failStreamOnError = (work: Promise<void>) =>
     work.catch((thrown: unknown) => funnel.end(asCoveyError(thrown)));
   const onAbort = () => funnel.end(asCoveyError(signal.reason));
   signal.addEventListener('abort', onAbort, { once: true });
   if (signal.aborted) onAbort();
-  const watches = [endingAll(followContainers()), endingAll(followRecord())];
+  const watches = [failStreamOnError(followContainers()), failStreamOnError(followRecord())];
   try {
     yield* funnel.items();
   } finally {
     signal.removeEventListener('abort', onAbort);
-    ending.abort();
+    stop.abort();
     await Promise.all([...watches, ...tasks.values()]);
   }
 }
 
-const USUAL_TAIL = 100;
+const DEFAULT_TAIL_LINES = 100;
 export const LONGEST_TAIL = 10_000;
 
 export interface LogBounds {
@@ -139,9 +153,12 @@ export interface LogBounds {
   since: number | undefined;
 }
 
-/** @throws CoveyError `invalid` */
+/**
+ * Returns the range of lines that a request selects, with the defaults applied.
+ * @throws CoveyError `invalid`
+ */
 export function readBounds({ tail, since }: LogsRequest__Output): LogBounds {
-  const lines = tail ?? (since === '' ? USUAL_TAIL : LONGEST_TAIL);
+  const lines = tail ?? (since === '' ? DEFAULT_TAIL_LINES : LONGEST_TAIL);
   if (lines < 0 || lines > LONGEST_TAIL) {
     throw new CoveyError('invalid', `\`--tail\` must be between 0 and ${LONGEST_TAIL}, but is ${lines}.`, {
       hint: 'For older lines, run `docker logs` on the node, or search the system that collects your logs.',

@@ -13,52 +13,52 @@ import { inOrder } from './merge.ts';
 const LOG_IDLE_TIMEOUT_MS = 60_000;
 
 /**
- * What the containers of an app have written, from its master, or the node that is named. Followed:
- * of the master also from the one that it moves to, of a node that is named as long as it runs any
- * of the app.
+ * Streams the logs of an app's containers from the requested node, or else from the master. With
+ * `follow`, the stream switches to the new master when the app moves. If a node was requested, the
+ * stream continues as long as that node runs services of the app.
  */
 export function logs(deps: Pick<Deps, 'kv' | 'members' | 'peer'>): Handlers['Cluster']['Logs'] {
   return async function* (request, { signal }) {
     readBounds(request);
-    let asked = request;
-    let before: string | undefined;
+    let nodeRequest = request;
+    let previousNode: string | undefined;
     for (;;) {
       const existing = findApp(await loadRecords(deps.kv, signal), request.app);
       const node = nodeMeant(existing, request.node, await deps.members());
-      if (node === before) {
+      if (node === previousNode) {
         throw new CoveyError('unavailable', `${node} stopped streaming the logs of ${request.app}.`, {
           hint: 'Run the command again. The app may have just moved.',
         });
       }
       yield* deps
         .peer(node)
-        .ContainerLogs(asked, { signal, idle: asked.follow ? 'never' : LOG_IDLE_TIMEOUT_MS });
+        .ContainerLogs(nodeRequest, { signal, idle: nodeRequest.follow ? 'never' : LOG_IDLE_TIMEOUT_MS });
       if (!request.follow) return;
-      before = node;
-      // All that the app has written there it has written since it moved.
-      asked = { ...request, tail: LONGEST_TAIL, since: '' };
+      previousNode = node;
+      // All lines on the new node were written after the move, so all of them are requested.
+      nodeRequest = { ...request, tail: LONGEST_TAIL, since: '' };
     }
   };
 }
 
-/** What the containers of an app on this node have written. */
+/** Streams the logs of an app's containers on this node. */
 export function containerLogs(deps: FollowDeps): Handlers['Peer']['ContainerLogs'] {
   return async function* (request, { signal }) {
-    const bounds = readBounds(request);
+    const range = readBounds(request);
     const found = await containersOf(deps, request, signal);
     if (request.follow) {
-      yield* followLogs(deps, request, bounds, signal);
+      yield* followLogs(deps, request, range, signal);
       return;
     }
     const sources = found.map((container) => {
-      const options = { ...bounds, follow: false, name: container.name, signal };
-      return labelled(container, deps.engine.logLines(container.id, options));
+      const options = { ...range, follow: false, name: container.name, signal };
+      return toLogsEvents(container, deps.engine.logLines(container.id, options));
     });
     yield* inOrder(sources, ({ time }) => time);
   };
 }
 
-async function* labelled(
+async function* toLogsEvents(
   container: Container,
   lines: AsyncIterable<LogLine>,
 ): AsyncGenerator<LogsEvent & { time: string }, void> {

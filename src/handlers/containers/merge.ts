@@ -1,6 +1,6 @@
 import { unlessAborted } from '../../lib/unless-aborted.ts';
 
-/** What several sources give, each in order, in the order of all; one item of each is held. */
+/** Merges sorted sources into one sorted sequence. Buffers only one item per source. */
 export async function* inOrder<T>(
   sources: readonly AsyncGenerator<T, void>[],
   keyOf: (item: T) => string,
@@ -23,18 +23,25 @@ export async function* inOrder<T>(
   }
 }
 
-/** From several that give to one that takes: who gives waits until it has been taken. */
+/**
+ * A channel from several producers to one consumer. A producer waits until its item is consumed.
+ */
 export interface Funnel<T> {
-  /** Resolves once the item is taken; rejects with the reason of `signal`. */
+  /**
+   * Resolves when the item has been consumed. Rejects with the reason of `signal` if that aborts.
+   */
   put(item: T, signal: AbortSignal): Promise<void>;
-  /** Ends what is taken, with the error where there is one; what waits comes before the end. */
+  /**
+   * Closes `items` after the queued items have been consumed. It then throws `error`, if one is
+   * set.
+   */
   end(error?: unknown): void;
   items(): AsyncGenerator<T, void>;
 }
 
 export function createFunnel<T>(): Funnel<T> {
   const waiting: { item: T; taken: () => void }[] = [];
-  let ended: { error: unknown } | undefined;
+  let closed: { error: unknown } | undefined;
   let wake = () => {};
   return {
     put: (item, signal) => {
@@ -44,7 +51,7 @@ export function createFunnel<T>(): Funnel<T> {
       return unlessAborted(promise, signal);
     },
     end: (error) => {
-      ended ??= { error };
+      closed ??= { error };
       wake();
     },
     async *items() {
@@ -53,8 +60,8 @@ export function createFunnel<T>(): Funnel<T> {
         if (next) {
           yield next.item;
           next.taken();
-        } else if (ended) {
-          if (ended.error !== undefined) throw ended.error;
+        } else if (closed) {
+          if (closed.error !== undefined) throw closed.error;
           return;
         } else {
           await new Promise<void>((resolve) => {

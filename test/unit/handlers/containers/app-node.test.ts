@@ -26,38 +26,38 @@ const members = (...failed: string[]) =>
 
 it.each([
   ['no node', '', 'n1'],
-  ['its master', 'n1', 'n1'],
-  ['a node that runs services of it', 'n3', 'n3'],
-])('who names %s means one that runs the app', (_, named, node) => {
-  expect(nodeMeant(existing, named, members())).toBe(node);
+  ['the master', 'n1', 'n1'],
+  ['an additional node', 'n3', 'n3'],
+])('a request for %s resolves to a node that runs the app', (_, requested, node) => {
+  expect(nodeMeant(existing, requested, members())).toBe(node);
 });
 
-it('whose master is away can still be reached on another node', () => {
+it('an additional node can be requested while the master is down', () => {
   expect(nodeMeant(existing, 'n2', members('n1'))).toBe('n2');
 });
 
 it.each([
   [
-    'its slave, which runs nothing',
+    'the slave, which runs no services',
     'n4',
     'shop runs no services on n4.',
     "Choose one of the app's nodes: n1, n2, n3.",
   ],
-  ['what is no node', 'x', 'shop runs no services on x.', "Choose one of the app's nodes: n1, n2, n3."],
+  ['an unknown node', 'x', 'shop runs no services on x.', "Choose one of the app's nodes: n1, n2, n3."],
   [
-    'a node that is away',
+    'a node that is down',
     'n2',
     'n2, which runs services of shop, is down or unreachable.',
     "Choose another of the app's nodes: n1, n2, n3. Run `covey nodes` to see which are alive.",
   ],
-])('refused is %s', (_, named, message, hint) => {
+])('rejects a request for %s', (_, requested, message, hint) => {
   const refused = expect.objectContaining({ code: 'refused', message, hint });
-  expect(() => nodeMeant(existing, named, members('n2'))).toThrow(refused);
+  expect(() => nodeMeant(existing, requested, members('n2'))).toThrow(refused);
 });
 
-it('refused is a master that is away, named or not', () => {
-  for (const named of ['', 'n1'])
-    expect(() => nodeMeant(existing, named, members('n1'))).toThrow(
+it('rejects a master that is down, whether or not the request names it', () => {
+  for (const requested of ['', 'n1'])
+    expect(() => nodeMeant(existing, requested, members('n1'))).toThrow(
       'n1, the master of shop, is down or unreachable.',
     );
 });

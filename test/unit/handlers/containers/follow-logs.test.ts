@@ -10,8 +10,10 @@ const app = 'shop_master.ddb14';
 const run = (id: string, start: number) =>
   ({ id, name: `shop-${id}`, service: id, startedAt: new Date(start) }) as Container;
 
-/** The node `n1`, on which each run of a container writes one line, which tells what was asked. */
-function node() {
+/**
+ * Simulates the node n1. Each run of a container logs one line with the requested tail and time.
+ */
+function fakeNode() {
   const containers = createFeed<Container[]>();
   const records = createFeed<{ entries: KvEntry[] }>();
   let runs = 0;
@@ -31,14 +33,14 @@ function node() {
     records.put({ entries: [{ key: `app/${app}`, value, modifyIndex: 1, createIndex: 1 }] });
   };
   const over = new AbortController();
-  const wanted = { app, service: '', container: '', node: '' };
-  const log = followLogs(deps, wanted, { tail: 5, since: undefined }, over.signal);
+  const selector = { app, service: '', container: '', node: '' };
+  const log = followLogs(deps, selector, { tail: 5, since: undefined }, over.signal);
   const next = async () => String((await log.next()).value?.line);
   return { containers, master, over, log, next };
 }
 
-it('a container is followed from run to run, and one that comes later from its first line', async () => {
-  const { containers, master, log, next } = node();
+it('follows a container across restarts and a new container from its first line, until the app moves', async () => {
+  const { containers, master, log, next } = fakeNode();
   master('n1');
   containers.put([run('web', 1)]);
   expect(await next()).toBe('web, 5 lines since undefined');
@@ -46,16 +48,16 @@ it('a container is followed from run to run, and one that comes later from its f
   containers.put([run('web', 1)]);
   containers.put([run('web', 2)]);
   expect(await restarted).toBe('web, 10000 lines since time 1');
-  const come = next();
+  const added = next();
   containers.put([run('web', 2), run('db', 3)]);
-  expect(await come).toBe('db, 10000 lines since undefined');
+  expect(await added).toBe('db, 10000 lines since undefined');
   const end = log.next();
   master('n2');
   expect(await end).toEqual({ value: undefined, done: true });
 });
 
-it('the signal ends it while a container is waited for', async () => {
-  const { containers, master, over, log, next } = node();
+it('rejects with the abort reason while it is waiting for a container to restart', async () => {
+  const { containers, master, over, log, next } = fakeNode();
   master('n1');
   containers.put([run('web', 1)]);
   await next();
