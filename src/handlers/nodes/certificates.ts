@@ -7,11 +7,11 @@ import type { Deps } from '../deps.ts';
 
 export interface CertificateDeps {
   storage: Pick<CaddyStorage, 'certificates' | 'root'>;
-  /** False without TLS: then whoever asks may be anybody, and whoever listens reads along. */
+  /** False without TLS, in which case the caller is not authenticated and traffic can be read. */
   encrypted: boolean;
 }
 
-/** Gives the certificates of some hosts to another node, with their keys, one in a message. */
+/** Sends the certificates and private keys of some hosts to another node, one per message. */
 export function certificates({ storage, encrypted }: CertificateDeps): Handlers['Peer']['Certificates'] {
   return async function* ({ hosts }) {
     assertEncrypted(encrypted);
@@ -31,7 +31,10 @@ export function internalRoot({ storage, encrypted }: CertificateDeps): Handlers[
   };
 }
 
-/** @throws CoveyError `refused` without TLS: no key leaves the node then */
+/**
+ * Prevents keys from leaving the node without TLS.
+ * @throws CoveyError `refused`
+ */
 export function assertEncrypted(encrypted: boolean): void {
   if (encrypted) return;
   throw new CoveyError('refused', 'Cannot send keys to another node, because the peers do not use TLS.', {
@@ -39,7 +42,10 @@ export function assertEncrypted(encrypted: boolean): void {
   });
 }
 
-/** The root of all nodes' internal certificates. It is no secret; its key is for peers alone. */
+/**
+ * Returns the root certificate of the internal CA that all nodes share. The certificate is public.
+ * Its key is available only to peers.
+ */
 export function rootCertificate({ kv }: Pick<Deps, 'kv'>): Handlers['Cluster']['RootCertificate'] {
   return async (_, { signal }) => {
     const entry = await kv.get(INTERNAL_ROOT_KEY, { signal });

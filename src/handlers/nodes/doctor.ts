@@ -6,53 +6,64 @@ import type { Deps } from '../deps.ts';
 
 type DoctorDeps = Pick<Deps, 'node' | 'members' | 'peer' | 'bounds'> & { examine: Examine };
 
-/** Each node examines itself. This one is not asked by the network, which may be what is wrong. */
+/**
+ * Collects the results of the checks that each node runs on itself. This node's checks are called
+ * directly, because the network may be what is broken.
+ */
 export function doctor(deps: DoctorDeps): Handlers['Cluster']['Doctor'] {
   return async ({ node, all }, { signal }) => {
     if (all && node !== '')
       throw new CoveyError('invalid', '`--all` cannot be combined with a node name.', {
         hint: 'Specify either `--all` or one node.',
       });
-    const { names, unknown } = all ? await everybody(deps) : { names: [node || deps.node], unknown: [] };
-    const found = await Promise.all(names.map((name) => examineNode(deps, name, signal)));
-    return { findings: [...found.flat(), ...unknown] };
+    const { names, listErrors } = all
+      ? await listNodesToCheck(deps)
+      : { names: [node || deps.node], listErrors: [] };
+    const found = await Promise.all(names.map((name) => checkNode(deps, name, signal)));
+    return { findings: [...found.flat(), ...listErrors] };
   };
 }
 
 export function doctorHere(deps: Pick<DoctorDeps, 'node' | 'examine'>): Handlers['Peer']['Doctor'] {
-  return async (_request, { signal }) => ({ findings: await here(deps, signal) });
+  return async (_request, { signal }) => ({ findings: await checkThisNode(deps, signal) });
 }
 
-/** Without Consul only this node is known; it is examined all the same. */
-async function everybody({ node, members }: DoctorDeps): Promise<{ names: string[]; unknown: Finding[] }> {
+/**
+ * Lists the members that have not left. If Consul is unreachable, returns only this node and a
+ * finding about the failure.
+ */
+async function listNodesToCheck({
+  node,
+  members,
+}: DoctorDeps): Promise<{ names: string[]; listErrors: Finding[] }> {
   try {
     const present = (await members()).filter(({ state }) => state !== 'left').map(({ name }) => name);
-    return { names: present, unknown: [] };
+    return { names: present, listErrors: [] };
   } catch (thrown) {
     const found = `Cannot list the other nodes: ${asCoveyError(thrown).message}`;
     const hint = 'Run `docker start covey-consul`, then check `docker logs --tail 20 covey-consul`.';
-    return { names: [node], unknown: [{ node, check: 'members', state: 'error', found, hint }] };
+    return { names: [node], listErrors: [{ node, check: 'members', state: 'error', found, hint }] };
   }
 }
 
-async function here(
+async function checkThisNode(
   { node, examine }: Pick<DoctorDeps, 'node' | 'examine'>,
   signal: AbortSignal,
 ): Promise<Finding[]> {
-  return (await examine(signal)).map((examined) => ({ node, ...examined }));
+  return (await examine(signal)).map((result) => ({ node, ...result }));
 }
 
-/** One that Consul calls failed is asked too: its peer may be well. */
-async function examineNode(deps: DoctorDeps, node: string, signal: AbortSignal): Promise<Finding[]> {
-  if (node === deps.node) return here(deps, signal);
+/** Also queries a node that Consul reports as failed, because its peer may still be healthy. */
+async function checkNode(deps: DoctorDeps, node: string, signal: AbortSignal): Promise<Finding[]> {
+  if (node === deps.node) return checkThisNode(deps, signal);
   try {
-    const bounded = AbortSignal.any([signal, AbortSignal.timeout(deps.bounds.examine)]);
-    return (await deps.peer(node).Doctor({}, { signal: bounded })).findings;
+    const timeoutSignal = AbortSignal.any([signal, AbortSignal.timeout(deps.bounds.examine)]);
+    return (await deps.peer(node).Doctor({}, { signal: timeoutSignal })).findings;
   } catch (thrown) {
     const error = asCoveyError(thrown);
     if (signal.aborted) throw asCoveyError(signal.reason);
     if (error.code === 'not-found') {
-      // That there is no such node, as whoever looked for its address says it.
+      // The address lookup found no such node. Its message is reused.
       throw new CoveyError('not-found', error.message, {
         cause: thrown,
         hint: 'Run `covey nodes` to list the nodes.',

@@ -7,10 +7,13 @@ import type { Deps } from '../deps.ts';
 
 type EventDeps = Pick<Deps, 'node' | 'logger' | 'events'>;
 
-const DEFAULT = 20;
-const MOST = 1_000;
+const DEFAULT_EVENT_LIMIT = 20;
+const MAX_EVENT_LIMIT = 1_000;
 
-/** Fires an event that peers can act on; followed, if asked for, until one has. */
+/**
+ * Fires a Consul event for the peers to handle. With `wait`, also streams the event's states until
+ * a peer has finished handling it.
+ */
 export function event({ node, logger, events }: EventDeps): Handlers['Cluster']['Event'] {
   return async function* ({ name, payload, wait }, { signal, caller }) {
     readEvent({ name, payload });
@@ -27,40 +30,42 @@ export function event({ node, logger, events }: EventDeps): Handlers['Cluster'][
     logger.info({ event: id, caller: caller.name }, `Fired a ${name} event`);
     const fired = { id, name, payload, apps: appsOfEvent({ name, payload }), node, since: Date.now() };
     yield { ...fired, state: 'fired' };
-    if (wait) yield* changesOf(id, events, signal);
+    if (wait) yield* watchEventStates(id, events, signal);
   };
 }
 
-/** Each state of an event, from when some peer has put it down until it is done or has failed. */
-async function* changesOf(
+/**
+ * Yields each state of an event, from when a peer first records it until it is done or has failed.
+ */
+async function* watchEventStates(
   id: string,
   { watch }: Pick<EventDeps['events'], 'watch'>,
   signal: AbortSignal,
 ): AsyncGenerator<FiredEvent> {
-  let told: string | undefined;
+  let lastState: string | undefined;
   for await (const records of watch(signal)) {
     const record = records.find((each) => each.id === id);
-    const now = record && `${record.state} ${record.node}`;
-    if (record === undefined || now === told) continue;
-    told = now;
-    yield toldOf(record);
+    const currentState = record && `${record.state} ${record.node}`;
+    if (record === undefined || currentState === lastState) continue;
+    lastState = currentState;
+    yield toFiredEvent(record);
     if (record.state === 'done' || record.state === 'failed') return;
   }
 }
 
 export function events({ events: { list, enabled } }: Pick<Deps, 'events'>): Handlers['Cluster']['Events'] {
   return async ({ limit }, { signal }) => {
-    if (limit < 0 || limit > MOST) {
+    if (limit < 0 || limit > MAX_EVENT_LIMIT) {
       throw new CoveyError('invalid', `Cannot list ${limit} events: the limit is out of range.`, {
-        hint: `Use a limit between 1 and ${MOST}.`,
+        hint: `Use a limit between 1 and ${MAX_EVENT_LIMIT}.`,
       });
     }
-    const all = (await list(signal)).map(toldOf).toSorted((a, b) => a.since - b.since);
-    return { events: all.slice(-(limit || DEFAULT)), enabled };
+    const all = (await list(signal)).map(toFiredEvent).toSorted((a, b) => a.since - b.since);
+    return { events: all.slice(-(limit || DEFAULT_EVENT_LIMIT)), enabled };
   };
 }
 
-function toldOf({
+function toFiredEvent({
   id,
   state,
   node,

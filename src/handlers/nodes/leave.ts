@@ -14,23 +14,24 @@ import {
   noNode,
 } from './membership.ts';
 
-const DRAIN = 'Run `covey drain NODE --replicas` to move its apps and replicas to other nodes.';
+const DRAIN_HINT = 'Run `covey drain NODE --replicas` to move its apps and replicas to other nodes.';
 
-/** Between two looks whether Consul has heard of it, in milliseconds. */
-const LOOK = 200;
+const LEFT_POLL_INTERVAL_MS = 200;
 
-/** A living node that has no part in anything goes for good. */
+/**
+ * Permanently removes a live node from the cluster. No app or operation may still need the node.
+ */
 export function leaveCluster(deps: Deps): Handlers['Cluster']['Leave'] {
   const { kv, logger } = deps;
   return async ({ node }, { signal, caller }) => {
     assertMayLeave(node, await deps.members());
     await assertNoMember(node, kv, signal);
-    await assertWithoutApps(node, { kv, hint: DRAIN, signal });
+    await assertWithoutApps(node, { kv, hint: DRAIN_HINT, signal });
     await assertIdle(node, kv, signal);
     logger.info({ node, by: caller.name }, 'The node is leaving the cluster');
-    // Its own Consul tells nothing more then.
+    // A node that removes itself cannot wait for confirmation, because its Consul agent stops.
     if (node === deps.node) await deps.membership.leave(signal);
-    else await haveLeave(deps, node, signal);
+    else await requestLeave(deps, node, signal);
     return { node };
   };
 }
@@ -38,13 +39,17 @@ export function leaveCluster(deps: Deps): Handlers['Cluster']['Leave'] {
 /** A node's Consul agent needs up to 30 s to leave. */
 const LEAVE_DEADLINE_MS = 60_000;
 
-/** The node may be off before its answer is here: what counts is what Consul says. */
-async function haveLeave(deps: Deps, node: string, signal: AbortSignal): Promise<void> {
+/**
+ * Makes another node leave. That node may shut down before it responds, so the call also succeeds
+ * if Consul reports that the node has left.
+ */
+async function requestLeave(deps: Deps, node: string, signal: AbortSignal): Promise<void> {
   try {
     await deps.peer(node).Leave({}, { signal, deadline: LEAVE_DEADLINE_MS });
-    await untilLeft(deps, node, signal);
+    await waitUntilLeft(deps, node, signal);
   } catch (thrown) {
-    if (asCoveyError(thrown).code !== 'unavailable' || !(await untilLeft(deps, node, signal))) throw thrown;
+    if (asCoveyError(thrown).code !== 'unavailable' || !(await waitUntilLeft(deps, node, signal)))
+      throw thrown;
   }
 }
 
@@ -58,29 +63,35 @@ export function leaveHere(deps: {
   };
 }
 
-/** Whether this node's Consul says so too, in time: what is asked next goes by it. */
-async function untilLeft(
+/**
+ * Waits until the local Consul agent reports that the node has left, because later calls rely on
+ * its member list. Returns false on timeout.
+ */
+async function waitUntilLeft(
   { members, bounds, logger }: Pick<Deps, 'members' | 'bounds' | 'logger'>,
   node: string,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const end = Date.now() + bounds.acknowledge;
+  const deadline = Date.now() + bounds.acknowledge;
   const state = async () => (await members()).find(({ name }) => name === node)?.state ?? 'left';
   while ((await state()) !== 'left') {
-    if (Date.now() > end) {
+    if (Date.now() > deadline) {
       logger.warn({ node }, 'The local Consul agent does not report yet that the node has left');
       return false;
     }
-    await sleepOrThrow(LOOK, signal);
+    await sleepOrThrow(LEFT_POLL_INTERVAL_MS, signal);
   }
   return true;
 }
 
-const TAKE_OVER =
+const FAILOVER_HINT =
   'If the node is the master of an app, fail over with `covey deploy … --from-replica`, or remove the app with `covey destroy --lost`. ' +
   'If it is the slave of an app, run `covey deploy` with another slave or without one.';
 
-/** Takes out a node that is lost for good, or one that has left off the list of each node. */
+/**
+ * Removes a permanently lost node from the cluster. A node that has already left is removed from
+ * every node's member list.
+ */
 export function removeNode(deps: Deps): Handlers['Cluster']['RemoveNode'] {
   const { kv, logger, membership } = deps;
   return async ({ node }, { signal, caller }) => {
@@ -90,16 +101,17 @@ export function removeNode(deps: Deps): Handlers['Cluster']['RemoveNode'] {
         hint: `Run \`covey drain ${node} --replicas\`, then \`covey leave ${node}\`. A node does not have to leave the cluster for a reboot.`,
       });
     }
-    await assertWithoutApps(node, { kv, hint: TAKE_OVER, signal });
+    await assertWithoutApps(node, { kv, hint: FAILOVER_HINT, signal });
     if (state === 'failed') {
       logger.info({ node, by: caller.name }, 'Removing the failed node from the cluster');
       await membership.remove(node, { forget: false, signal });
-      await untilLeft(deps, node, signal);
+      await waitUntilLeft(deps, node, signal);
       // If only Raft listed the node here, the other agents have not been notified.
       const isListed = (await deps.members()).some(({ name }) => name === node);
       if (!isListed) await forgetEverywhere(deps, node, signal);
     } else {
-      // Also where only others still list it: what was left undone the same command completes.
+      // This also runs if only other nodes still list the node, so that repeating the command
+      // completes an interrupted removal.
       if (!(await forgetEverywhere(deps, node, signal))) throw noNode(node);
       logger.info({ node, by: caller.name }, 'Removed the node from the member list');
     }
@@ -107,49 +119,49 @@ export function removeNode(deps: Deps): Handlers['Cluster']['RemoveNode'] {
   };
 }
 
-/** From one answer of a peer that still lists the node to the next question, in milliseconds. */
-const AGAIN = 200;
+/** The delay before a peer that may still list the node is queried again. */
+const FORGET_RETRY_DELAY_MS = 200;
 
 /**
- * Each live node's Consul takes a node that has left off its list, by its own peer: Consul sends it
- * to the others too, but passes over what another one says where the two lists were compared since,
- * and then keeps the node for days.
- * @returns whether any of them listed it
- * @throws CoveyError `timeout`: some may still list it
+ * Makes the peer of each live node remove a departed node from its own Consul agent's member list.
+ * Consul also broadcasts such a removal, but an agent ignores the broadcast if the two agents have
+ * synchronized their lists in the meantime, and then lists the node for days.
+ * @returns whether any of them listed the node
+ * @throws CoveyError `timeout` if some may still list it
  */
 async function forgetEverywhere(
   { peer, members, bounds }: Pick<Deps, 'peer' | 'members' | 'bounds'>,
   node: string,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const limit = AbortSignal.any([signal, AbortSignal.timeout(bounds.acknowledge)]);
+  const timeoutSignal = AbortSignal.any([signal, AbortSignal.timeout(bounds.acknowledge)]);
   let wasListed = false;
 
-  /** Why it may still list it; undefined where it does not. */
-  async function lacking(at: string): Promise<string | undefined> {
+  /** Returns undefined once `at` no longer lists the node, or on timeout the reason why it may. */
+  async function forgetOn(at: string): Promise<string | undefined> {
     let reason = 'The peer did not respond.';
-    while (!limit.aborted) {
+    while (!timeoutSignal.aborted) {
       try {
-        if (!(await peer(at).Forget({ node }, { signal: limit })).listed) return undefined;
+        if (!(await peer(at).Forget({ node }, { signal: timeoutSignal })).listed) return undefined;
         wasListed = true;
         reason = 'Consul still lists the node.';
       } catch (thrown) {
-        // An answer that was not waited for is no reason.
-        if (!limit.aborted) reason = asCoveyError(thrown).message;
+        // A call that the timeout has aborted does not replace the previous reason.
+        if (!timeoutSignal.aborted) reason = asCoveyError(thrown).message;
       }
-      await sleep(AGAIN, limit);
+      await sleep(FORGET_RETRY_DELAY_MS, timeoutSignal);
     }
     return reason;
   }
 
   const live = liveNames(await members());
-  const found = await Promise.all(live.map(async (at) => ({ at, reason: await lacking(at) })));
+  const results = await Promise.all(live.map(async (at) => ({ at, reason: await forgetOn(at) })));
   signal.throwIfAborted();
-  const left = found.filter(({ reason }) => reason !== undefined);
-  if (left.length === 0) return wasListed;
+  const failures = results.filter(({ reason }) => reason !== undefined);
+  if (failures.length === 0) return wasListed;
   const message = joinSentences([
-    `${node} may still be on the member list of ${left.map(({ at }) => at).join(', ')}.`,
-    ...left.map(({ at, reason }) => `${at}: ${reason}`),
+    `${node} may still be on the member list of ${failures.map(({ at }) => at).join(', ')}.`,
+    ...failures.map(({ at, reason }) => `${at}: ${reason}`),
   ]);
   throw new CoveyError('timeout', message, {
     hint: 'Run the command again when `covey nodes` shows that these peers are reachable. Otherwise, the entry expires after a day.',
@@ -164,12 +176,13 @@ export function forgetHere({
     const stateHere = async () => (await members()).find(({ name }) => name === node)?.state;
     const state = await stateHere();
     if (state === undefined) return { listed: false };
-    // That is seen to be dead soon, or has come back, which who asks gets to know.
+    // Consul will soon detect that the node is dead, or the node is back. The caller finds out
+    // which by querying again.
     if (state === 'alive') return { listed: true };
     try {
       await membership.remove(node, { forget: true, signal });
     } catch (thrown) {
-      // Another node may have been quicker: Consul knows no such node then.
+      // Another node may have removed the node first, in which case Consul rejects the name.
       if ((await stateHere()) !== undefined) throw thrown;
     }
     return { listed: true };

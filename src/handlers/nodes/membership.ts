@@ -6,16 +6,22 @@ import type { Member } from '../../consul/members.ts';
 import { readJournal, unfinished } from '../../engine/journal.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
-/** Who belongs to the cluster, changed for good. */
+/** Permanent changes to the cluster's membership. */
 export interface Membership {
-  /** This node's Consul leaves and stays stopped; then the others are told. Nothing cancels it. */
+  /**
+   * Makes this node's Consul agent leave and stay stopped, and then notifies the other nodes. It
+   * cannot be cancelled.
+   */
   leave(signal: AbortSignal): Promise<void>;
-  /** A node that is not alive is taken out: of the majority at once; `forget`: of the list too. */
+  /**
+   * Removes a node that is not alive from Consul's quorum immediately. With `forget`, also removes
+   * it from the member list.
+   */
   remove(node: string, options: { forget: boolean; signal: AbortSignal }): Promise<void>;
 }
 
 /** @throws CoveyError `not-found` */
-function memberNamed(node: string, members: readonly Member[]): Member {
+function findMember(node: string, members: readonly Member[]): Member {
   const member = members.find(({ name }) => name === node);
   if (member) return member;
   throw noNode(node);
@@ -24,9 +30,13 @@ function memberNamed(node: string, members: readonly Member[]): Member {
 export const noNode = (node: string): CoveyError =>
   new CoveyError('not-found', `There is no node ${node}.`, { hint: 'Run `covey nodes` to list the nodes.' });
 
-/** @throws CoveyError `not-found`; `refused` where it is not alive, or the others need it */
+/**
+ * Checks that a node can leave the cluster.
+ * @throws CoveyError `not-found`, or `refused` if the node is not alive, is the only live node, or
+ * is needed for Consul's majority
+ */
 export function assertMayLeave(node: string, members: readonly Member[]): void {
-  const { state, server } = memberNamed(node, members);
+  const { state, server } = findMember(node, members);
   if (state !== 'alive') {
     throw new CoveyError(
       'refused',
@@ -36,7 +46,7 @@ export function assertMayLeave(node: string, members: readonly Member[]): void {
       },
     );
   }
-  const others = members.filter(({ name, state: of }) => name !== node && of !== 'left');
+  const others = members.filter(({ name, state: otherState }) => name !== node && otherState !== 'left');
   const alive = liveNames(others);
   if (alive.length === 0) {
     throw new CoveyError('refused', `${node} cannot leave the cluster, because it is the only live node.`, {
@@ -44,18 +54,21 @@ export function assertMayLeave(node: string, members: readonly Member[]): void {
     });
   }
   const servers = others.filter((other) => other.server);
-  const living = liveNames(servers);
-  if (!server || living.length > servers.length / 2) return;
-  const lacking = servers.filter(({ state: of }) => of !== 'alive').map(({ name }) => name);
+  const liveServers = liveNames(servers);
+  if (!server || liveServers.length > servers.length / 2) return;
+  const failed = servers.filter(({ state: otherState }) => otherState !== 'alive').map(({ name }) => name);
   const hint = 'Bring the failed nodes back first, or remove them with `covey remove`.';
   throw new CoveyError(
     'refused',
-    `Consul would lose its majority without ${node}, because ${lacking.join(', ')} failed.`,
+    `Consul would lose its majority without ${node}, because ${failed.join(', ')} failed.`,
     { hint },
   );
 }
 
-/** @throws CoveyError `refused` where a record names the node, or might */
+/**
+ * Checks that the node is not the master or the slave of any app.
+ * @throws CoveyError `refused`, also if a record is unreadable and may therefore name the node
+ */
 export async function assertWithoutApps(
   node: string,
   { kv, hint, signal }: { kv: Kv; hint: string; signal: AbortSignal },
@@ -75,7 +88,10 @@ export async function assertWithoutApps(
   });
 }
 
-/** @throws CoveyError `refused` where a service that decides by majority would lose a member */
+/**
+ * Checks that the node runs no member of a quorum service.
+ * @throws CoveyError `refused`
+ */
 export async function assertNoMember(node: string, kv: Kv, signal: AbortSignal): Promise<void> {
   const { readable } = await loadRecords(kv, signal);
   const parts = readable.flatMap(({ name, record: { balanced } }) =>
@@ -87,7 +103,10 @@ export async function assertNoMember(node: string, kv: Kv, signal: AbortSignal):
   });
 }
 
-/** @throws CoveyError `refused` while an operation has something to do on the node */
+/**
+ * Checks that no unfinished operation has a step on the node.
+ * @throws CoveyError `refused`
+ */
 export async function assertIdle(node: string, kv: Kv, signal: AbortSignal): Promise<void> {
   for (const { key } of await kv.list(JOURNAL_PREFIX, { signal, consistent: true })) {
     const app = key.slice(JOURNAL_PREFIX.length);

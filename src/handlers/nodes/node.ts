@@ -30,11 +30,11 @@ export interface NodeDeps {
   examine: Examine;
   store: Pick<Store, 'snapshots' | 'volumePath' | 'snapshotPath'>;
   lookAt: typeof lookAt;
-  /** Where the folders of releases are. */
+  /** The directory that contains the release directories. */
   deployRoot: string;
   purger: Pick<Purger, 'plan'>;
   kv: Pick<Kv, 'get' | 'watch'>;
-  /** Takes what another node tells, and answers. */
+  /** Handles a gossip message from another node and returns the reply. */
   hear: (request: Request) => Reply;
   membership: Pick<Membership, 'leave'>;
   caddy: CertificateDeps;
@@ -60,7 +60,7 @@ export function hello({ node, version }: NodeDeps): Handlers['Peer']['Hello'] {
   return async () => ({ name: node, version, timeMs: Date.now(), architecture: NODE_ARCHITECTURE });
 }
 
-/** Takes a message of another node's gossip, and answers. Errors: `invalid`. */
+/** Handles a gossip message from another node. Errors: `invalid`. */
 export function gossip({ hear }: Pick<NodeDeps, 'hear'>): Handlers['Peer']['Gossip'] {
   return async (request) => ({ ...wireReply(hear(parseRequest(request))), timeMs: Date.now() });
 }

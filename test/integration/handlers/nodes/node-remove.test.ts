@@ -28,7 +28,7 @@ beforeAll(async () => {
   }
   for (const node of NAMES) {
     await until(async () => (await listAt(node)).length === 4, 30_000);
-    const served = await startServer(undefined, { Peer: { Forget: forgetHere(peer(node)) } });
+    const served = await startServer(undefined, { Peer: { Forget: forgetHere(removalDeps(node)) } });
     cleanup.add(() => served.stop(0));
     ports.set(node, served.port);
   }
@@ -39,13 +39,13 @@ afterAll(async () => {
   await Promise.all([...servers.values()].map((server) => server.stop()));
 });
 
-const at = (node: string) => servers.get(node) as TestConsul;
-const listAt = (node: string): Promise<Member[]> => createMembers(at(node).client).list();
+const consulOf = (node: string) => servers.get(node) as TestConsul;
+const listAt = (node: string): Promise<Member[]> => createMembers(consulOf(node).client).list();
 const stateAt = async (node: string) => (await listAt(node)).find(({ name }) => name === 'node4')?.state;
 
-/** What a node's peer has to remove another one with. */
-function peer(node: string) {
-  const members = createMembers(at(node).client);
+/** Returns the dependencies with which a node's peer removes another node. */
+function removalDeps(node: string) {
+  const members = createMembers(consulOf(node).client);
   return {
     members: () => members.list(),
     membership: { remove: members.expel } as Deps['membership'],
@@ -54,23 +54,24 @@ function peer(node: string) {
 
 const removeAt = (node: string) =>
   removeNode({
-    ...peer(node),
+    ...removalDeps(node),
     node,
-    kv: createKv(at(node).client),
+    kv: createKv(consulOf(node).client),
     logger: createLogger({ level: 'silent' }),
     peer: (other: string) =>
       createPeerClients({ channels, port: ports.get(other) ?? 0, address: async () => '127.0.0.1' })(other),
     bounds: { acknowledge: 15_000 },
   } as unknown as Deps)({ node: 'node4' }, call);
 
-it('one that has left goes off the list of all nodes, though they have compared their lists since', async () => {
-  await createMembers(at('node4').client).leave();
+it('removes a departed node from every member list, even if the agents have synchronized since it left', async () => {
+  await createMembers(consulOf('node4').client).leave();
   for (const node of ['node1', 'node2', 'node3'])
     await until(async () => (await stateAt(node)) === 'left', 30_000);
-  // Consul does so by itself every 30 s. What node1 says of node4 comes too late for these two
-  // then.
-  const { client } = at('node2');
-  for (let times = 0; times < 5; times++) await client.putJson(`/agent/join/${at('node3').lan}`, undefined);
+  // Synchronizes the member lists of node2 and node3, as Consul does every 30 s. Both then ignore
+  // node1's broadcast about node4.
+  const { client } = consulOf('node2');
+  for (let times = 0; times < 5; times++)
+    await client.putJson(`/agent/join/${consulOf('node3').lan}`, undefined);
   expect(await removeAt('node1')).toEqual({ node: 'node4' });
   expect(await Promise.all(['node1', 'node2', 'node3'].map(stateAt))).toEqual([
     undefined,

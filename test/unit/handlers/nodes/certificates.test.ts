@@ -9,44 +9,49 @@ import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
 
 const call: CallContext = { signal: new AbortController().signal, caller: { name: 'node2', role: 'peer' } };
-const given = { issuer: 'local', host: 'a.lab', certificate: 'c', key: 'k', metadata: 'm' };
+const siteCertificate = { issuer: 'local', host: 'a.lab', certificate: 'c', key: 'k', metadata: 'm' };
 const root = { certificate: 'c', key: 'k', fingerprint: 'AA:BB' };
 const storage = {
-  certificates: async (hosts: readonly string[]) => (hosts.includes('a.lab') ? [given] : []),
+  certificates: async (hosts: readonly string[]) => (hosts.includes('a.lab') ? [siteCertificate] : []),
   root: async () => root,
 };
-const all = (hosts: string[], encrypted = true) =>
+const fetchCertificates = (hosts: string[], encrypted = true) =>
   Array.fromAsync(certificates({ storage, encrypted })({ hosts }, call));
-const theRoot = (fingerprint: string, encrypted = true) =>
+const fetchRoot = (fingerprint: string, encrypted = true) =>
   internalRoot({ storage, encrypted })({ fingerprint }, call);
 
-it('a node gives the certificates that it has', async () => {
-  expect(await all(['a.lab', 'b.lab'])).toEqual([given]);
-  expect(await all(['b.lab'])).toEqual([]);
+it('a node sends only the requested certificates that it has', async () => {
+  expect(await fetchCertificates(['a.lab', 'b.lab'])).toEqual([siteCertificate]);
+  expect(await fetchCertificates(['b.lab'])).toEqual([]);
 });
 
-it('a node gives the root that is asked for, and no other', async () => {
-  expect(await theRoot('AA:BB')).toEqual({ certificate: 'c', key: 'k' });
-  await expect(theRoot('CC:DD')).rejects.toMatchObject({
+it('a node sends its root only if the fingerprint matches', async () => {
+  expect(await fetchRoot('AA:BB')).toEqual({ certificate: 'c', key: 'k' });
+  await expect(fetchRoot('CC:DD')).rejects.toMatchObject({
     code: 'not-found',
     message: 'This node has no root certificate with the fingerprint CC:DD.',
   });
 });
 
-it('without TLS no key is given', async () => {
+it('no key is sent without TLS', async () => {
   const refused = {
     code: 'refused',
     message: 'Cannot send keys to another node, because the peers do not use TLS.',
   };
-  await expect(all(['a.lab'], false)).rejects.toMatchObject(refused);
-  await expect(theRoot('AA:BB', false)).rejects.toMatchObject(refused);
+  await expect(fetchCertificates(['a.lab'], false)).rejects.toMatchObject(refused);
+  await expect(fetchRoot('AA:BB', false)).rejects.toMatchObject(refused);
 });
 
-it("tells the cluster's root once a node has said which it is", async () => {
+it("returns the cluster's root certificate once a node has published it", async () => {
   const certificate = 'PEM';
-  const agreed = { fingerprint: Array(32).fill('AB').join(':'), certificate, node: 'node1', since: 'then' };
+  const published = {
+    fingerprint: Array(32).fill('AB').join(':'),
+    certificate,
+    node: 'node1',
+    since: 'then',
+  };
   const kv = (value?: string) => ({ get: async () => value && { value } }) as unknown as Deps['kv'];
-  expect(await rootCertificate({ kv: kv(formatInternalRoot(agreed)) })({}, call)).toEqual(agreed);
+  expect(await rootCertificate({ kv: kv(formatInternalRoot(published)) })({}, call)).toEqual(published);
   await expect(rootCertificate({ kv: kv() })({}, call)).rejects.toMatchObject({
     code: 'not-found',
     message: "No node has published the root certificate of the cluster's internal CA yet.",
@@ -56,29 +61,33 @@ it("tells the cluster's root once a node has said which it is", async () => {
 const { signal } = call;
 const step = { id: 'certificates@node2', node: 'node2', action: { kind: 'certificates', node: 'node1' } };
 
-/** A coordinator whose node2 answers to the step as it is told. */
+/** Returns the coordinator's performer, which delegates the steps of node2 to `performer`. */
 function coordinator(performer: Partial<Performer>) {
   const deps = { faults: { reach: async () => undefined } } as unknown as Deps;
   return coordinate(deps, { app: 'shop', performer } as unknown as CoordinatedOperation).performer;
 }
 
-it('a node that does not know the step, being of an older version, holds nothing up', async () => {
-  const said: string[] = [];
-  const refuses = (code: 'invalid' | 'unavailable') => ({
+it('the certificates step is skipped on an older node that does not support it', async () => {
+  const reported: string[] = [];
+  const failingWith = (code: 'invalid' | 'unavailable') => ({
     run: async () => {
       throw new CoveyError(code, 'a step that this one does not know');
     },
   });
-  const options = { signal, report: (_: number, text: string) => void said.push(text), results: new Map() };
-  await coordinator(refuses('invalid')).run(step as unknown as Step, options);
-  expect(said).toEqual(['a step that this one does not know']);
-  const failing = coordinator(refuses('unavailable')).run(step as unknown as Step, options);
+  const options = {
+    signal,
+    report: (_: number, text: string) => void reported.push(text),
+    results: new Map(),
+  };
+  await coordinator(failingWith('invalid')).run(step as unknown as Step, options);
+  expect(reported).toEqual(['a step that this one does not know']);
+  const failing = coordinator(failingWith('unavailable')).run(step as unknown as Step, options);
   await expect(failing).rejects.toMatchObject({ code: 'unavailable' });
 });
 
-it('nobody is asked to undo it', async () => {
-  const asked: unknown[] = [];
-  const undo = async (...args: unknown[]) => void asked.push(args);
+it('undoing the certificates step calls no node', async () => {
+  const undoCalls: unknown[] = [];
+  const undo = async (...args: unknown[]) => void undoCalls.push(args);
   await coordinator({ undo }).undo(step as unknown as Step, undefined, { signal, report: () => undefined });
-  expect(asked).toEqual([]);
+  expect(undoCalls).toEqual([]);
 });

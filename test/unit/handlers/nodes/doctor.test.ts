@@ -6,9 +6,9 @@ import { CoveyError } from '../../../../src/lib/errors.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
 const call = { signal: new AbortController().signal, caller: { name: 'ops', role: 'operator' as const } };
-const fine: Examined = { check: 'store', state: 'ok', found: 'fine', hint: '' };
+const okResult: Examined = { check: 'store', state: 'ok', found: 'fine', hint: '' };
 
-/** n1 is asked; n2 answers, n3 is silent, n4 has left. Without `members` Consul does not answer. */
+/** Simulates a cluster in which n1 receives the call, n2 responds, n3 hangs and n4 has left. */
 function cluster(
   members: [string, string][] | undefined = [
     ['n1', 'alive'],
@@ -19,11 +19,11 @@ function cluster(
 ) {
   const deps = {
     node: 'n1',
-    examine: async () => [fine],
+    examine: async () => [okResult],
     members: async () => members.map(([name, state]) => ({ name, state, address: '', server: true })),
     peer: fakePeers({
       Doctor: async (node, _, { signal }) => {
-        if (node === 'n2') return { findings: [{ node, ...fine }] };
+        if (node === 'n2') return { findings: [{ node, ...okResult }] };
         if (node !== 'n3') throw new CoveyError('not-found', `No node is named ${node}.`);
         return await new Promise<never>((_, reject) =>
           signal.addEventListener('abort', () => reject(signal.reason)),
@@ -37,15 +37,19 @@ function cluster(
   };
 }
 
-it('examines this node, the one that is named, or all; who does not answer is a finding', async () => {
-  const ask = doctor(cluster());
-  expect(await ask({ node: '', all: false }, call)).toEqual({ findings: [{ node: 'n1', ...fine }] });
-  expect(await ask({ node: 'n1', all: false }, call)).toEqual({ findings: [{ node: 'n1', ...fine }] });
-  expect(await ask({ node: 'n2', all: false }, call)).toEqual({ findings: [{ node: 'n2', ...fine }] });
-  expect(await ask({ node: '', all: true }, call)).toMatchObject({
+it('checks this node, the requested node or all nodes, and reports an unreachable peer as a finding', async () => {
+  const handler = doctor(cluster());
+  expect(await handler({ node: '', all: false }, call)).toEqual({ findings: [{ node: 'n1', ...okResult }] });
+  expect(await handler({ node: 'n1', all: false }, call)).toEqual({
+    findings: [{ node: 'n1', ...okResult }],
+  });
+  expect(await handler({ node: 'n2', all: false }, call)).toEqual({
+    findings: [{ node: 'n2', ...okResult }],
+  });
+  expect(await handler({ node: '', all: true }, call)).toMatchObject({
     findings: [
-      { node: 'n1', ...fine },
-      { node: 'n2', ...fine },
+      { node: 'n1', ...okResult },
+      { node: 'n2', ...okResult },
       {
         node: 'n3',
         check: 'peer',
@@ -55,27 +59,27 @@ it('examines this node, the one that is named, or all; who does not answer is a 
       },
     ],
   });
-  await expect(ask({ node: 'n9', all: false }, call)).rejects.toMatchObject({ code: 'not-found' });
-  await expect(ask({ node: 'n2', all: true }, call)).rejects.toMatchObject({
+  await expect(handler({ node: 'n9', all: false }, call)).rejects.toMatchObject({ code: 'not-found' });
+  await expect(handler({ node: 'n2', all: true }, call)).rejects.toMatchObject({
     code: 'invalid',
     message: '`--all` cannot be combined with a node name.',
   });
 });
 
-it('examines this node without Consul too', async () => {
+it('checks this node even if Consul is unreachable', async () => {
   const deps = { ...cluster(), members: () => Promise.reject(new CoveyError('unavailable', 'no agent')) };
   expect(await doctor(deps)({ node: '', all: true }, call)).toMatchObject({
     findings: [
-      { node: 'n1', ...fine },
+      { node: 'n1', ...okResult },
       { node: 'n1', check: 'members', state: 'error' },
     ],
   });
   expect(await doctorHere(deps)({ node: '', all: false }, call)).toEqual({
-    findings: [{ node: 'n1', ...fine }],
+    findings: [{ node: 'n1', ...okResult }],
   });
 });
 
-it('is cancelled with its caller', async () => {
+it('is cancelled when the caller cancels', async () => {
   const controller = new AbortController();
   const running = doctor({ ...cluster(), bounds: { examine: 60_000 } as Deps['bounds'] })(
     { node: 'n3', all: false },

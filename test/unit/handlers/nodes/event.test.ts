@@ -9,7 +9,7 @@ import { createFeed } from '../../../support/feed.ts';
 const payload = '{"repo": "https://h/foo", "branch": "m"}';
 const request = { name: 'destroy', payload, wait: true };
 
-/** A peer over what the cluster knows of events. */
+/** Simulates a peer. `known` has the event records that are stored in Consul. */
 function setUp({ enabled = true, known = [] as ClaimRecord[] } = {}) {
   const controller = new AbortController();
   onTestFinished(() => controller.abort());
@@ -34,22 +34,22 @@ function setUp({ enabled = true, known = [] as ClaimRecord[] } = {}) {
     fired,
     log,
     put: records.put,
-    fire: (more: object = {}) => event(deps)({ ...request, ...more }, call)[Symbol.asyncIterator](),
+    fire: (overrides: object = {}) => event(deps)({ ...request, ...overrides }, call)[Symbol.asyncIterator](),
     list: (limit = 0) => events(deps)({ limit }, call),
   };
 }
 
-const record = (more: Partial<ClaimRecord> = {}): ClaimRecord => ({
+const record = (overrides: Partial<ClaimRecord> = {}): ClaimRecord => ({
   id: 'e-1',
   state: 'queued',
   node: 'n2',
   since: '2026-01-01T00:00:00.000Z',
   event: { id: 'e-1', name: 'destroy', payload, ltime: 1 },
-  ...more,
+  ...overrides,
 });
 
 describe('an event', () => {
-  it('is fired as it is, and who fired it is in the log', async () => {
+  it('is fired unchanged, and the caller is logged', async () => {
     const { fire, fired, log } = setUp();
     const changes = fire({ wait: false });
     expect((await changes.next()).value).toMatchObject({
@@ -65,7 +65,7 @@ describe('an event', () => {
     expect(log).toMatchObject([{ event: 'e-1', caller: 'alice' }]);
   });
 
-  it('is followed until it is done or has failed, each state once', async () => {
+  it('is followed until it has finished, and each state is yielded once', async () => {
     const { fire, put } = setUp();
     const changes = fire();
     const next = async () => (await changes.next()).value as FiredEvent;
@@ -83,7 +83,7 @@ describe('an event', () => {
     expect(await changes.next()).toEqual({ done: true, value: undefined });
   });
 
-  it('that is not right, or that nobody here acts on, is not fired', async () => {
+  it('is not fired if it is invalid or if events are disabled on this node', async () => {
     const { fire, fired } = setUp({ enabled: false });
     await expect(fire({ name: 'explode' }).next()).rejects.toMatchObject({
       code: 'invalid',
@@ -97,7 +97,7 @@ describe('an event', () => {
   });
 });
 
-describe('a list of events', () => {
+describe('the list of events', () => {
   const at = (minute: number) => `2026-01-01T00:0${minute}:00.000Z`;
   const known = [
     record({ id: 'b', since: at(2), state: 'done' }),
@@ -105,7 +105,7 @@ describe('a list of events', () => {
     record({ id: 'a', since: at(1) }),
   ];
 
-  it('has the newest last, also those that nobody has put down', async () => {
+  it('is sorted oldest first, is limited to the newest, and includes records without a payload', async () => {
     const reply = await setUp({ known }).list();
     expect(reply).toMatchObject({
       enabled: true,
@@ -119,7 +119,7 @@ describe('a list of events', () => {
     expect(two).toMatchObject({ enabled: false, events: [{ id: 'b' }, { id: 'c' }] });
   });
 
-  it('has no more than a thousand', async () => {
+  it('rejects a limit above 1000', async () => {
     await expect(setUp().list(1_001)).rejects.toMatchObject({
       code: 'invalid',
       message: 'Cannot list 1001 events: the limit is out of range.',

@@ -13,11 +13,11 @@ const call: CallContext = {
   signal: new AbortController().signal,
   caller: { name: 'alice', role: 'operator' },
 };
-const deciding = { nodes: ['node1', 'node2', 'node4'], services: ['db'], hosts: [], quorum: ['db'] };
+const withQuorum = { nodes: ['node1', 'node2', 'node4'], services: ['db'], hosts: [], quorum: ['db'] };
 const record = (master: string, slave: string | null = null) =>
   JSON.stringify({ repo_url: 'https://git.example.com/x', branch: 'main', master, slave });
 
-/** What is left of an operation that has a step on node4. */
+/** Returns the journal of an unfinished operation that has a step on node4. */
 function journal(committed: boolean, afterCommit: boolean): string {
   const action = { kind: 'stop', folder: '/deploy/a', project: 'a', images: {}, running: true } as const;
   const step = { id: 'stop@node4', node: 'node4', title: 'stop', afterCommit, action };
@@ -30,8 +30,7 @@ type States = Record<string, Member['state'] | 'client'>;
 const alive: States = { node1: 'alive', node2: 'alive', node3: 'alive', node4: 'alive' };
 
 /**
- * node1 of a cluster with these nodes and keys in Consul. What was done to node4, in order, is in
- * `did`.
+ * Simulates node1 in a cluster with these nodes and Consul keys. `did` logs the membership changes.
  */
 function cluster(states: States = alive, keys: Record<string, string> = {}) {
   const now = { ...states };
@@ -85,11 +84,11 @@ function cluster(states: States = alive, keys: Record<string, string> = {}) {
   return { deps: deps as unknown as Deps, did, warn };
 }
 
-describe('a node that is alive', () => {
+describe('a live node', () => {
   const leave = (world: ReturnType<typeof cluster>, node = 'node4') =>
     leaveCluster(world.deps)({ node }, call);
 
-  it('has left where its answer is cut off by that, and has not where Consul does not say so', async () => {
+  it('whose response is lost has left only if Consul reports that it has', async () => {
     const world = cluster();
     const { peer } = world.deps;
     const cutOff = new CoveyError('unavailable', 'Connection dropped');
@@ -109,7 +108,7 @@ describe('a node that is alive', () => {
     await expect(leave(other)).rejects.toBe(cutOff);
   });
 
-  it('leaves where nothing needs it', async () => {
+  it('leaves if no app or operation needs it', async () => {
     const world = cluster(alive, {
       'app/a': record('node1', 'node2'),
       'covey/journal/a': journal(true, false),
@@ -118,16 +117,16 @@ describe('a node that is alive', () => {
     expect(world.did).toEqual(['leave node4']);
   });
 
-  it('may be the one that is asked', async () => {
+  it('can leave through its own peer', async () => {
     const world = cluster();
     expect(await leave(world, 'node1')).toEqual({ node: 'node1' });
     expect(world.did).toEqual(['leave by itself']);
   });
 
   it.each<[string, States, Record<string, string>, object]>([
-    ['that is none', { node1: 'alive' }, {}, { code: 'not-found', message: 'There is no node node4.' }],
+    ['does not exist', { node1: 'alive' }, {}, { code: 'not-found', message: 'There is no node node4.' }],
     [
-      'that is lost',
+      'has failed',
       { ...alive, node4: 'failed' },
       {},
       {
@@ -137,19 +136,19 @@ describe('a node that is alive', () => {
       },
     ],
     [
-      'that is all there is',
+      'is the only live node',
       { node4: 'alive', node3: 'failed', node2: 'left' },
       {},
       { code: 'refused', message: 'node4 cannot leave the cluster, because it is the only live node.' },
     ],
     [
-      'without which the others have no majority',
+      "is needed for Consul's majority",
       { node1: 'alive', node2: 'failed', node4: 'alive' },
       {},
       { code: 'refused', message: 'Consul would lose its majority without node4, because node2 failed.' },
     ],
     [
-      'with apps',
+      'is the master or the slave of apps',
       alive,
       { 'app/a': record('node4'), 'app/b': record('node4', 'node1'), 'app/c': record('node1', 'node4') },
       {
@@ -159,9 +158,9 @@ describe('a node that is alive', () => {
       },
     ],
     [
-      'that has a member of a service which decides by majority',
+      'runs a member of a quorum service',
       alive,
-      { 'app/a': JSON.stringify({ ...JSON.parse(record('node1')), balanced: deciding }) },
+      { 'app/a': JSON.stringify({ ...JSON.parse(record('node1')), balanced: withQuorum }) },
       {
         code: 'refused',
         message: 'node4 still runs a quorum member of db of a.',
@@ -169,40 +168,43 @@ describe('a node that is alive', () => {
       },
     ],
     [
-      'that an app may be on',
+      'may be named in an unreadable record',
       alive,
       { 'app/a': record('node1'), 'app/b': 'no JSON' },
       { code: 'refused', message: 'Cannot read the record of b, which may still use node4.' },
     ],
     [
-      'that an operation needs',
+      'has a step in an uncommitted operation',
       alive,
       { 'covey/journal/a': journal(false, false) },
       { code: 'refused', message: 'An unfinished deploy of a still needs node4.' },
     ],
     [
-      'that an operation still has to clear',
+      'has an unfinished step after the commit of an operation',
       alive,
       { 'covey/journal/a': journal(true, true) },
       { code: 'refused', message: 'An unfinished deploy of a still needs node4.' },
     ],
-  ])('does not leave: one %s', async (_, states, keys, error) => {
+  ])('may not leave if it %s', async (_, states, keys, error) => {
     const world = cluster(states, keys);
     await expect(leave(world)).rejects.toMatchObject(error);
     expect(world.did).toEqual([]);
   });
 
   it.each<[string, States]>([
-    ['where one of the others failed, and most are alive', { ...alive, node3: 'failed' }],
-    ['where those that are away have left', { node1: 'alive', node2: 'left', node3: 'left', node4: 'alive' }],
-    ['where it is no server', { node1: 'alive', node2: 'failed', node4: 'client' }],
+    ['if another node has failed but a majority remains', { ...alive, node3: 'failed' }],
+    [
+      'if the other missing nodes have left',
+      { node1: 'alive', node2: 'left', node3: 'left', node4: 'alive' },
+    ],
+    ['if it is not a Consul server', { node1: 'alive', node2: 'failed', node4: 'client' }],
   ])('leaves %s', async (_, states) => {
     const world = cluster(states);
     await leave(world);
     expect(world.did).toEqual(['leave node4']);
   });
 
-  it('is told to have left also where Consul here is slow to say so', async () => {
+  it('is reported as having left, with a logged warning, if the local Consul agent lags behind', async () => {
     const world = cluster();
     world.deps.peer = fakePeers({ Leave: async () => ({}) }, world.deps.peer);
     expect(await leave(world)).toEqual({ node: 'node4' });
@@ -211,32 +213,32 @@ describe('a node that is alive', () => {
     );
   });
 
-  it('does it when it is asked by another node', async () => {
+  it('leaves when another peer requests it', async () => {
     const left = vi.fn();
-    const here = leaveHere({ node: 'node4', membership: { leave: async () => void left() } });
-    expect(await here({}, call)).toEqual({ node: 'node4' });
+    const handler = leaveHere({ node: 'node4', membership: { leave: async () => void left() } });
+    expect(await handler({}, call)).toEqual({ node: 'node4' });
     expect(left).toHaveBeenCalledOnce();
   });
 });
 
-describe('a node that is lost', () => {
+describe('removing a lost node', () => {
   const remove = (world: ReturnType<typeof cluster>) => removeNode(world.deps)({ node: 'node4' }, call);
 
   it.each<[string, Member['state'], string]>([
-    ['is removed', 'failed', 'remove node4'],
-    ['goes off the list where it has left', 'left', 'node1 forgets node4'],
-  ])('%s', async (_, state, done) => {
-    // What is left of an operation there is given up by that.
+    ['removes a failed node from the cluster', 'failed', 'remove node4'],
+    ['removes a node that has left from the member list', 'left', 'node1 forgets node4'],
+  ])('%s', async (_, state, expected) => {
+    // An unfinished operation does not block the removal, which abandons its steps on the node.
     const keys = { 'app/a': record('node1'), 'covey/journal/a': journal(false, false) };
     const world = cluster({ ...alive, node4: state }, keys);
     expect(await remove(world)).toEqual({ node: 'node4' });
-    expect(world.did).toEqual([done]);
+    expect(world.did).toEqual([expected]);
   });
 
   it.each<[string, States, Record<string, string>, object]>([
-    ['that is none', { node1: 'alive' }, {}, { code: 'not-found', message: 'There is no node node4.' }],
+    ['does not exist', { node1: 'alive' }, {}, { code: 'not-found', message: 'There is no node node4.' }],
     [
-      'that is alive',
+      'is alive',
       alive,
       {},
       {
@@ -246,7 +248,7 @@ describe('a node that is lost', () => {
       },
     ],
     [
-      'that the master of an app is',
+      'is the master of an app',
       { ...alive, node4: 'failed' },
       { 'app/a': record('node4', 'node1') },
       {
@@ -256,18 +258,18 @@ describe('a node that is lost', () => {
       },
     ],
     [
-      'that the slave of an app is, though it has left',
+      'has left but is still the slave of an app',
       { ...alive, node4: 'left' },
       { 'app/a': record('node1', 'node4') },
       { code: 'refused', message: 'node4 is still the slave of a.' },
     ],
-  ])('stays: one %s', async (_, states, keys, error) => {
+  ])('is rejected if the node %s', async (_, states, keys, error) => {
     const world = cluster(states, keys);
     await expect(remove(world)).rejects.toMatchObject(error);
     expect(world.did).toEqual([]);
   });
 });
 
-it('the records of these tests are records', () => {
+it('the record fixture of these tests is a valid record', () => {
   expect(parseRecord('a', record('node4', 'node1'))).toMatchObject({ master: 'node4', slave: 'node1' });
 });

@@ -16,66 +16,69 @@ const member = (name: string, state: Member['state'] = 'alive'): Member => ({
   server: true,
 });
 
-/** What a peer answers that is asked to forget node4, one after the other; the last goes on. */
-type Answers = (boolean | Error)[];
+/** A peer's successive responses to Forget for node4. The last one repeats. */
+type Responses = (boolean | Error)[];
 
 /**
- * node1 is asked to remove node4; node5 has failed. `asked` is who was asked to forget it, how
- * often.
+ * Simulates node1 removing node4, while node5 has failed. `calls` counts the Forget calls per node.
  */
-function cluster(answers: Record<string, Answers>, here: Member['state'] | undefined = 'left') {
-  const asked: Record<string, number> = {};
-  const live = Object.keys(answers).map((name) => member(name));
+function cluster(responses: Record<string, Responses>, localState: Member['state'] | undefined = 'left') {
+  const calls: Record<string, number> = {};
+  const live = Object.keys(responses).map((name) => member(name));
   const deps = {
     node: 'node1',
     logger: createLogger({ level: 'silent' }),
-    members: async () => [...live, member('node5', 'failed'), ...(here ? [member('node4', here)] : [])],
+    members: async () => [
+      ...live,
+      member('node5', 'failed'),
+      ...(localState ? [member('node4', localState)] : []),
+    ],
     kv: { list: async () => [] },
     peer: fakePeers({
       Forget: async (at, { node }, { signal }) => {
         expect(node).toBe('node4');
         signal.throwIfAborted();
-        const count = asked[at] ?? 0;
-        asked[at] = count + 1;
-        const answer = answers[at]?.[Math.min(count, answers[at].length - 1)];
-        if (answer instanceof Error) throw answer;
-        return { listed: answer };
+        const count = calls[at] ?? 0;
+        calls[at] = count + 1;
+        const response = responses[at]?.[Math.min(count, responses[at].length - 1)];
+        if (response instanceof Error) throw response;
+        return { listed: response };
       },
     }),
     bounds: { acknowledge: 1_000 },
   };
   const world = deps as unknown as Deps;
   const remove = (context = call) => removeNode(world)({ node: 'node4' }, context);
-  return { asked, remove, world };
+  return { calls, remove, world };
 }
 
-describe('a node that has left goes off the list', () => {
-  it('of each live node, which is asked until it does not list it any more', async () => {
-    const { asked, remove } = cluster({
+describe('removing a node that has left', () => {
+  it('calls each live node until it no longer lists the node', async () => {
+    const { calls, remove } = cluster({
       node1: [true, false],
       node2: [true, true, true, false],
       node3: [false],
     });
     expect(await remove()).toEqual({ node: 'node4' });
-    expect(asked).toEqual({ node1: 2, node2: 4, node3: 1 });
+    expect(calls).toEqual({ node1: 2, node2: 4, node3: 1 });
   });
 
-  it('also of one whose peer was away for a moment, and where only others still list it', async () => {
-    const away = new CoveyError('unavailable', 'node3 does not answer');
-    const answers = { node1: [false], node2: [false], node3: [away, true, false] };
-    expect(await cluster(answers, undefined).remove()).toEqual({ node: 'node4' });
+  it('retries a peer that is briefly unreachable, even if it is the only one that lists the node', async () => {
+    const unreachable = new CoveyError('unavailable', 'node3 does not answer');
+    const responses = { node1: [false], node2: [false], node3: [unreachable, true, false] };
+    expect(await cluster(responses, undefined).remove()).toEqual({ node: 'node4' });
   });
 
-  it('and is no node where nobody lists it', async () => {
+  it('fails with not-found if no node lists it', async () => {
     await expect(cluster({ node1: [false], node2: [false] }, undefined).remove()).rejects.toMatchObject({
       code: 'not-found',
       message: 'There is no node node4.',
     });
   });
 
-  it('or it is said of whom not, and what to do', async () => {
-    const away = new CoveyError('unavailable', 'no route');
-    const { world, remove } = cluster({ node1: [false], node2: [true], node3: [away] });
+  it('times out with the nodes that may still list it and a hint', async () => {
+    const unreachable = new CoveyError('unavailable', 'no route');
+    const { world, remove } = cluster({ node1: [false], node2: [true], node3: [unreachable] });
     world.bounds.acknowledge = 10;
     await expect(remove()).rejects.toMatchObject({
       code: 'timeout',
@@ -85,19 +88,22 @@ describe('a node that has left goes off the list', () => {
     });
   });
 
-  it('unless the caller gives up', async () => {
-    const leaving = new AbortController();
+  it('stops when the caller cancels', async () => {
+    const controller = new AbortController();
     const { world, remove } = cluster({ node1: [true] });
     world.bounds.acknowledge = 60_000;
-    const removing = remove({ signal: leaving.signal, caller });
-    leaving.abort(new CoveyError('cancelled', 'Ctrl-C'));
+    const removing = remove({ signal: controller.signal, caller });
+    controller.abort(new CoveyError('cancelled', 'Ctrl-C'));
     await expect(removing).rejects.toMatchObject({ message: 'Ctrl-C' });
   });
 });
 
-describe('a peer that is asked to forget a node', () => {
-  /** What its Consul lists of node4, and what becomes of that when it is told to take it off. */
-  function peer(state: Member['state'] | undefined, expelled: () => Member['state'] | undefined) {
+describe('the Forget call', () => {
+  /**
+   * Simulates a peer whose Consul agent lists node4 in `state`. `onRemove` runs when the node is
+   * removed, and returns its next state.
+   */
+  function peer(state: Member['state'] | undefined, onRemove: () => Member['state'] | undefined) {
     let now = state;
     let count = 0;
     const forget = forgetHere({
@@ -107,29 +113,29 @@ describe('a peer that is asked to forget a node', () => {
           expect([node, off]).toEqual(['node4', true]);
           count += 1;
           now = undefined;
-          now = expelled();
+          now = onRemove();
         },
       },
     });
-    return { ask: () => forget({ node: 'node4' }, call), told: () => count };
+    return { forgetNode: () => forget({ node: 'node4' }, call), removals: () => count };
   }
 
   it.each<[string, Member['state'] | undefined, boolean, number]>([
-    ['that has left has its Consul do so', 'left', true, 1],
-    ['that has failed there has its Consul do so', 'failed', true, 1],
-    ['that it does not list has nothing to do', undefined, false, 0],
-    ['that is alive there waits until it is seen to be dead', 'alive', true, 0],
-  ])('%s', async (_, state, listed, told) => {
+    ['removes a node that has left from the local Consul agent', 'left', true, 1],
+    ['removes a failed node from the local Consul agent', 'failed', true, 1],
+    ['does nothing for a node that is not listed', undefined, false, 0],
+    ['reports a live node as listed and does not remove it', 'alive', true, 0],
+  ])('%s', async (_, state, listed, removals) => {
     const world = peer(state, () => undefined);
-    expect(await world.ask()).toEqual({ listed });
-    expect(world.told()).toBe(told);
+    expect(await world.forgetNode()).toEqual({ listed });
+    expect(world.removals()).toBe(removals);
   });
 
-  it('is content where another one was quicker, and says why Consul does not', async () => {
+  it("ignores Consul's error if the node is already gone, and otherwise rethrows it", async () => {
     const refuse = () => {
       throw new CoveyError('denied', 'No node found');
     };
-    expect(await peer('left', refuse).ask()).toEqual({ listed: true });
+    expect(await peer('left', refuse).forgetNode()).toEqual({ listed: true });
     let state: Member['state'] | undefined = 'left';
     const forget = forgetHere({
       members: async () => (state === undefined ? [] : [member('node4', state)]),
