@@ -3,8 +3,8 @@ import type { Release } from '../../app/release.ts';
 import type { Vault } from '../../secrets/vault.ts';
 
 /**
- * Of a release that is started beside what runs: services that would run on count as changed where
- * a secret of theirs was set since the last deploy, else they would not get it.
+ * Adjusts a start-first release. A service that would keep running is marked as changed if one of
+ * its secrets was set since the last deploy, because it would otherwise not receive the new value.
  */
 export async function withChangedSecrets(
   vault: Pick<Vault, 'list'>,
@@ -13,12 +13,15 @@ export async function withChangedSecrets(
   signal: AbortSignal,
 ): Promise<Release> {
   const { swap, host, variables = [] } = release;
-  const asked = [...(host?.external ?? []).filter(({ kind }) => kind === 'secret'), ...variables];
-  if (!swap || swap.kept.length === 0 || asked.length === 0 || old === undefined) return release;
-  const kept = await vault.list({ app, owner: old.owner }, signal);
-  const since = parseDeployDate(old.deploy_date) ?? 0;
-  const isNew = ({ name }: { name: string }) => (kept.get(name)?.changed ?? 0) >= since;
-  const renewed = asked.filter(isNew).flatMap(({ services }) => services);
-  const changed = new Set([...swap.changed, ...swap.kept.filter((service) => renewed.includes(service))]);
+  const requested = [...(host?.external ?? []).filter(({ kind }) => kind === 'secret'), ...variables];
+  if (!swap || swap.kept.length === 0 || requested.length === 0 || old === undefined) return release;
+  const stored = await vault.list({ app, owner: old.owner }, signal);
+  const lastDeployAt = parseDeployDate(old.deploy_date) ?? 0;
+  const isNew = ({ name }: { name: string }) => (stored.get(name)?.changed ?? 0) >= lastDeployAt;
+  const affectedServices = requested.filter(isNew).flatMap(({ services }) => services);
+  const changed = new Set([
+    ...swap.changed,
+    ...swap.kept.filter((service) => affectedServices.includes(service)),
+  ]);
   return { ...release, swap: { ...swap, changed: [...changed] } };
 }

@@ -4,14 +4,17 @@ import type { SecretKey } from '../../secrets/cipher.ts';
 import { assertEncrypted } from '../nodes/certificates.ts';
 
 export interface SecretKeyDeps {
-  /** False without TLS: then whoever asks may be anybody, and whoever listens reads along. */
+  /** False without TLS, in which case the caller is not authenticated and traffic can be read. */
   encrypted: boolean;
   find(fingerprint: string): Promise<SecretKey | undefined>;
-  /** Takes it from that node, unless it is here. */
+  /** Fetches the key from the node `from`, unless this node already has it. */
   take(fingerprint: string, from: string, signal: AbortSignal): Promise<void>;
 }
 
-/** Gives another node the key of the cluster's secrets, or takes it from there. */
+/**
+ * Sends the encryption key for secrets to another node. If the request has `from`, fetches the key
+ * from that node instead.
+ */
 export function secretKey({ encrypted, find, take }: SecretKeyDeps): Handlers['Peer']['SecretKey'] {
   return async ({ fingerprint, from }, { signal }) => {
     assertEncrypted(encrypted);

@@ -13,17 +13,19 @@ export type SecretsDeps = Pick<Deps, 'kv' | 'logger' | 'vault' | 'openPlace'>;
 
 type Cluster = Handlers['Cluster'];
 
-/** The secrets of an app, and those that it lacks; no value leaves the nodes. */
+/**
+ * Lists an app's stored secrets, and those that it needs but does not have. Never returns a value.
+ */
 export function secrets(deps: SecretsDeps): Cluster['Secrets'] {
   return async (request, call) => {
-    const { app, owner, record } = await appMeant(deps, request, call);
-    const kept = await deps.vault.list({ app, owner }, call.signal);
-    const names = new Set([...kept.keys(), ...(record?.secrets ?? []).map(({ name }) => name)]);
+    const { app, owner, record } = await resolveApp(deps, request, call);
+    const stored = await deps.vault.list({ app, owner }, call.signal);
+    const names = new Set([...stored.keys(), ...(record?.secrets ?? []).map(({ name }) => name)]);
     return {
       app,
       secrets: [...names].sort().map((name) => {
-        const { changed = 0, by = '' } = kept.get(name) ?? {};
-        return { name, changed, by, services: servicesFor(record, name) };
+        const { changed = 0, by = '' } = stored.get(name) ?? {};
+        return { name, changed, by, services: servicesUsing(record, name) };
       }),
     };
   };
@@ -33,8 +35,8 @@ export function setSecret(deps: SecretsDeps): Cluster['SetSecret'] {
   return async (request, call) => {
     const { signal, caller } = call;
     const { name } = request;
-    assertName(name);
-    const value = request.place === '' ? request.value : await tokenFor(deps, request, call);
+    assertSecretName(name);
+    const value = request.place === '' ? request.value : await createConsulToken(deps, request, call);
     if (value.length === 0)
       throw new CoveyError('invalid', `The value of the secret ${name} is empty.`, {
         hint: 'Provide a value, or remove the secret with `covey secret remove`.',
@@ -47,18 +49,18 @@ export function setSecret(deps: SecretsDeps): Cluster['SetSecret'] {
           hint: 'Store larger data in a volume.',
         },
       );
-    const { app, owner, record } = await appMeant(deps, request, call);
+    const { app, owner, record } = await resolveApp(deps, request, call);
     await deps.vault.set({ app, owner, name }, value, caller.name, signal);
     deps.logger.info({ app, by: caller.name }, `Set the secret ${name}`);
     const { repo_url: repo = '', branch = '' } = record ?? {};
-    return { app, repo, branch, services: servicesFor(record, name) };
+    return { app, repo, branch, services: servicesUsing(record, name) };
   };
 }
 
-/** Text that a program gives Consul where that asks for none, since no secret can be empty. */
+/** The value to store if Consul requires no token, because a secret cannot be empty. */
 const NO_TOKEN = 'none';
 
-async function tokenFor(
+async function createConsulToken(
   { openPlace }: SecretsDeps,
   { place, value }: { place: string; value: Uint8Array },
   { signal, caller }: CallContext,
@@ -86,9 +88,9 @@ export function removeSecret(deps: SecretsDeps): Cluster['RemoveSecret'] {
   return async (request, call) => {
     const { signal, caller } = call;
     const { name, force } = request;
-    assertName(name);
-    const { app, owner, record } = await appMeant(deps, request, call);
-    const services = servicesFor(record, name);
+    assertSecretName(name);
+    const { app, owner, record } = await resolveApp(deps, request, call);
+    const services = servicesUsing(record, name);
     if (services.length > 0 && !force)
       throw new CoveyError(
         'refused',
@@ -106,23 +108,23 @@ export function removeSecret(deps: SecretsDeps): Cluster['RemoveSecret'] {
   };
 }
 
-/** Encrypts all secrets by a new key. */
+/** Re-encrypts all secrets with a new key. */
 export function rotateSecrets({ vault, logger }: SecretsDeps): Cluster['RotateSecrets'] {
   return async (_, { signal, caller }) => {
-    const done = await vault.rotate(signal);
-    logger.info({ by: caller.name, ...done }, 'Re-encrypted all secrets with a new key');
-    return done;
+    const result = await vault.rotate(signal);
+    logger.info({ by: caller.name, ...result }, 'Re-encrypted all secrets with a new key');
+    return result;
   };
 }
 
-function assertName(name: string): void {
+function assertSecretName(name: string): void {
   if (SECRET_NAME.test(name)) return;
   throw new CoveyError('invalid', `${JSON.stringify(name.slice(0, 100))} is not a valid secret name.`, {
     hint: 'Use at most 64 letters, digits, ".", "_" and "-".',
   });
 }
 
-const servicesFor = (record: AppRecord | undefined, name: string): string[] => [
+const servicesUsing = (record: AppRecord | undefined, name: string): string[] => [
   ...new Set(
     [...(record?.secrets ?? []), ...(record?.variables ?? [])]
       .filter((each) => each.name === name)
@@ -130,14 +132,16 @@ const servicesFor = (record: AppRecord | undefined, name: string): string[] => [
   ),
 ];
 
-/** How the names of apps that were never deployed end, by today's rule. */
-const WHOLE = /^[A-Za-z0-9._+-]+\.[0-9a-f]{5}$/;
+/**
+ * Matches a full app name in the current format, which any app that is not deployed yet will have.
+ */
+const FULL_APP_NAME = /^[A-Za-z0-9._+-]+\.[0-9a-f]{5}$/;
 
 /**
- * The app that is meant, and whose it is; it may be deployed later, by who asks. Errors:
- * `not-found`, `invalid`, `conflict`.
+ * Returns the requested app and its owner. An app that is not deployed yet has no record, and is
+ * assumed to belong to the caller. Errors: `not-found`, `invalid`, `conflict`.
  */
-async function appMeant(
+async function resolveApp(
   { kv, vault }: SecretsDeps,
   request: { app: string; repo: string; branch: string },
   { signal, caller }: CallContext,
@@ -152,8 +156,8 @@ async function appMeant(
   assertReadable(records, app);
   const record = records.readable.find(({ name }) => name === app)?.record;
   const holder = { app, owner: record ? record.owner : caller.tenant?.name };
-  if (record || repo !== '' || WHOLE.test(app)) return { ...holder, record };
-  // One that was destroyed may still have some.
+  if (record || repo !== '' || FULL_APP_NAME.test(app)) return { ...holder, record };
+  // A destroyed app may still have secrets.
   if (!/^[^/]+$/.test(app) || (await vault.list(holder, signal)).size === 0) throw noApp(app);
   return { ...holder, record };
 }
