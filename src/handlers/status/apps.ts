@@ -35,29 +35,29 @@ import { balancedRows, quorumOf } from './services.ts';
 import { siteCertificateProblems } from './site-certificates.ts';
 import { runtimeProblems } from './status.ts';
 
-interface Row extends App {
+interface AppRow extends App {
   name: string;
   error: string;
 }
 
 export function apps({ memory }: Pick<Deps, 'memory'>): Handlers['Cluster']['Apps'] {
   return async () => {
-    const { apps: viewed, maintenance } = memory.view();
-    // The records are on the disk, and are shown also while nobody has told anything yet.
+    const { apps: cachedApps, maintenance } = memory.view();
+    // The records are cached on disk, so they are listed even before any node has reported.
     const health = ifHeard(() => clusterHealth(memory));
-    return { apps: appRows(recordsOf(viewed), maintenance, health, memory.follows()) };
+    return { apps: appRows(recordsOf(cachedApps), maintenance, health, memory.follows()) };
   };
 }
 
-/** What the records say, by name; of those that cannot be read why. */
+/** Returns a row for each record, sorted by name. The row of an unreadable record has the error. */
 function appRows(
   records: Records,
   inMaintenance: ReadonlySet<string>,
   health: ClusterHealth | undefined,
   follows: ReadonlyMap<string, Follow>,
-): Row[] {
+): AppRow[] {
   const readable = records.readable.map(({ name, record, index }) => ({
-    ...spreadOf({ name, record, index }, health?.nodes),
+    ...balanceFieldsOf({ name, record, index }, health?.nodes),
     name,
     state: health ? appState({ name, record, index }, health) : 'unknown',
     repo: record.repo_url,
@@ -87,18 +87,24 @@ function appRows(
   return [...readable, ...unreadable].toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Where it has data that no other node has; not what each of several nodes keeps for itself. */
+/**
+ * Returns the locations of the app's data that no other node has. Per-node volumes are excluded.
+ */
 function unreplicatedOf(record: Existing['record']): string[] {
-  const own = volumesOfEach(record);
-  const places = record.outside ? stayingPlaces(record.outside) : [];
-  return [...places.filter((place) => !own.includes(place)), ...(record.unnamed ?? [])];
+  const perNode = volumesOfEach(record);
+  const locations = record.outside ? stayingPlaces(record.outside) : [];
+  return [...locations.filter((location) => !perNode.includes(location)), ...(record.unnamed ?? [])];
 }
 
-/** How it runs on several nodes. */
-function spreadOf(app: Existing, nodes: readonly NodeStatus[] | undefined) {
+/**
+ * Returns the fields that describe how an app runs on several nodes. `even` is true if all of its
+ * services are quorum services.
+ */
+function balanceFieldsOf(app: Existing, nodes: readonly NodeStatus[] | undefined) {
   const balanced = balancedRows(app, nodes);
-  const deciding = app.record.balanced?.quorum ?? [];
-  const even = deciding.length > 0 && Object.keys(app.record.ct).every((each) => deciding.includes(each));
+  const quorumServices = app.record.balanced?.quorum ?? [];
+  const even =
+    quorumServices.length > 0 && Object.keys(app.record.ct).every((each) => quorumServices.includes(each));
   return { balanced, quorum: quorumOf(app, balanced), even };
 }
 
@@ -108,22 +114,22 @@ export function app(deps: Deps): Handlers['Cluster']['App'] {
     const records = recordsOf(apps.filter((each) => each.name === name));
     const health = clusterHealth(deps.memory);
     const follows = deps.memory.follows();
-    const [about] = appRows(records, maintenance, health, follows);
-    if (about === undefined) throw noApp(name);
+    const [row] = appRows(records, maintenance, health, follows);
+    if (row === undefined) throw noApp(name);
     const [existing] = records.readable;
-    const [newer, kept, lock, last] = await Promise.all([
+    const [outdatedImages, retained, lock, last] = await Promise.all([
       existing ? newerImages(deps, existing, signal) : [],
-      // Of a record that cannot be read nothing more is said.
-      known(async () => existing && releasesOf(deps, existing, signal)),
-      known(() => holderOf(deps, name, signal)),
-      known(async () => (await loadHistory(deps.kv, name, signal))?.at(-1)),
+      // The releases of an unreadable record are not listed.
+      tryRead(async () => existing && releasesOf(deps, existing, signal)),
+      tryRead(() => loadLockHolder(deps, name, signal)),
+      tryRead(async () => (await loadHistory(deps.kv, name, signal))?.at(-1)),
     ]);
-    const { releases = [], problem } = kept.found ?? {};
-    const { problems: running, ...described } = describeApp(about, records, health, Date.now());
+    const { releases = [], problem } = retained.value ?? {};
+    const { problems: running, ...described } = describeApp(row, records, health, Date.now());
     const dead = deadMasterProblems(records.readable, health);
-    const unknown = (reason: StatusReason, what: string, cause: string | undefined): Problem[] =>
+    const queryProblem = (reason: StatusReason, subject: string, cause: string | undefined): Problem[] =>
       cause
-        ? [statusProblem(reason, { app: name, message: `Cannot read the ${what} of ${name}: ${cause}` })]
+        ? [statusProblem(reason, { app: name, message: `Cannot read the ${subject} of ${name}: ${cause}` })]
         : [];
     const problems = [
       ...dead,
@@ -131,49 +137,54 @@ export function app(deps: Deps): Handlers['Cluster']['App'] {
       ...lostSlaveProblems(records.readable),
       ...siteCertificateProblems(deps.memory, health.nodes, { now: Date.now(), only: name }),
       ...followProblems(records.readable, follows),
-      ...unknown('releases-unknown', 'releases', problem || kept.why),
-      ...unknown('lock-unknown', 'lock', lock.why),
-      ...unknown('history-unknown', 'last operation', last.why),
+      ...queryProblem('releases-unknown', 'releases', problem || retained.error),
+      ...queryProblem('lock-unknown', 'lock', lock.error),
+      ...queryProblem('history-unknown', 'last operation', last.error),
     ];
     return {
       ...described,
       releases,
       releasesKnown: problem === '',
-      lock: lock.found ?? null,
-      lastOperation: last.found ? told(last.found) : null,
-      outdated: newer,
+      lock: lock.value ?? null,
+      lastOperation: last.value ? told(last.value) : null,
+      outdated: outdatedImages,
       details: problems.map((each) => ({ ...each, since: deps.problemTimes.since(each) })),
       problems: problems.map(problemText),
     };
   };
 }
 
-/** Nobody waits long for registries: what they say later is there the next time. */
-const AT_ONCE = 1_000;
+/** The time to wait for registries. A later response is cached for the next call. */
+const REGISTRY_WAIT_MS = 1_000;
 
 async function newerImages(
   { peer }: Pick<Deps, 'peer'>,
   { name: app, record }: Existing,
   signal: AbortSignal,
 ): Promise<AppImage[]> {
-  const asked = queryImages(peer, record.master, { app, now: false, withinMs: AT_ONCE }, signal);
-  const images = await asked.catch(() => []); // a master that is away is told of, and an older one does not know
+  const query = queryImages(peer, record.master, { app, now: false, withinMs: REGISTRY_WAIT_MS }, signal);
+  // The error is ignored: an unreachable master is reported as a problem, and an older one does not
+  // have this call.
+  const images = await query.catch(() => []);
   return images.filter(({ outdated }) => outdated);
 }
 
-/** What can't be read, or not while Consul is away, hinders nothing else: then it is said why. */
-async function known<T>(look: () => Promise<T>): Promise<{ found?: T; why?: string }> {
+/**
+ * Returns the value, or the error message if the value is invalid or Consul is unreachable, so that
+ * the rest of the reply can still be sent.
+ */
+async function tryRead<T>(read: () => Promise<T>): Promise<{ value?: T; error?: string }> {
   try {
-    return { found: await look() };
+    return { value: await read() };
   } catch (thrown) {
     const { code, message } = asCoveyError(thrown);
-    if (['invalid', 'unavailable', 'timeout'].includes(code)) return { why: message };
+    if (['invalid', 'unavailable', 'timeout'].includes(code)) return { error: message };
     throw thrown;
   }
 }
 
-/** Undefined where nobody has the lock; nothing is in it for a holder that is no peer. */
-async function holderOf({ kv }: Pick<Deps, 'kv'>, name: string, signal: AbortSignal) {
+/** Returns undefined if the app is not locked, and an empty object if the holder is not a peer. */
+async function loadLockHolder({ kv }: Pick<Deps, 'kv'>, name: string, signal: AbortSignal) {
   const entry = await kv.get(lockKey(name), { signal });
   if (entry?.session === undefined) return undefined;
   const holder = readHolder(entry.value);
@@ -182,48 +193,48 @@ async function holderOf({ kv }: Pick<Deps, 'kv'>, name: string, signal: AbortSig
   return { operation, node, by, since: Date.parse(since) || 0, requestId };
 }
 
-/** By what the nodes tell of themselves; `records` are of this app alone. */
+/** Describes an app from the nodes' reports. `records` must contain only this app. */
 function describeApp(
-  about: App,
+  row: App,
   records: Records,
   health: ClusterHealth,
   now: number,
 ): Required<Pick<AppReply, 'app' | 'nodes' | 'containers' | 'volumes' | 'quarantines'>> & {
   problems: Problem[];
 } {
-  const { name } = about;
-  // What a node that is away told last is not what is.
-  const told = <T extends { app?: string }>({ reachable }: NodeStatus, all: readonly T[] = []) =>
+  const { name } = row;
+  // The last report of an unreachable node is out of date, so it is ignored.
+  const ofThisApp = <T extends { app?: string }>({ reachable }: NodeStatus, all: readonly T[] = []) =>
     reachable ? all.filter(({ app: of }) => of === name) : [];
-  const own = health.nodes.map((node) => ({
+  const reports = health.nodes.map((node) => ({
     ...node,
-    containers: told(node, node.containers),
-    quarantines: told(node, node.quarantines),
+    containers: ofThisApp(node, node.containers),
+    quarantines: ofThisApp(node, node.quarantines),
   }));
-  const places = (['master', 'slave'] as const)
-    .map((role) => ({ name: about[role] ?? '', role }))
-    .filter((place) => place.name !== '')
-    .map((place) => ({
-      ...place,
-      reachable: own.some((node) => node.name === place.name && node.reachable === true),
+  const roles = (['master', 'slave'] as const)
+    .map((role) => ({ name: row[role] ?? '', role }))
+    .filter((assigned) => assigned.name !== '')
+    .map((assigned) => ({
+      ...assigned,
+      reachable: reports.some((node) => node.name === assigned.name && node.reachable === true),
     }));
-  const volumes = volumeRows(records.readable, own, now);
-  const unknown = about.balanced?.filter(({ state }) => state === 'unknown') ?? [];
-  const silent = places.filter(({ reachable }) => !reachable).map((place) => place.name);
-  const unreachable = new Set([...silent, ...unknown.map(({ node = '' }) => node)]);
+  const volumes = volumeRows(records.readable, reports, now);
+  const unknownRows = row.balanced?.filter(({ state }) => state === 'unknown') ?? [];
+  const unreachableRoles = roles.filter(({ reachable }) => !reachable).map((assigned) => assigned.name);
+  const unreachable = new Set([...unreachableRoles, ...unknownRows.map(({ node = '' }) => node)]);
   return {
-    app: about,
-    nodes: places,
-    containers: own.flatMap(({ name: node = '', containers }) =>
+    app: row,
+    nodes: roles,
+    containers: reports.flatMap(({ name: node = '', containers }) =>
       containers.map((container) => ({ node, ...container })),
     ),
     volumes,
-    quarantines: own.flatMap(({ name: node = '', quarantines }) =>
+    quarantines: reports.flatMap(({ name: node = '', quarantines }) =>
       quarantines.map(({ part = '', error = '' }) => ({ node, part, error })),
     ),
     problems: [
-      ...runtimeProblems(records, own),
-      ...replicationProblems(volumes, records.readable, own, now),
+      ...runtimeProblems(records, reports),
+      ...replicationProblems(volumes, records.readable, reports, now),
       ...records.readable.flatMap((app) =>
         [...unreachable].map((node) => unreachableNodeProblem(app, node, health)),
       ),

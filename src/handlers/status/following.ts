@@ -7,7 +7,7 @@ import { statusProblem } from './reasons.ts';
 
 type Follows = ReadonlyMap<string, Follow>;
 
-/** How an app follows its branch; null: it does not. */
+/** Converts an app's follow settings to their API message. Returns null if it follows no branch. */
 export function followingOf(follow: Follow | undefined): Following | null {
   if (follow === undefined) return null;
   const { by, hours, waiting, trials = '', reportError } = follow;
@@ -22,22 +22,24 @@ export function followingOf(follow: Follow | undefined): Following | null {
 
 /** Returns a problem for each failed automatic deploy and each failed merge request preview. */
 export function followProblems(apps: readonly Existing[], follows: Follows): Problem[] {
-  const deploys = waitingIn(apps, follows).flatMap(({ app, branch, waiting: { commit, why, failed } }) => {
-    if (!failed) return [];
-    if (commit === '')
-      return statusProblem('branch-unreadable', {
+  const deploys = waitingCommits(apps, follows).flatMap(
+    ({ app, branch, waiting: { commit, why, failed } }) => {
+      if (!failed) return [];
+      if (commit === '')
+        return statusProblem('branch-unreadable', {
+          app,
+          subject: branch,
+          message: `Cannot check branch ${branch} of ${app} for new commits: ${why}`,
+          fix: "Check that the branch exists and that the app's master can read the repository.",
+        });
+      return statusProblem('commit-not-deployed', {
         app,
-        subject: branch,
-        message: `Cannot check branch ${branch} of ${app} for new commits: ${why}`,
-        fix: "Check that the branch exists and that the app's master can read the repository.",
+        subject: commit,
+        message: `Commit ${shortCommit(commit)} of branch ${branch} was not deployed to ${app}: ${why}`,
+        fix: 'Correct the cause, then push a new commit or deploy the app manually.',
       });
-    return statusProblem('commit-not-deployed', {
-      app,
-      subject: commit,
-      message: `Commit ${short(commit)} of branch ${branch} was not deployed to ${app}: ${why}`,
-      fix: 'Correct the cause, then push a new commit or deploy the app manually.',
-    });
-  });
+    },
+  );
   const previews = apps.flatMap(({ name: app }) =>
     (follows.get(app)?.requests ?? [])
       .filter(({ isOpen, why }) => isOpen && why)
@@ -55,20 +57,20 @@ export function followProblems(apps: readonly Existing[], follows: Follows): Pro
 
 /** Returns a notice for each new commit whose automatic deploy is delayed on purpose. */
 export function followNotices(apps: readonly Existing[], follows: Follows): Problem[] {
-  return waitingIn(apps, follows)
+  return waitingCommits(apps, follows)
     .filter(({ waiting }) => !waiting.failed)
     .map(({ app, branch, waiting: { commit, why } }) =>
       statusProblem('commit-waiting', {
         app,
         subject: commit,
-        message: `Commit ${short(commit)} of branch ${branch} is not deployed to ${app} yet: ${why}`,
+        message: `Commit ${shortCommit(commit)} of branch ${branch} is not deployed to ${app} yet: ${why}`,
       }),
     );
 }
 
-const short = (commit: string): string => commit.slice(0, 10);
+const shortCommit = (commit: string): string => commit.slice(0, 10);
 
-function waitingIn(apps: readonly Existing[], follows: Follows) {
+function waitingCommits(apps: readonly Existing[], follows: Follows) {
   return apps.flatMap(({ name: app, record: { branch } }) => {
     const waiting = follows.get(app)?.waiting;
     return waiting ? [{ app, branch, waiting }] : [];

@@ -9,66 +9,69 @@ import { volumeRows } from '../volumes/volumes.ts';
 import type { Memory } from './memory.ts';
 import type { ProblemTimes } from './problem-times.ts';
 
-/** At least that often is looked, in milliseconds: that a replica is late comes by no change. */
-const AGAIN = 5_000;
+/** The longest time between two observations. A replica can become late without any change. */
+const OBSERVE_INTERVAL_MS = 5_000;
 
 export interface Happened {
   occurrence: Occurrence;
   seen: Seen;
 }
 
-/** What happens in the cluster from now on, as this node sees it; `ready` once it has begun. */
+/**
+ * Yields the cluster events that this node observes from now on. Calls `ready` after the first
+ * observation, with which later ones are compared.
+ */
 export async function* happen(
   deps: SeeingDeps,
   signal: AbortSignal,
   ready: () => void = () => undefined,
 ): AsyncGenerator<Happened, void, undefined> {
-  let before: Seen | undefined;
-  for await (const _ of atLeastEvery(AGAIN, deps.memory.changes, signal)) {
-    const now = see(deps, Date.now());
-    const seen = before === undefined ? now : carriedOver(before, now);
-    const occurrences = before === undefined ? [] : diff(before, seen);
-    if (before === undefined) ready();
-    before = seen;
-    for (const occurrence of occurrences) yield { occurrence, seen };
+  let previous: Seen | undefined;
+  for await (const _ of atLeastEvery(OBSERVE_INTERVAL_MS, deps.memory.changes, signal)) {
+    const current = observeCluster(deps, Date.now());
+    const seen = previous === undefined ? current : carriedOver(previous, current);
+    const events = previous === undefined ? [] : diff(previous, seen);
+    if (previous === undefined) ready();
+    previous = seen;
+    for (const occurrence of events) yield { occurrence, seen };
   }
 }
 
-/** Yields for each change, and where none has come for that long. */
+/** Yields after each change, and after `milliseconds` without a change. */
 async function* atLeastEvery(
   milliseconds: number,
   changes: (signal: AbortSignal) => AsyncIterable<void>,
   signal: AbortSignal,
 ): AsyncGenerator<void, void, undefined> {
-  const leaving = new AbortController();
-  const within = AbortSignal.any([signal, leaving.signal]);
-  const iterator = changes(within)[Symbol.asyncIterator]();
+  const stop = new AbortController();
+  const watchSignal = AbortSignal.any([signal, stop.signal]);
+  const iterator = changes(watchSignal)[Symbol.asyncIterator]();
   try {
     let next = iterator.next();
     while (!signal.aborted) {
       const waiting = new AbortController();
-      const time = sleep(milliseconds, waiting.signal); // a change comes first
-      const result = await Promise.race([next, time]).finally(() => waiting.abort());
+      const timer = sleep(milliseconds, waiting.signal); // A change cuts this delay short.
+      const result = await Promise.race([next, timer]).finally(() => waiting.abort());
       if (result?.done || signal.aborted) return;
       if (result) next = iterator.next();
       yield;
     }
   } finally {
-    leaving.abort();
+    stop.abort();
     await iterator.return?.();
   }
 }
 
 export type SeeingDeps = {
-  /** This node. */
+  /** The name of this node. */
   node: string;
   memory: Pick<Memory, 'nodes' | 'members' | 'view' | 'consulAnswers' | 'changes'>;
   /** If absent, there are no `problem.*` events. */
   problemTimes?: Pick<ProblemTimes, 'lasting'>;
 };
 
-/** The cluster as this node's memory has it now. */
-function see({ node: self, memory, problemTimes }: SeeingDeps, at: number): Seen {
+/** Returns the current state of the cluster according to this node's cache. */
+function observeCluster({ node: self, memory, problemTimes }: SeeingDeps, at: number): Seen {
   const nodes = ifHeard(() => memory.nodes()) ?? [];
   const view = ifHeard(() => memory.view());
   return {
@@ -83,7 +86,10 @@ function see({ node: self, memory, problemTimes }: SeeingDeps, at: number): Seen
   };
 }
 
-/** Undefined of what a peer that has just started has not heard yet. */
+/**
+ * Returns undefined if `read` throws `unavailable`, as it does on a peer that has just started and
+ * has not received the data yet.
+ */
 export function ifHeard<T>(read: () => T): T | undefined {
   try {
     return read();
@@ -95,18 +101,18 @@ export function ifHeard<T>(read: () => T): T | undefined {
 
 function replicasOf(view: View, nodes: Seen['nodes'], at: number): Replica[] {
   const records = recordedIn(view);
-  // Of a master that has told nothing yet it is not known what it sent.
-  const telling = nodes.filter((node) => node.reachable === true && hasTold(node));
-  const names = new Set(telling.map(({ name }) => name));
-  const rows = volumeRows(records, telling, at).filter(
+  // The replication state is unknown for a master that has not reported yet.
+  const reporting = nodes.filter((node) => node.reachable === true && hasTold(node));
+  const names = new Set(reporting.map(({ name }) => name));
+  const rows = volumeRows(records, reporting, at).filter(
     ({ slave, intervalMs }) => slave !== '' && intervalMs > 0,
   );
   const problems = new Map(
-    replicationProblems(rows, records, telling, at).map((each) => [`${each.app} ${each.volume}`, each]),
+    replicationProblems(rows, records, reporting, at).map((each) => [`${each.app} ${each.volume}`, each]),
   );
   return rows.map(({ app, volume, master, slave }) => {
     const { reason, message: text = '' } = problems.get(`${app} ${volume}`) ?? {};
-    const found = reason === undefined ? 'well' : reason === 'replica-late' ? 'late' : 'failed';
-    return { app, volume, master, slave, text, state: names.has(master) ? found : 'unknown' };
+    const replicaState = reason === undefined ? 'well' : reason === 'replica-late' ? 'late' : 'failed';
+    return { app, volume, master, slave, text, state: names.has(master) ? replicaState : 'unknown' };
   });
 }

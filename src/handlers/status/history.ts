@@ -8,26 +8,27 @@ import type { Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import { statusProblem } from './reasons.ts';
 
-const DEFAULT = 20;
-const MOST = 1_000;
+const DEFAULT_HISTORY_LIMIT = 20;
+const MAX_HISTORY_LIMIT = 1_000;
 
-type Named = PastOperation & { app: string };
+type AppOperation = PastOperation & { app: string };
 
 export function history({ kv }: Pick<Deps, 'kv'>): Handlers['Cluster']['History'] {
   return async ({ app, limit }, { signal }) => {
-    if (limit < 0 || limit > MOST) {
+    if (limit < 0 || limit > MAX_HISTORY_LIMIT) {
       throw new CoveyError('invalid', `${limit} is not a valid limit for the number of operations.`, {
-        hint: `Use a limit from 1 to ${MOST}.`,
+        hint: `Use a limit from 1 to ${MAX_HISTORY_LIMIT}.`,
       });
     }
-    const { operations, problems } = app === '' ? await all() : { operations: await of(app), problems: [] };
+    const { operations, problems } =
+      app === '' ? await loadForAllApps() : { operations: await loadForApp(app), problems: [] };
     return {
-      operations: newestOperations(operations, limit || DEFAULT).map(told),
+      operations: newestOperations(operations, limit || DEFAULT_HISTORY_LIMIT).map(told),
       details: problems,
       problems: problems.map(problemText),
     };
 
-    async function of(name: string): Promise<Named[]> {
+    async function loadForApp(name: string): Promise<AppOperation[]> {
       const found = await loadHistory(kv, name, signal);
       if (found) return found;
       if (await kv.get(`${APP_PREFIX}${name}`, { signal })) return [];
@@ -36,9 +37,9 @@ export function history({ kv }: Pick<Deps, 'kv'>): Handlers['Cluster']['History'
       });
     }
 
-    /** A history that cannot be read hinders no other. */
-    async function all(): Promise<{ operations: Named[]; problems: Problem[] }> {
-      const operations: Named[] = [];
+    /** Loads all histories. An unreadable history is reported as a problem and skipped. */
+    async function loadForAllApps(): Promise<{ operations: AppOperation[]; problems: Problem[] }> {
+      const operations: AppOperation[] = [];
       const problems: Problem[] = [];
       for (const { key, value } of await kv.list(OPERATIONS_PREFIX, { signal })) {
         const name = key.slice(OPERATIONS_PREFIX.length);
@@ -55,8 +56,7 @@ export function history({ kv }: Pick<Deps, 'kv'>): Handlers['Cluster']['History'
   };
 }
 
-/** As a reply has it. */
-export function told({ from, to, error, ...operation }: Named): PastOperationMessage {
+export function told({ from, to, error, ...operation }: AppOperation): PastOperationMessage {
   return {
     ...operation,
     errorCode: error?.code ?? '',

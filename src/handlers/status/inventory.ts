@@ -8,31 +8,34 @@ import type { Snapshot, Store } from '../../volumes/store.ts';
 import type { Pins } from '../../volumes/transfer/pins.ts';
 
 /**
- * What a node has of the apps' volumes on BTRFS: the volume or snapshots of it, or the duty
- * to send it. And of volumes of no app what somebody may miss.
+ * Returns the facts that a node publishes about its BTRFS volumes. An app's volume is included if
+ * the node has the volume or snapshots of it, must replicate it, or has a problem with it. A volume
+ * that belongs to no app is included if one of its snapshots may be the only copy of some data.
  */
-export function inventory(given: {
+export function inventory(input: {
   node: string;
   view: View | undefined;
   live: readonly string[];
   snapshots: readonly Snapshot[];
   replicas: Pick<Replicas, 'of'>;
   pins: Pick<Pins, 'common'>;
-  /** Why the node's clock is not to be gone by for a volume; null: nothing contradicts it. */
+  /**
+   * Returns why the node's clock cannot be trusted for a volume, or null if nothing contradicts it.
+   */
   doubt: (volume: string, snapshots: readonly Snapshot[]) => string | null;
-  /** Unix ms. */
+  /** Unix milliseconds. */
   now: number;
   subvolumes: Awaited<ReturnType<Store['subvolumes']>>;
   troubles: Awaited<ReturnType<Store['troubles']>>;
-  /** Ids of the snapshots that live volumes were put back to. */
+  /** The UUIDs of the snapshots that live volumes were restored from. */
   origins: ReadonlySet<string>;
   /** Volumes that containers on this node mount from outside the store. */
   outsideStore?: ReadonlySet<string>;
 }): Fact<'volume'>[] {
-  const { node, view, replicas, pins, doubt, now, origins } = given;
-  const live = new Set(given.live);
-  const byVolume = Map.groupBy(given.snapshots, ({ volume }) => volume);
-  const here = (volume: string) => {
+  const { node, view, replicas, pins, doubt, now, origins } = input;
+  const live = new Set(input.live);
+  const byVolume = Map.groupBy(input.snapshots, ({ volume }) => volume);
+  const localFacts = (volume: string) => {
     const snapshots = byVolume.get(volume) ?? [];
     const newest = newestOf(snapshots.filter(({ subvolume }) => subvolume.readonly));
     const kept = snapshots.filter((one) => isOnlyCopy(one) && !origins.has(one.subvolume.uuid));
@@ -45,34 +48,35 @@ export function inventory(given: {
       kept: kept.map(({ name }) => name),
     };
   };
-  const ofApps = (view?.apps ?? []).flatMap((app) => {
+  const appVolumes = (view?.apps ?? []).flatMap((app) => {
     if (!('record' in app)) return [];
     const { name, record } = app;
-    const lost = leftOf(projectOf(name), given.snapshots);
-    return [...new Set([...snapshotted(record), ...lost])].flatMap((volume): Fact<'volume'>[] => {
+    const withSavedData = volumesWithSavedData(projectOf(name), input.snapshots);
+    return [...new Set([...snapshotted(record), ...withSavedData])].flatMap((volume): Fact<'volume'>[] => {
       const snapshots = byVolume.get(volume) ?? [];
-      const isSent = record.master === node && record.volumes.includes(volume);
-      const to = isSent ? record.slave : null;
-      const trouble = given.troubles.find((each) => each.volume === volume);
-      const isMisplaced = isSent && (given.outsideStore?.has(volume) ?? false);
+      const isReplicatedFromHere = record.master === node && record.volumes.includes(volume);
+      const to = isReplicatedFromHere ? record.slave : null;
+      const trouble = input.troubles.find((each) => each.volume === volume);
+      const isMisplaced = isReplicatedFromHere && (input.outsideStore?.has(volume) ?? false);
       if (!live.has(volume) && snapshots.length === 0 && to === null && !trouble && !isMisplaced) return [];
       const state = to === null ? null : replicas.of(volume, to);
       const clockDoubt = (retentionOn(node, record, volume) && doubt(volume, snapshots)) ?? '';
-      // Another node has dated them: a clock that is wrong can't tell how long ago that was.
+      // Another node may have dated the common snapshots, so a wrong clock cannot compute their
+      // age.
       const common = to === null || clockDoubt !== '' ? [] : pins.common(volume, to);
       return [
         {
-          ...here(volume),
+          ...localFacts(volume),
           app: name,
           diverged: snapshots
             .filter(({ kind, mark }) => kind === 'aside' && mark === DIVERGED)
             .map((one) => one.name),
           replicatedTo: to ?? '',
-          replicatedAt: state === null ? 0 : equalAt(state, snapshots, common, now),
+          replicatedAt: state === null ? 0 : lastInSyncAt(state, snapshots, common, now),
           intervalMs: to === null ? 0 : replicateEvery(record, volume),
           replicationError: state?.failure?.error ?? '',
           clockDoubt,
-          subvolumes: given.subvolumes.get(volume) ?? [],
+          subvolumes: input.subvolumes.get(volume) ?? [],
           trouble: '',
           ...(trouble && {
             trouble: `${trouble.path} is in the way of volume ${volume}: ${trouble.error}`,
@@ -88,19 +92,20 @@ export function inventory(given: {
     });
   });
   if (view === undefined) return [];
-  const told = new Set(ofApps.map(({ volume }) => volume));
-  const others = [...byVolume.keys()].filter((volume) => !told.has(volume)).map(here);
+  const reported = new Set(appVolumes.map(({ volume }) => volume));
+  const others = [...byVolume.keys()].filter((volume) => !reported.has(volume)).map(localFacts);
   return [
-    ...ofApps,
-    ...others.filter(({ kept }) => kept.length > 0).map((one) => ({ ...one, ...OF_NO_APP })),
+    ...appVolumes,
+    ...others.filter(({ kept }) => kept.length > 0).map((one) => ({ ...one, ...WITHOUT_APP })),
   ];
 }
 
 /**
- * When both nodes last had the same state, in unix ms; 0: never. A move brings one as well, to the
- * new master or from it, and no replication has told of that.
+ * Returns when both nodes last had the same state, in Unix milliseconds, or 0 if they never did. A
+ * move to or from this node also leaves a common snapshot, which the replication state does not
+ * record.
  */
-function equalAt(
+function lastInSyncAt(
   replicated: Replication,
   snapshots: readonly Snapshot[],
   common: readonly string[],
@@ -111,7 +116,7 @@ function equalAt(
   return at > now ? replicated.equalAt : Math.max(replicated.equalAt, at);
 }
 
-const OF_NO_APP = {
+const WITHOUT_APP = {
   app: '',
   diverged: [],
   replicatedTo: '',
@@ -123,8 +128,11 @@ const OF_NO_APP = {
   trouble: '',
 };
 
-/** Volumes that left data which may be missed: the present release may declare them no more. */
-function leftOf(project: string, snapshots: readonly Snapshot[]): string[] {
+/**
+ * Returns the project's volumes that have an only-copy or diverged snapshot. The current release
+ * may no longer declare them.
+ */
+function volumesWithSavedData(project: string, snapshots: readonly Snapshot[]): string[] {
   return snapshots
     .filter((one) => isOnlyCopy(one) || (one.kind === 'aside' && one.mark === DIVERGED))
     .filter(({ volume }) => volume.startsWith(`${project}_`))

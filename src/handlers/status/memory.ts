@@ -6,29 +6,32 @@ import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { SeenLease } from '../../lease/signs.ts';
 import type { Fact } from '../../observed/facts.ts';
 
-/** What this peer knows of the cluster, by gossip and from Consul. It never waits. */
+/** This peer's cached state of the cluster, from gossip and from Consul. Reading it never waits. */
 export interface Memory {
   /**
    * The last report of every member that has not left, by name. Until Consul lists the members, the
    * stored ones are used. Errors: `unavailable` if none are stored either.
    */
   nodes(): NodeStatus[];
-  /** As Consul said last. Errors: `unavailable` before it said anything. */
+  /** The members in Consul's last response. Errors: `unavailable` before the first response. */
   members(): readonly Member[];
   /** The newest records. Errors: `unavailable` before any were read. */
   view(): View;
-  /** The apps that follow their branch, by name; none before Consul has said which. */
+  /** The apps that follow their branch, by name. Empty until they have been read from Consul. */
   follows(): ReadonlyMap<string, Follow>;
-  /** What this node sees of another one's lease for automatic takeover. */
+  /** Another node's lease for automatic failover, as this node has observed it. */
   lease(node: string): SeenLease | undefined;
   /** The site certificates that a node has last reported as missing or overdue. */
   faultyCertificates(node: string): readonly Fact<'certificate'>[];
-  /** How the last backups went; undefined before Consul has told. */
+  /** The outcome of the last backups. Undefined until it has been read from Consul. */
   backups(): KnownBackups | undefined;
-  /** Whether Consul answers now: if not, members and records are as old as its last answer. */
+  /** Whether Consul is reachable. If not, members and records are as old as its last response. */
   consulAnswers(): boolean;
   /** Returns undefined if the local Consul agent cannot be queried. */
   consulHasLeader(): boolean | undefined;
-  /** At once, and after whatever has changed since it was last taken; ends with the signal. */
+  /**
+   * Yields immediately, and then whenever anything has changed since the previous value was
+   * consumed. Finishes when the signal aborts.
+   */
   changes(signal: AbortSignal): AsyncIterable<void>;
 }

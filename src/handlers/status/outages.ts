@@ -107,10 +107,10 @@ export function appState(app: Existing, health: ClusterHealth): AppState {
   if (isDead(health, master)) return withoutMaster;
   if (!isReachable(health, master)) return runsElsewhere ? 'degraded' : 'unknown';
   if (!runsOnMaster(app, health.nodes)) return withoutMaster;
-  const lacksNode = furtherNodes(app.record).some(
+  const hasUnreachableNode = furtherNodes(app.record).some(
     (node) => health.nodes.some(({ name }) => name === node) && !isReachable(health, node),
   );
-  return lacksNode || hasFaults(app, health.nodes) ? 'degraded' : 'live';
+  return hasUnreachableNode || hasFaults(app, health.nodes) ? 'degraded' : 'live';
 }
 
 /** Returns a problem for each app whose master is dead, with the way to bring the app back. */
@@ -120,17 +120,17 @@ export function deadMasterProblems(apps: readonly Existing[], health: ClusterHea
     .map((app) => {
       const { master } = app.record;
       // Without a majority, this node may be the one that is cut off.
-      const doubt = health.hasLeader === false ? ' or cut off from this node' : '';
+      const caveat = health.hasLeader === false ? ' or cut off from this node' : '';
       return statusProblem('master-down', {
         app: app.name,
         node: master,
-        message: `${app.name} is ${appState(app, health)}${doubt}: its master ${master} is not alive.`,
-        fix: recovery(app, health),
+        message: `${app.name} is ${appState(app, health)}${caveat}: its master ${master} is not alive.`,
+        fix: recoveryFix(app, health),
       });
     });
 }
 
-function recovery(app: Existing, health: ClusterHealth): string {
+function recoveryFix(app: Existing, health: ClusterHealth): string {
   const { master, slave } = app.record;
   if (slave === null) return `Start ${master}. A failover is not possible without a slave.`;
   if (!isAlive(health, slave))

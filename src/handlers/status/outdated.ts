@@ -8,7 +8,10 @@ import type { PeerClients } from '../../rpc/peer-client.ts';
 import type { Deps } from '../deps.ts';
 import { statusProblem } from './reasons.ts';
 
-/** What an app of this master runs, and what registries have by now. */
+/**
+ * Returns the images that an app runs on this node, its master, and the newest ones in their
+ * registries.
+ */
 export type OutdatedHere = (request: NodeOutdatedRequest__Output, signal: AbortSignal) => Promise<AppImage[]>;
 
 export function outdatedHere(deps: { outdated: OutdatedHere }): Handlers['Peer']['Outdated'] {
@@ -29,17 +32,22 @@ export async function queryImages(
   return (await peer(master).Outdated(request, { signal, deadline })).images;
 }
 
-/** For all registries that somebody waits for, in milliseconds. */
-const PATIENCE = 40_000;
+/** The total time for registry queries while a client is waiting. */
+const REGISTRY_TIMEOUT_MS = 40_000;
 
 export function outdated({ memory, peer }: Pick<Deps, 'memory' | 'peer'>): Handlers['Cluster']['Outdated'] {
   return async ({ app }, { signal }) => {
     const records = recordsOf(memory.view().apps);
-    const asked = app === '' ? records.readable : [findApp(records, app)];
+    const apps = app === '' ? records.readable : [findApp(records, app)];
     const problems: Problem[] = [];
-    const told = asked.map(async ({ name, record: { master } }) => {
+    const queries = apps.map(async ({ name, record: { master } }) => {
       try {
-        return await queryImages(peer, master, { app: name, now: false, withinMs: PATIENCE }, signal);
+        return await queryImages(
+          peer,
+          master,
+          { app: name, now: false, withinMs: REGISTRY_TIMEOUT_MS },
+          signal,
+        );
       } catch (thrown) {
         signal.throwIfAborted();
         const message = `Cannot check the images of ${name} on ${master}: ${asCoveyError(thrown).message}`;
@@ -47,7 +55,7 @@ export function outdated({ memory, peer }: Pick<Deps, 'memory' | 'peer'>): Handl
         return [];
       }
     });
-    const images = (await Promise.all(told)).flat();
+    const images = (await Promise.all(queries)).flat();
     const details = problems.toSorted(({ app: a = '' }, { app: b = '' }) => (a < b ? -1 : 1));
     return { images: images.toSorted(byService), details, problems: details.map(problemText) };
   };

@@ -39,13 +39,13 @@ export interface ProblemTimes {
 }
 
 export function createProblemTimes(now: () => number = Date.now): ProblemTimes {
-  const known = new Map<string, TimedProblem>();
+  const tracked = new Map<string, TimedProblem>();
   let isFirst = true;
 
-  const knownErrors = () => [...known.values()].filter(({ problem }) => problem.severity === 'error');
+  const trackedErrors = () => [...tracked.values()].filter(({ problem }) => problem.severity === 'error');
 
   function listed(): TimedProblem[] {
-    const errors = knownErrors();
+    const errors = trackedErrors();
     const resolved = errors.filter(({ since, until }) => until - since >= TRANSIENT_MS);
     return [
       ...errors.filter(({ until }) => until === 0),
@@ -58,26 +58,26 @@ export function createProblemTimes(now: () => number = Date.now): ProblemTimes {
       const at = now();
       const present = new Map(current.map((problem) => [problemKey(problem), problem]));
       for (const [key, problem] of present) {
-        const before = known.get(key);
-        const start = before && mayContinue(before, at) ? before : { since: at, orEarlier: isFirst };
-        known.set(key, { ...start, problem, until: 0 });
+        const previous = tracked.get(key);
+        const start = previous && mayContinue(previous, at) ? previous : { since: at, orEarlier: isFirst };
+        tracked.set(key, { ...start, problem, until: 0 });
       }
       isFirst = false;
-      for (const [key, timed] of known) {
+      for (const [key, timed] of tracked) {
         const { since, until } = timed;
         const retention = until - since < TRANSIENT_MS ? TRANSIENT_MS : RESOLVED_RETENTION_MS;
-        if (until === 0 && !present.has(key)) known.set(key, { ...timed, until: at });
-        else if (until > 0 && at - until > retention) known.delete(key);
+        if (until === 0 && !present.has(key)) tracked.set(key, { ...timed, until: at });
+        else if (until > 0 && at - until > retention) tracked.delete(key);
       }
       return listed();
     },
     since: (problem) => {
-      const timed = known.get(problemKey(problem));
+      const timed = tracked.get(problemKey(problem));
       return timed?.until === 0 ? timed.since : 0;
     },
     lasting: () => {
       const at = now();
-      return knownErrors()
+      return trackedErrors()
         .filter((timed) => mayContinue(timed, at) && !timed.orEarlier)
         .filter(({ since, until }) => (until || at) - since >= TRANSIENT_MS)
         .map(({ problem }) => problem);

@@ -17,18 +17,18 @@ export interface BackupHealth {
 
 /** Returns the state of the backups of these apps and of Consul's data that are in use. */
 export function backupHealth(
-  known: KnownBackups | undefined,
+  state: KnownBackups | undefined,
   apps: readonly Existing[],
   now: number,
 ): BackupHealth[] {
-  if (known === undefined) return [];
+  if (state === undefined) return [];
   const healthOf = (app: string, records: readonly Existing[]): BackupHealth => {
-    const last = known.last.get(app);
-    const only = { ...known, last: new Map(last && [[app, last]]), upkeep: undefined };
+    const last = state.last.get(app);
+    const only = { ...state, last: new Map(last && [[app, last]]), upkeep: undefined };
     return { app, lastGoodAt: last?.good?.at, isUnhealthy: backupProblems(only, records, now).length > 0 };
   };
   const all = [...apps.map((app) => healthOf(app.name, [app])), healthOf(OWN, [])];
-  return all.filter(({ app, isUnhealthy }) => isUnhealthy || known.every > 0 || known.last.has(app));
+  return all.filter(({ app, isUnhealthy }) => isUnhealthy || state.every > 0 || state.last.has(app));
 }
 
 export interface MemberHealth {

@@ -8,15 +8,21 @@ import { difference, type Texts } from '../../proxy/texts.ts';
 import type { Handler, Handlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 
-/** What this node's proxies would have by the records, what they have, and what was refused. */
+/**
+ * Returns the proxy configuration that the records call for on this node, the live configuration,
+ * and the parts that are in quarantine.
+ */
 export type ShowProxies = (
   app: string | undefined,
 ) => Promise<{ wanted: Texts; live: Texts; refused: readonly Quarantined[] }>;
 
-/** Asks the node that is meant: it alone knows its settings, and what is live there. */
+/**
+ * Forwards the request to the target node, because only that node has its own settings and its live
+ * configuration.
+ */
 export function render(deps: Pick<Deps, 'node' | 'kv' | 'peer'>): Handlers['Cluster']['Render'] {
   return async (request, { signal }) => {
-    // what a swarm key brings is the same on every node
+    // A swarm key has no master. Its configuration is the same on every node.
     const hasMaster = request.app !== '' && !request.app.startsWith(SWARM_PREFIX);
     const node = request.node || (hasMaster ? await masterOf(request.app, deps, signal) : deps.node);
     return await deps.peer(node).Render({ ...request, node }, { signal });

@@ -12,11 +12,14 @@ import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { type StatusReason, statusProblem } from './reasons.ts';
 
-interface Soundness {
+interface ServiceHealth {
   state: 'up' | 'starting' | 'down';
-  /** What is wrong with it; undefined: nothing is. */
+  /** Describes why the service is not up. Undefined if it is up. */
   fault?: string;
-  /** Something of it runs, in whatever health, or is between two starts; or its work is done. */
+  /**
+   * True if a container is running, whatever its health, or is restarting, or has completed its
+   * task.
+   */
   runs: boolean;
 }
 
@@ -32,8 +35,8 @@ export interface ServiceHere {
  */
 export const isCompleted = ({ state, down }: ContainerStatus): boolean => state === 'exited' && down !== true;
 
-/** Whether a container is a problem by itself, whatever it is part of. */
-function isUnwell(container: ContainerStatus): boolean {
+/** Returns whether a container is a problem, regardless of the other containers of its service. */
+function isFailing(container: ContainerStatus): boolean {
   const { state, health } = container;
   return state === 'restarting' || state === 'dead' || (health === 'unhealthy' && !isCompleted(container));
 }
@@ -46,11 +49,11 @@ export function runsOnMaster({ name, record }: Existing, nodes: readonly NodeSta
 
 /** Returns whether a reachable node reports a failed service or container of the app. */
 export function hasFaults(app: Existing, nodes: readonly NodeStatus[]): boolean {
-  const runners = [app.record.master, ...furtherNodes(app.record)];
-  const reached = nodes.filter(({ name = '', reachable }) => reachable && runners.includes(name));
+  const appNodes = [app.record.master, ...furtherNodes(app.record)];
+  const reachableNodes = nodes.filter(({ name = '', reachable }) => reachable && appNodes.includes(name));
   return (
-    serviceProblems(app, reached).length > 0 ||
-    reached.some(({ containers }) => containersOf(app.name, containers).some(isUnwell))
+    serviceProblems(app, reachableNodes).length > 0 ||
+    reachableNodes.some(({ containers }) => containersOf(app.name, containers).some(isFailing))
   );
 }
 
@@ -60,17 +63,21 @@ export function servicesHere(
   containers: readonly ContainerStatus[],
 ): ServiceHere[] {
   return recordedIn({ apps }).flatMap(({ name, record }) => {
-    const services = wantedOn(node, record);
+    const services = servicesExpectedOn(node, record);
     if (services.length === 0) return [];
-    const its = containersOf(name, containers);
-    return services.map((service) => ({ app: name, service, runs: soundness(record, service, its).runs }));
+    const appContainers = containersOf(name, containers);
+    return services.map((service) => ({
+      app: name,
+      service,
+      runs: serviceHealth(record, service, appContainers).runs,
+    }));
   });
 }
 
 /** Returns a problem for each container that is restarting, dead or unhealthy. */
 export function containerProblems(nodes: readonly NodeStatus[]): Problem[] {
   return nodes.flatMap(({ name: node, containers = [] }) =>
-    containers.filter(isUnwell).map(({ app, name, state, health }) =>
+    containers.filter(isFailing).map(({ app, name, state, health }) =>
       statusProblem('container-failing', {
         app,
         node,
@@ -88,7 +95,7 @@ export function serviceProblems(app: Existing, nodes: readonly NodeStatus[]): Pr
   return [record.master, ...furtherNodes(record)].flatMap((node) => {
     const status = nodes.find((each) => each.name === node);
     if (status?.reachable !== true) return [];
-    const its = containersOf(name, status.containers);
+    const appContainers = containersOf(name, status.containers);
     const fix = `Run \`covey logs ${name} --node ${node}\` to find the cause, then deploy the app again.`;
     const fields = { app: name, node, fix };
     if (node === record.master && !runsOnMaster(app, nodes))
@@ -96,9 +103,10 @@ export function serviceProblems(app: Existing, nodes: readonly NodeStatus[]): Pr
         ...fields,
         message: `${name} is not running on its master ${node}.`,
       });
-    return wantedOn(node, record).flatMap((service) => {
-      const containers = its.filter((each) => each.service === service);
-      if (soundness(record, service, its).state !== 'down' || containers.some(isUnwell)) return [];
+    return servicesExpectedOn(node, record).flatMap((service) => {
+      const containers = appContainers.filter((each) => each.service === service);
+      if (serviceHealth(record, service, appContainers).state !== 'down' || containers.some(isFailing))
+        return [];
       const cause = containers[0]
         ? `its container's state is "${containers[0].state}"`
         : 'it has no container';
@@ -112,8 +120,8 @@ export function serviceProblems(app: Existing, nodes: readonly NodeStatus[]): Pr
 }
 
 /**
- * How many members are well of services that decide by majority.
- * @param rows those of `balancedRows`
+ * Counts the healthy members of each quorum service.
+ * @param rows the result of `balancedRows`
  */
 export function quorumOf({ record }: Existing, rows: readonly BalancedNode[]): Quorum[] {
   return (record.balanced?.quorum ?? []).map((service) => ({
@@ -127,21 +135,27 @@ export function quorumOf({ record }: Existing, rows: readonly BalancedNode[]): Q
 const rolesOn = ({ members }: BalancedNode, service: string) =>
   members.filter((each) => each.service === service).map(({ role }) => role);
 
-/** Whether too few members of a service are well: they may be waiting for each other. */
+/**
+ * Returns whether a quorum service has too few healthy members. Its members may then be waiting for
+ * each other.
+ */
 export const lacksMembers = (app: Existing, nodes: readonly NodeStatus[] | undefined): boolean =>
   quorumOf(app, balancedRows(app, nodes)).some(({ well, needed }) => well < needed);
 
-/** @throws CoveyError `refused` where the master has a member that can't be spared */
+/**
+ * Checks that every quorum service can afford to lose its member on the master.
+ * @throws CoveyError `refused`
+ */
 export function assertMasterSpared(app: Existing, nodes: readonly NodeStatus[] | undefined): void {
   const rows = balancedRows(app, nodes);
   const [master] = rows;
-  const short = quorumOf(app, rows).find(
+  const atRisk = quorumOf(app, rows).find(
     ({ service, well, needed }) => well <= needed && master && rolesOn(master, service).length > 0,
   );
-  if (short === undefined) return;
+  if (atRisk === undefined) return;
   throw new CoveyError(
     'refused',
-    `The operation would stop the member of ${short.service} on ${app.record.master}, and only ${short.well} of ${short.members} members are healthy.`,
+    `The operation would stop the member of ${atRisk.service} on ${app.record.master}, and only ${atRisk.well} of ${atRisk.members} members are healthy.`,
     { hint: `Run \`covey app ${app.name}\` to find the unhealthy member, and repair it first.` },
   );
 }
@@ -163,9 +177,9 @@ export function quorumProblems(app: Existing, nodes: readonly NodeStatus[]): Pro
     const unhealthy = missing.length > 0 ? ` (unhealthy: ${missing.join(', ')})` : '';
     const count = `has ${well} of ${members} healthy members${unhealthy}.`;
     if (well < needed) return [problem('quorum-lost', `${count} It needs ${needed} to accept writes.`)];
-    const leads = rows.some((row) => rolesOn(row, service).includes('leader'));
+    const hasLeader = rows.some((row) => rolesOn(row, service).includes('leader'));
     return [
-      ...(leads ? [] : [problem('quorum-no-leader', 'has no leader.')]),
+      ...(hasLeader ? [] : [problem('quorum-no-leader', 'has no leader.')]),
       ...(well === needed
         ? [problem('quorum-at-risk', `${count} If one more fails, it stops accepting writes.`)]
         : []),
@@ -173,70 +187,78 @@ export function quorumProblems(app: Existing, nodes: readonly NodeStatus[]): Pro
   });
 }
 
-/** Without tasks that somebody runs by hand beside the app. */
+/** Returns the app's containers, without one-off containers that a user has started manually. */
 const containersOf = (app: string, containers: readonly ContainerStatus[] = []): readonly ContainerStatus[] =>
   containers.filter((container) => container.app === app && container.oneOff !== true);
 
 /**
- * A service is as the best of its containers is: an old one may still be there beside the new one.
- * @param containers those of the app on the node
+ * Returns the health of a service, which is that of its healthiest container, because an old
+ * container may still exist next to the new one.
+ * @param containers the app's containers on the node
  */
-function soundness(record: AppRecord, service: string, containers: readonly ContainerStatus[]): Soundness {
-  const its = containers.filter((container) => container.service === service);
-  const running = its.filter(({ state }) => state === 'running');
+function serviceHealth(
+  record: AppRecord,
+  service: string,
+  containers: readonly ContainerStatus[],
+): ServiceHealth {
+  const serviceContainers = containers.filter((container) => container.service === service);
+  const running = serviceContainers.filter(({ state }) => state === 'running');
   if (running.some(({ health }) => !health || health === 'healthy')) return { state: 'up', runs: true };
   const complaint = running.find((each) => each.complaint)?.complaint;
-  const why = complaint === undefined ? '' : `: ${complaint}`;
+  const detail = complaint === undefined ? '' : `: ${complaint}`;
   if (running.some(({ health }) => health === 'starting'))
-    return { state: 'starting', fault: `${service} is starting${why}`, runs: true };
-  if (running.length > 0) return { state: 'down', fault: `${service} is unhealthy${why}`, runs: true };
-  const isDone = its.some(isCompleted);
-  if (isDone && !isAsked(record, service)) return { state: 'up', runs: true };
-  // Of one that has ended Docker still tells a health, which says nothing.
-  const how = its[0]?.state;
-  const fault = how === undefined ? `${service} is not running` : `${service} is ${how}`;
-  return { state: 'down', fault, runs: its.some(({ state }) => state === 'restarting') };
+    return { state: 'starting', fault: `${service} is starting${detail}`, runs: true };
+  if (running.length > 0) return { state: 'down', fault: `${service} is unhealthy${detail}`, runs: true };
+  const isDone = serviceContainers.some(isCompleted);
+  if (isDone && !receivesRequests(record, service)) return { state: 'up', runs: true };
+  // Docker still reports a health for an exited container, but it is meaningless.
+  const containerState = serviceContainers[0]?.state;
+  const fault =
+    containerState === undefined ? `${service} is not running` : `${service} is ${containerState}`;
+  return { state: 'down', fault, runs: serviceContainers.some(({ state }) => state === 'restarting') };
 }
 
-/** The services of the app that belong on the node, but those without a container. */
-function wantedOn(node: string, record: AppRecord): readonly string[] {
+/**
+ * Returns the app's services that belong on the node, without those that have no container.
+ */
+function servicesExpectedOn(node: string, record: AppRecord): readonly string[] {
   return node === record.master ? Object.keys(record.ct) : servicesOn(node, record);
 }
 
-/** Whether sites send requests to the service, so that it is no task. */
-function isAsked(record: AppRecord, service: string): boolean {
+/** Returns whether sites send requests to the service, in which case it is not a one-shot task. */
+function receivesRequests(record: AppRecord, service: string): boolean {
   if (record.balanced?.services.includes(service)) return true;
   return upstreamsOf(record).some(({ container }) => container === record.ct[service]);
 }
 
 /**
- * How the services of an app are on each of the nodes that run them, by what these tell; none where
- * its master alone runs it.
- * @param nodes undefined: nothing was heard of anybody yet
+ * Returns the state of an app's balanced services on each of its nodes, according to the nodes'
+ * reports. The first row is the master's. Returns no rows if the app runs only on its master.
+ * @param nodes undefined if no node has reported yet
  */
 export function balancedRows(app: Existing, nodes: readonly NodeStatus[] | undefined): BalancedNode[] {
   const { name, record } = app;
-  const further = furtherNodes(record);
-  if (further.length === 0) return [];
-  return [record.master, ...further].map((node) => {
+  const additional = furtherNodes(record);
+  if (additional.length === 0) return [];
+  return [record.master, ...additional].map((node) => {
     const services = record.balanced?.services ?? [];
-    const about = { app: name, node, services, members: [] };
+    const row = { app: name, node, services, members: [] };
     const status = nodes?.find((each) => each.name === node);
-    // Whoever is a member and does not answer is in the list all the same.
-    if (nodes !== undefined && status === undefined) return { ...about, state: 'left', faults: [] };
-    if (status?.reachable !== true) return { ...about, state: 'unknown', faults: [] };
-    const its = containersOf(name, status.containers);
-    const found = services.map((service) => soundness(record, service, its));
-    const states = found.map(({ state }) => state);
+    // An unreachable member is still in `nodes`, so a node that is missing from it has left.
+    if (nodes !== undefined && status === undefined) return { ...row, state: 'left', faults: [] };
+    if (status?.reachable !== true) return { ...row, state: 'unknown', faults: [] };
+    const appContainers = containersOf(name, status.containers);
+    const healths = services.map((service) => serviceHealth(record, service, appContainers));
+    const states = healths.map(({ state }) => state);
     const state = (['down', 'starting'] as const).find((each) => states.includes(each)) ?? 'up';
-    const members = its.flatMap(({ member, ...each }) =>
-      member && each.state === 'running' && each.health === 'healthy' ? [whole(member)] : [],
+    const members = appContainers.flatMap(({ member, ...each }) =>
+      member && each.state === 'running' && each.health === 'healthy' ? [toMemberMessage(member)] : [],
     );
-    return { ...about, state, members, faults: found.flatMap(({ fault }) => fault ?? []) };
+    return { ...row, state, members, faults: healths.flatMap(({ fault }) => fault ?? []) };
   });
 }
 
-const whole = ({ service = '', role = '', lagBytes = 0 }: Member) => ({
+const toMemberMessage = ({ service = '', role = '', lagBytes = 0 }: Member) => ({
   service,
   role,
   lagBytes: Number(lagBytes),

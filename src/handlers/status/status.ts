@@ -178,7 +178,7 @@ function linkProblems(nodes: readonly NodeStatus[], now: number): Problem[] {
 
 /** Returns the problems of records, proxy configurations, containers and services. */
 export function runtimeProblems({ readable, unreadable }: Records, nodes: readonly NodeStatus[]): Problem[] {
-  const reached = nodes.filter(({ reachable }) => reachable);
+  const reachableNodes = nodes.filter(({ reachable }) => reachable);
   return [
     ...unreadable.map(({ name: app, error }) =>
       statusProblem('record-unreadable', {
@@ -187,9 +187,9 @@ export function runtimeProblems({ readable, unreadable }: Records, nodes: readon
         fix: `Correct the key \`app/${app}\` in Consul.`,
       }),
     ),
-    ...quarantineProblems(reached),
-    ...containerProblems(reached),
-    ...readable.flatMap((app) => [...serviceProblems(app, reached), ...quorumProblems(app, nodes)]),
+    ...quarantineProblems(reachableNodes),
+    ...containerProblems(reachableNodes),
+    ...readable.flatMap((app) => [...serviceProblems(app, reachableNodes), ...quorumProblems(app, nodes)]),
   ];
 }
 

@@ -7,10 +7,10 @@ import type { Problem } from '../../lib/problem.ts';
 import type { Memory } from './memory.ts';
 import { statusProblem } from './reasons.ts';
 
-/** With fewer servers the loss of one leaves no majority, and without one nobody takes over. */
-const ENOUGH_SERVERS = 3;
+/** With fewer Consul servers, losing one leaves no majority, and a failover needs a majority. */
+const MIN_CONSUL_SERVERS = 3;
 
-/** Other nodes that are reached, and whose peers reach that of `node`. */
+/** Returns the other reachable nodes whose peers can reach the peer of `node`. */
 export function reachersOf(memory: Pick<Memory, 'nodes'>, node: string): string[] {
   return memory
     .nodes()
@@ -20,9 +20,9 @@ export function reachersOf(memory: Pick<Memory, 'nodes'>, node: string): string[
 }
 
 /**
- * What an app's slave goes by when its master may be lost, as this node knows it; undefined where
- * nobody takes over by himself.
- * @param now unix ms
+ * Returns the facts on which an app's slave decides whether to fail over, as this node sees them.
+ * Returns undefined if the app has no automatic failover or no slave.
+ * @param now Unix milliseconds
  */
 export function situationOf(
   memory: Memory,
@@ -30,12 +30,12 @@ export function situationOf(
   now: number,
 ): Situation | undefined {
   const { master, slave } = record;
-  const bounds = takeoverBounds(record);
-  if (bounds === undefined || slave === null) return undefined;
+  const limits = takeoverBounds(record);
+  if (limits === undefined || slave === null) return undefined;
   const lease = memory.lease(master);
   return {
     master,
-    ...bounds,
+    ...limits,
     consulAnswers: memory.consulAnswers(),
     state: memory.members().find((member) => member.name === master)?.state,
     reachedBy: reachersOf(memory, master),
@@ -49,37 +49,39 @@ export function situationOf(
     unfinishedOn: undefined,
     volumes: record.volumes.map((volume) => ({
       volume,
-      age: ageOf(memory, { ...record, slave }, volume, now),
+      age: replicaAgeOf(memory, { ...record, slave }, volume, now),
     })),
   };
 }
 
-/** What may come of measuring clocks, in milliseconds. */
-const SLACK = 2_000;
+/** The tolerated error in measuring the difference between clocks. */
+const CLOCK_TOLERANCE_MS = 2_000;
 
 /**
- * How old what the slave has of a volume is. Where nothing was written since a replication the
- * master sends no more, but says that they are equal: that it was so then holds whatever became of
- * it. A snapshot's date counts only where the master has said nothing: after a clock that was ahead
- * names go on from its time.
+ * Returns the age of the slave's replica of a volume in milliseconds, or null if there is none.
+ *
+ * If nothing was written since the last replication, the master sends no new snapshot and only
+ * reports that both nodes are in sync. That time stays valid whatever happens to the master. The
+ * snapshot's date is used only if the master has reported nothing, because after a clock was ahead,
+ * snapshot names continue from that wrong time.
  */
-function ageOf(
+function replicaAgeOf(
   memory: Pick<Memory, 'nodes'>,
   { master, slave }: { master: string; slave: string },
   volume: string,
   now: number,
 ): number | null | 'unknown' {
-  const on = (node: string) =>
+  const volumeOn = (node: string) =>
     memory
       .nodes()
       .find(({ name }) => name === node)
       ?.volumes?.find((each) => each.volume === volume);
-  const replica = on(slave);
+  const replica = volumeOn(slave);
   if (!replica?.newest) return null;
-  const sent = on(master);
+  const sent = volumeOn(master);
   const at = Number((sent?.replicatedTo === slave ? sent.replicatedAt : replica.newestAt) ?? 0);
-  // A date that has not come was given by a wrong clock: how wrong it was nobody knows.
-  return at === 0 || at > now + SLACK ? 'unknown' : Math.max(0, now - at);
+  // A future date comes from a wrong clock, whose error is unknown.
+  return at === 0 || at > now + CLOCK_TOLERANCE_MS ? 'unknown' : Math.max(0, now - at);
 }
 
 /** Returns a notice for everything that would prevent a configured automatic failover. */
@@ -109,7 +111,7 @@ export function takeoverNotices(memory: Memory, records: readonly Existing[], no
 
 function majorityNotices(members: readonly Member[]): Problem[] {
   const servers = members.filter(({ server, state }) => server && state !== 'left').length;
-  if (servers >= ENOUGH_SERVERS) return [];
+  if (servers >= MIN_CONSUL_SERVERS) return [];
   return [
     statusProblem('failover-no-majority', {
       message:

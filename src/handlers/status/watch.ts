@@ -8,81 +8,83 @@ import type { Handlers } from '../../rpc/handler.ts';
 
 import { happen, type SeeingDeps } from './happen.ts';
 
-/** Most occurrences that wait for a caller who takes them slowly. */
-const MOST = 1_000;
+/** The maximum number of cluster events that are queued for a slow client. */
+const MAX_BACKLOG_EVENTS = 1_000;
 
 export function watch(
   deps: SeeingDeps & { kv: Pick<Kv, 'watch'>; most?: number },
 ): Handlers['Cluster']['Watch'] {
   return async function* ({ app, node, kinds }, { signal }) {
-    const wanted = { app, node, kinds: readKinds(kinds) };
-    const leaving = new AbortController();
-    const within = AbortSignal.any([signal, leaving.signal]);
-    const backlog = createBacklog({ most: deps.most ?? MOST, now: Date.now });
-    const tell = (occurrence: Occurrence): void => {
-      if (isWanted(wanted, occurrence)) backlog.push(occurrence);
+    const filter = { app, node, kinds: readKinds(kinds) };
+    const stop = new AbortController();
+    const watchSignal = AbortSignal.any([signal, stop.signal]);
+    const backlog = createBacklog({ most: deps.most ?? MAX_BACKLOG_EVENTS, now: Date.now });
+    const publish = (occurrence: Occurrence): void => {
+      if (isWanted(filter, occurrence)) backlog.push(occurrence);
     };
-    const [seeing, following] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const [clusterReady, operationsReady] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     const work = Promise.all([
-      tellAll(happen(deps, within, seeing.resolve), tell),
-      followOperations(deps, within, tell, following.resolve),
+      publishAll(happen(deps, watchSignal, clusterReady.resolve), publish),
+      followOperations(deps, watchSignal, publish, operationsReady.resolve),
     ]).then(
       () => backlog.end(),
       (thrown: unknown) => backlog.end(asCoveyError(thrown)),
     );
     try {
-      await Promise.race([Promise.all([seeing.promise, following.promise]), work]);
-      yield begun(deps);
+      await Promise.race([Promise.all([clusterReady.promise, operationsReady.promise]), work]);
+      yield watchStartedEvent(deps);
       yield* backlog.items();
     } finally {
-      leaving.abort();
+      stop.abort();
       await work;
     }
   };
 }
 
-async function tellAll(
-  happening: ReturnType<typeof happen>,
-  tell: (occurrence: Occurrence) => void,
+async function publishAll(
+  events: ReturnType<typeof happen>,
+  publish: (occurrence: Occurrence) => void,
 ): Promise<void> {
-  for await (const { occurrence } of happening) tell(occurrence);
+  for await (const { occurrence } of events) publish(occurrence);
 }
 
-function begun({ node, memory }: SeeingDeps): Occurrence {
-  const rest = memory.consulAnswers() ? '' : '; it cannot reach Consul, so operations are not reported';
+function watchStartedEvent({ node, memory }: SeeingDeps): Occurrence {
+  const caveat = memory.consulAnswers() ? '' : '; it cannot reach Consul, so operations are not reported';
   return {
     kind: 'watch.begun',
     at: Date.now(),
     node,
-    text: `${node} is streaming cluster events${rest}`,
+    text: `${node} is streaming cluster events${caveat}`,
     details: {},
   };
 }
 
-type Changes = (before: readonly KvEntry[], after: readonly KvEntry[], at: number) => Occurrence[];
+type DiffEntries = (before: readonly KvEntry[], after: readonly KvEntry[], at: number) => Occurrence[];
 
 /**
- * Passes on, until the signal, which operations begin and end on any node, as Consul has their
- * journals and histories. `ready` once both are known, or Consul has not answered: then it goes on
- * as soon as it does, with what happens from then on.
+ * Publishes an event whenever an operation starts or finishes on any node, until the signal aborts.
+ * It watches the journals and histories in Consul, and calls `ready` once each has been read or has
+ * failed to be read. After such a failure, events start as soon as Consul responds, without those
+ * that happened before.
  */
 async function followOperations(
   { kv }: { kv: Pick<Kv, 'watch'> },
   signal: AbortSignal,
-  tell: (occurrence: Occurrence) => void,
+  publish: (occurrence: Occurrence) => void,
   ready: () => void,
 ): Promise<void> {
-  let unknown = 2;
-  const follow = async (prefix: string, changes: Changes): Promise<void> => {
-    let before: KvEntry[] | undefined;
-    const known = once(() => {
-      unknown -= 1;
-      if (unknown === 0) ready();
+  let pendingWatches = 2;
+  const follow = async (prefix: string, diffEntries: DiffEntries): Promise<void> => {
+    let previous: KvEntry[] | undefined;
+    const markReady = once(() => {
+      pendingWatches -= 1;
+      if (pendingWatches === 0) ready();
     });
-    for await (const { entries } of kv.watch(prefix, signal, { onError: known })) {
-      for (const occurrence of before ? changes(before, entries, Date.now()) : []) tell(occurrence);
-      before = entries;
-      known();
+    for await (const { entries } of kv.watch(prefix, signal, { onError: markReady })) {
+      for (const occurrence of previous ? diffEntries(previous, entries, Date.now()) : [])
+        publish(occurrence);
+      previous = entries;
+      markReady();
     }
   };
   await Promise.all([follow(JOURNAL_PREFIX, beginnings), follow(OPERATIONS_PREFIX, endings)]);

@@ -16,8 +16,8 @@ import { APP, given, history, KEY, logger, moved, record, signal, useHistory } f
 useHistory();
 
 const step = (node: string, kind: 'stop' | 'commit'): Step => {
-  const place = { folder: `/deploy/${APP}-x`, project: 'foo' };
-  const action = kind === 'commit' ? ({ kind } as const) : { kind, ...place, images: {}, running: true };
+  const location = { folder: `/deploy/${APP}-x`, project: 'foo' };
+  const action = kind === 'commit' ? ({ kind } as const) : { kind, ...location, images: {}, running: true };
   return { id: `${kind}@${node}`, node, title: kind, afterCommit: false, action };
 };
 const plan: Plan = {
@@ -28,8 +28,8 @@ const plan: Plan = {
 };
 
 /**
- * Coordinator n3 of an app on n1; `fails` is what the stop on n1 does, `away` whether its undo
- * fails, its `life` ends by `dead`.
+ * Simulates n3 as the coordinator of an app on n1. `world.fails` runs as the stop step on n1,
+ * `world.away` makes its undo fail, and `life.dead` kills the coordinator.
  */
 function cluster() {
   const world = { fails: () => {}, away: false, unwritable: false };
@@ -40,7 +40,7 @@ function cluster() {
       if (world.away) throw new CoveyError('unavailable', 'n1 does not answer');
     },
   };
-  const itsKv: Kv = {
+  const flakyKv: Kv = {
     ...coordinator.kv,
     get: (key, options) =>
       world.unwritable && key === KEY
@@ -51,7 +51,7 @@ function cluster() {
     ({
       node,
       logger,
-      kv: itsKv,
+      kv: flakyKv,
       acquire: createLocks(consul.client).acquire,
       members: async () => [{ name: 'n1', address: '', state: 'alive' }],
       performerFor: () => performer,
@@ -59,7 +59,11 @@ function cluster() {
       observer: { operation: () => undefined },
       faults: { reach: async () => undefined },
     }) as unknown as Deps;
-  const run = (more: Partial<OperationRequest>, body: (operation: Operation) => Promise<void>, node = 'n3') =>
+  const run = (
+    overrides: Partial<OperationRequest>,
+    body: (operation: Operation) => Promise<void>,
+    node = 'n3',
+  ) =>
     operate(
       depsOf(node),
       {
@@ -69,11 +73,11 @@ function cluster() {
         by: 'alice',
         signal,
         emit: () => undefined,
-        ...more,
+        ...overrides,
       },
       body,
     );
-  /** Moves the app from where it is to n2. */
+  /** Moves the app from its current master to n2. */
   const move = async (operation: Operation) => {
     const found = await kv.get(`${APP_PREFIX}${APP}`);
     const existing = found && {
@@ -86,15 +90,15 @@ function cluster() {
   return {
     world,
     life: coordinator.life,
-    deploy: (more: Partial<OperationRequest> = {}, body = move) => run(more, body),
+    deploy: (overrides: Partial<OperationRequest> = {}, body = move) => run(overrides, body),
     recover: () => run({ kind: 'recover', requestId: 'next', by: 'n4' }, async () => undefined, 'n4'),
   };
 }
 
 const common = { operation: 'deploy', id: 'r', by: 'alice', coordinator: 'n3' };
 
-describe('an operation', () => {
-  it('that is done is put down: who, what, when, from where to where', async () => {
+describe('the history entry of an operation', () => {
+  it('has the user, the kind, the times and the old and new nodes after a success', async () => {
     await given();
     const before = Date.now();
     await cluster().deploy();
@@ -114,14 +118,14 @@ describe('an operation', () => {
     expect(others).toEqual([]);
   });
 
-  it('of a new app says only where it is, and a takeover that it is one', async () => {
+  it('has no previous nodes for a new app, and marks a failover as such', async () => {
     await cluster().deploy({ isTakeover: true });
     const [entry] = await history();
     expect(entry).toMatchObject({ to: moved.to, takeover: true });
     expect(entry).not.toHaveProperty('from');
   });
 
-  it('that fails before there is a plan is put down with its error', async () => {
+  it('has the error if the operation fails before it has a plan', async () => {
     const refused = () => Promise.reject(new CoveyError('conflict', 'The address is taken.'));
     await expect(cluster().deploy({}, refused)).rejects.toThrow('The address is taken.');
     expect(await history()).toMatchObject([
@@ -134,7 +138,7 @@ describe('an operation', () => {
     ]);
   });
 
-  it('that fails and is undone says so, and one that was given up too', async () => {
+  it('is "failed" after a failure and "cancelled" after a cancellation', async () => {
     await given();
     const { world, deploy } = cluster();
     world.fails = () => {
@@ -150,7 +154,7 @@ describe('an operation', () => {
     ]);
   });
 
-  it('of which something is left is pending until another node has undone it', async () => {
+  it('is pending after an incomplete undo, until another node completes the undo', async () => {
     await given();
     const { world, deploy, recover } = cluster();
     world.away = true;
@@ -167,7 +171,7 @@ describe('an operation', () => {
     ]);
   });
 
-  it('whose coordinator dies is put down by who undoes it, with who had asked', async () => {
+  it('is written with the original user by the recovering node if the coordinator dies', async () => {
     await given();
     const { world, life, deploy, recover } = cluster();
     world.fails = () => {
@@ -183,16 +187,16 @@ describe('an operation', () => {
     ]);
   });
 
-  it('that only looks, or was done before under its id, is not put down', async () => {
-    const nothing = async () => undefined;
+  it("is not written for a dry run, an operation with nothing to do, or a node's own cleanup", async () => {
+    const noop = async () => undefined;
     const { deploy } = cluster();
-    await deploy({ dryRun: true }, () => Promise.reject(new CoveyError('conflict', 'no'))).catch(nothing);
-    await deploy({}, nothing);
-    await deploy({ kind: 'leave' }, () => Promise.reject(new CoveyError('failed', 'no'))).catch(nothing);
+    await deploy({ dryRun: true }, () => Promise.reject(new CoveyError('conflict', 'no'))).catch(noop);
+    await deploy({}, noop);
+    await deploy({ kind: 'leave' }, () => Promise.reject(new CoveyError('failed', 'no'))).catch(noop);
     expect(await kv.get(KEY)).toBeUndefined();
   });
 
-  it('does not fail where the history cannot be read or written', async () => {
+  it('does not fail the operation if the history cannot be read or written', async () => {
     await given();
     const { world, deploy } = cluster();
     world.unwritable = true;

@@ -5,22 +5,22 @@ import { createLocks } from '../../../../src/consul/lock.ts';
 import { forgetOldHistories, noteOperation } from '../../../../src/engine/operations/log.ts';
 import { maintenance } from '../../../../src/handlers/apps/maintenance.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { history as told } from '../../../../src/handlers/status/history.ts';
+import { history as createHistoryHandler } from '../../../../src/handlers/status/history.ts';
 import { consul, kv } from '../../../support/one-consul.ts';
 import { APP, ended, given, history, logger, moved, signal, useHistory } from './one-history.ts';
 
 useHistory();
 
-describe('the history', () => {
-  const note = (id: string, more: object = {}) =>
-    noteOperation({ kv, logger, app: APP, ...more }, (before) => withOperation(before, ended(id)));
+describe('the stored history', () => {
+  const note = (id: string, overrides: object = {}) =>
+    noteOperation({ kv, logger, app: APP, ...overrides }, (before) => withOperation(before, ended(id)));
 
-  it('loses nothing where several write at a time', async () => {
+  it('loses no entry if several are written concurrently', async () => {
     expect(await Promise.all(['a', 'b', 'c'].map((id) => note(id)))).toContain(true);
     expect((await history()).map(({ id }) => id).sort()).toEqual([...'abc']);
   });
 
-  it('is not written by who has lost the lock', async () => {
+  it('is not written by a coordinator that has lost the lock', async () => {
     const lock = await createLocks(consul.client).acquire(
       `lock/app/${APP}`,
       { node: 'n1', operation: 'deploy', requestId: 'r', since: '' },
@@ -33,20 +33,22 @@ describe('the history', () => {
     expect((await history()).map(({ id }) => id)).toEqual(['a']);
   });
 
-  it('of apps that are gone stays for the newest fifty, and goes when a new app comes', async () => {
+  it('is retained for existing apps and for the 50 most recent destroyed apps', async () => {
     await kv.put(`${APP_PREFIX}old`, '{}');
     for (const app of ['old', ...Array.from({ length: 52 }, (_, index) => `gone${index}`)])
       await noteOperation({ kv, logger, app }, () => [ended(app)]);
     expect(await note('a')).toBe(true);
     await forgetOldHistories({ kv, logger });
-    const left = (await kv.list(OPERATIONS_PREFIX)).map(({ key }) => key.slice(OPERATIONS_PREFIX.length));
-    const gone = ['gone0', 'gone1', 'gone2'];
-    expect(left).toHaveLength(51);
-    expect(left).toEqual(expect.arrayContaining(['old', APP, 'gone3', 'gone51']));
-    expect(left.filter((app) => gone.includes(app))).toEqual([]);
+    const remaining = (await kv.list(OPERATIONS_PREFIX)).map(({ key }) =>
+      key.slice(OPERATIONS_PREFIX.length),
+    );
+    const forgotten = ['gone0', 'gone1', 'gone2'];
+    expect(remaining).toHaveLength(51);
+    expect(remaining).toEqual(expect.arrayContaining(['old', APP, 'gone3', 'gone51']));
+    expect(remaining.filter((app) => forgotten.includes(app))).toEqual([]);
   });
 
-  it('has maintenance that begins or ends, but not what changes nothing', async () => {
+  it('records turning maintenance on and off, but not a call that changes nothing', async () => {
     await given();
     const set = maintenance({ kv, logger, node: 'n1' } as unknown as Deps);
     const call = { signal, caller: { name: 'bob', role: 'operator' } } as const;
@@ -57,18 +59,18 @@ describe('the history', () => {
     ]);
   });
 });
-describe('what a peer tells of it', () => {
-  const ask = (app: string, limit = 0) =>
-    told({ kv })({ app, limit }, { signal, caller: { name: 'bob', role: 'operator' } });
-  const keep = (app: string, ...operations: PastOperation[]) =>
+describe('the History call', () => {
+  const callHistory = (app: string, limit = 0) =>
+    createHistoryHandler({ kv })({ app, limit }, { signal, caller: { name: 'bob', role: 'operator' } });
+  const store = (app: string, ...operations: PastOperation[]) =>
     noteOperation({ kv, logger, app }, () => operations);
 
-  it('is all of one app, and the newest of all, those that cannot be read by their keys', async () => {
+  it("returns one app's operations or the newest of all apps, and reports an unreadable history", async () => {
     const error = { code: 'failed', message: 'no' };
-    await keep(APP, ended('a', 1, { ...moved, generation: 7 }), ended('c', 3, { outcome: 'failed', error }));
-    await keep('gone', ended('b', 2));
+    await store(APP, ended('a', 1, { ...moved, generation: 7 }), ended('c', 3, { outcome: 'failed', error }));
+    await store('gone', ended('b', 2));
     await kv.put(`${OPERATIONS_PREFIX}bad`, '{');
-    const one = await ask(APP);
+    const one = await callHistory(APP);
     expect(one.operations).toMatchObject([
       {
         app: APP,
@@ -83,23 +85,23 @@ describe('what a peer tells of it', () => {
       },
       { app: APP, id: 'c', outcome: 'failed', errorCode: 'failed', errorMessage: 'no', toMaster: '' },
     ]);
-    const all = await ask('', 2);
+    const all = await callHistory('', 2);
     expect(all.operations?.map(({ id }) => id)).toEqual(['b', 'c']);
     expect(all.details).toMatchObject([{ reason: 'history-unknown', app: 'bad' }]);
     expect(all.problems).toEqual([
       expect.stringContaining('Cannot parse the history in the Consul key covey/history/bad.'),
     ]);
-    await expect(ask('bad')).rejects.toMatchObject({ code: 'invalid' });
+    await expect(callHistory('bad')).rejects.toMatchObject({ code: 'invalid' });
   });
 
-  it('is nothing for an app that was never touched, and an error for one that never was', async () => {
+  it('returns nothing for an app without operations, and rejects an unknown app or an invalid limit', async () => {
     await given();
-    expect(await ask(APP)).toEqual({ operations: [], problems: [], details: [] });
-    await expect(ask('nope')).rejects.toMatchObject({
+    expect(await callHistory(APP)).toEqual({ operations: [], problems: [], details: [] });
+    await expect(callHistory('nope')).rejects.toMatchObject({
       code: 'not-found',
       message: 'There is no app nope, and no history under that name.',
     });
-    await expect(ask('', 1_001)).rejects.toMatchObject({
+    await expect(callHistory('', 1_001)).rejects.toMatchObject({
       code: 'invalid',
       message: '1001 is not a valid limit for the number of operations.',
     });

@@ -20,21 +20,21 @@ export const history = async (app = APP): Promise<PastOperation[]> => {
   return found ? parseOperations(found.key, found.value) : [];
 };
 
-/** Of the app with that master and slave. */
+/** Returns the app's record with the given master and slave. */
 export const record = (master: string, slave: string | null) =>
   parseRecord(APP, JSON.stringify({ repo_url: 'r', branch: 'm', master, slave, commit: `c-${master}` }));
 
-/** The app is on n1. */
+/** Stores a record that places the app on n1. */
 export const given = () => kv.put(`${APP_PREFIX}${APP}`, JSON.stringify({ ...record('n1', null) }));
-/** What is put down of its move to n2. */
+/** The history fields of the app's move to n2. */
 export const moved = {
   from: { master: 'n1', slave: null },
   to: { master: 'n2', slave: 'n1' },
   commit: 'c-n2',
 };
 
-/** A deploy that is done. */
-export const ended = (id: string, at = 2, more: Partial<PastOperation> = {}): PastOperation => ({
+/** Returns the history entry of a successful deploy. */
+export const ended = (id: string, at = 2, overrides: Partial<PastOperation> = {}): PastOperation => ({
   id,
   operation: 'deploy',
   by: 'alice',
@@ -43,10 +43,10 @@ export const ended = (id: string, at = 2, more: Partial<PastOperation> = {}): Pa
   ended: at,
   outcome: 'done',
   pending: false,
-  ...more,
+  ...overrides,
 });
 
-/** For a file of tests: a Consul for all, in which nothing of one stays for the next. */
+/** Starts one Consul for the test file, and deletes the keys of each test afterwards. */
 export function useHistory(): void {
   useConsul();
   afterEach(async () => {

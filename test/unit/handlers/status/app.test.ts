@@ -37,7 +37,7 @@ const web = { app: NAME, service: 'web', name: 'web-1', state: 'running', health
 const volume = { app: NAME, volume: VOLUME, live: true, replicatedTo: 'n2', replicatedAt: Date.now() };
 const n1: NodeStatus = { name: 'n1', reachable: true, containers: [web], volumes: [volume] };
 const n2: NodeStatus = { name: 'n2', reachable: true };
-const ended = {
+const finishedDeploy = {
   id: 'id-1',
   operation: 'deploy',
   by: 'alice',
@@ -48,23 +48,23 @@ const ended = {
   pending: false,
 };
 
-interface Told {
+interface Scenario {
   entries?: ReturnType<typeof entry>[];
   nodes?: NodeStatus[];
   snapshots?: () => Promise<object>;
   outdated?: () => Promise<object[]>;
 }
 
-/** What a peer tells of the app. */
-async function asked(told: Told, name = NAME) {
-  const { entries = [], nodes = [n1, n2] } = told;
-  const { snapshots = async () => ({}), outdated = async () => [] } = told;
+/** Calls App on a simulated peer. */
+async function callApp(scenario: Scenario, name = NAME) {
+  const { entries = [], nodes = [n1, n2] } = scenario;
+  const { snapshots = async () => ({}), outdated = async () => [] } = scenario;
   const all = [
     entry(`app/${NAME}`, record),
     entry('app/blog_master.c83c5', { ...record, volumes: [] }),
     ...entries,
   ];
-  // What comes last counts.
+  // The last entry for a key takes precedence.
   const find = (key: string) => all.findLast((each) => each.key === key);
   const records = [...new Map(all.map((each) => [each.key, each])).values()];
   const view = {
@@ -90,15 +90,17 @@ async function asked(told: Told, name = NAME) {
   return await app(deps)({ app: name }, { signal, caller: { name: 'alice', role: 'operator' } });
 }
 
-describe('an app', () => {
-  it('is told of with all that there is of it, and of no other', async () => {
+describe('the App call', () => {
+  it('returns all details of the app and nothing about other apps', async () => {
     const other = { ...web, app: 'blog_master.c83c5', state: 'dead' };
     const quarantine = { app: 'blog_master.c83c5', part: 'caddy', error: `clashes with ${NAME}` };
-    const reply = await asked({
+    const reply = await callApp({
       nodes: [{ ...n1, containers: [web, other], quarantines: [quarantine] }, n2],
       entries: [
         entry(`maintenance/${NAME}`, ''),
-        entry(`${OPERATIONS_PREFIX}${NAME}`, { operations: [{ ...ended, id: 'old' }, ended] }),
+        entry(`${OPERATIONS_PREFIX}${NAME}`, {
+          operations: [{ ...finishedDeploy, id: 'old' }, finishedDeploy],
+        }),
         entry(`${RELEASES_PREFIX}${NAME}`, {
           releases: [{ record: { ...record, commit: 'c1' }, images: { node: 'n1', ids: {} }, ended: null }],
         }),
@@ -121,10 +123,13 @@ describe('an app', () => {
     });
   });
 
-  it('has its problems: what nodes refuse, what does not run, who does not answer, and what is not known', async () => {
-    const away = { ...n2, reachable: false };
-    const reply = await asked({
-      nodes: [{ ...n1, containers: [], quarantines: [{ app: NAME, part: 'caddy', error: 'no' }] }, away],
+  it('reports quarantines, a stopped app, unreachable nodes and unreadable data as problems', async () => {
+    const unreachable = { ...n2, reachable: false };
+    const reply = await callApp({
+      nodes: [
+        { ...n1, containers: [], quarantines: [{ app: NAME, part: 'caddy', error: 'no' }] },
+        unreachable,
+      ],
       snapshots: () => Promise.reject(new CoveyError('timeout', 'too slow')),
       entries: [entry(`${OPERATIONS_PREFIX}${NAME}`, '{')],
     });
@@ -144,22 +149,24 @@ describe('an app', () => {
     expect(reply.problems?.[3]).toBe(`Cannot read the releases of ${NAME}: n1: too slow.`);
   });
 
-  it('whose master is dead has one problem for that, not also an unreachable master', async () => {
-    const { details } = await asked({ nodes: [n2] });
+  it('reports a dead master once, and not also as unreachable', async () => {
+    const { details } = await callApp({ nodes: [n2] });
     expect(identities(details?.filter(({ node }) => node === 'n1'))).toEqual([`master-down ${NAME} n1`]);
   });
 
-  it('names the images of which there are newer ones, and waits for no master that does not tell', async () => {
+  it('lists outdated images, and adds no problem if the master does not respond to that query', async () => {
     const image = { app: NAME, service: 'db', image: 'postgres:17', outdated: true };
-    const reply = await asked({ outdated: async () => [image, { ...image, outdated: false }] });
+    const reply = await callApp({ outdated: async () => [image, { ...image, outdated: false }] });
     expect(reply.outdated).toEqual([image]);
-    const away = await asked({ outdated: () => Promise.reject(new CoveyError('timeout', 'too slow')) });
-    expect([away.outdated, away.problems]).toEqual([[], reply.problems]);
+    const unreachable = await callApp({
+      outdated: () => Promise.reject(new CoveyError('timeout', 'too slow')),
+    });
+    expect([unreachable.outdated, unreachable.problems]).toEqual([[], reply.problems]);
   });
 
-  it('says of replicas that are late, and of releases that cannot be read', async () => {
+  it('reports a late replica and unreadable releases', async () => {
     const late = { ...volume, replicatedAt: Date.now() - 3 * 3_600_000 - 60_000 };
-    const reply = await asked({
+    const reply = await callApp({
       nodes: [{ ...n1, volumes: [late] }, n2],
       entries: [entry(`${RELEASES_PREFIX}${NAME}`, '{')],
     });
@@ -172,11 +179,11 @@ describe('an app', () => {
     });
   });
 
-  it('that is worked on says by whom and since when', async () => {
+  it("returns who holds the app's lock and since when", async () => {
     const since = '2026-03-01T10:00:00.000Z';
     const holder = { node: 'n2', operation: 'deploy', requestId: 'r', since, by: 'bob' };
     const lock = (value: unknown, session?: string) =>
-      asked({ entries: [entry(`lock/app/${NAME}`, value, session)] });
+      callApp({ entries: [entry(`lock/app/${NAME}`, value, session)] });
     expect(await lock(holder, 's')).toMatchObject({
       lock: { node: 'n2', operation: 'deploy', requestId: 'r', since: Date.parse(since), by: 'bob' },
     });
@@ -185,8 +192,8 @@ describe('an app', () => {
     expect((await lock(holder)).lock).toBeNull();
   });
 
-  it('whose record cannot be read shows why, and what runs', async () => {
-    const reply = await asked({ entries: [entry(`app/${NAME}`, '{')] });
+  it('returns the error and the containers of an app whose record is unreadable', async () => {
+    const reply = await callApp({ entries: [entry(`app/${NAME}`, '{')] });
     const error = expect.stringContaining(`The record app/${NAME} is not valid JSON`);
     expect(reply).toMatchObject({
       app: { name: NAME, error },
@@ -199,17 +206,17 @@ describe('an app', () => {
     });
   });
 
-  it('that is not there is named', async () => {
-    await expect(asked({}, 'nope')).rejects.toMatchObject({
+  it('fails with not-found for an unknown app', async () => {
+    await expect(callApp({}, 'nope')).rejects.toMatchObject({
       code: 'not-found',
       message: 'There is no app nope.',
     });
   });
 
-  it('of a tenant says whose it is, and what it may take', async () => {
+  it("returns the owner and the resource totals of a tenant's app", async () => {
     const takes = { cpus: 1.5, memory: 1024 };
-    const theirs = await asked({ entries: [entry(`app/${NAME}`, { ...record, owner: 'agency', takes })] });
+    const theirs = await callApp({ entries: [entry(`app/${NAME}`, { ...record, owner: 'agency', takes })] });
     expect(theirs.app).toMatchObject({ owner: 'agency', cpus: 1.5, memoryBytes: 1024 });
-    expect((await asked({})).app).toMatchObject({ owner: '', cpus: 0, memoryBytes: 0 });
+    expect((await callApp({})).app).toMatchObject({ owner: '', cpus: 0, memoryBytes: 0 });
   });
 });

@@ -35,25 +35,25 @@ const node = (name: string, containers: ContainerStatus[] = [web]): NodeStatus =
   reachable: true,
   containers,
 });
-const away: NodeStatus = {
+const unreachable: NodeStatus = {
   ...node('n3'),
   reachable: false,
   error: 'the peer of n3 does not answer: refused',
 };
 const call = { signal: new AbortController().signal } as CallContext;
 
-/** What a peer that knows these nodes tells of the whole cluster. */
-const told = (nodes: NodeStatus[], shop = record(['n1', 'n2', 'n3'])) =>
+/** Returns the status that a peer computes from these node reports. */
+const statusOf = (nodes: NodeStatus[], shop = record(['n1', 'n2', 'n3'])) =>
   statusFrom(memoryOf({ nodes, records: { shop } }));
-/** "node: state" of each, with what is wrong there. */
-const states = async (...given: Parameters<typeof told>) =>
-  ((await told(...given)).balanced ?? []).map(({ node, state, faults = [] }) =>
+/** Returns "NODE: STATE" for each node of the app, followed by its faults. */
+const states = async (...args: Parameters<typeof statusOf>) =>
+  ((await statusOf(...args)).balanced ?? []).map(({ node, state, faults = [] }) =>
     [`${node}: ${state}`, ...faults].join(', '),
   );
 
 describe('an app on several nodes', () => {
-  it('is well where its services run on each, whatever else the master has', async () => {
-    const { balanced, problems } = await told([node('n1', [web, db]), node('n2'), node('n3')]);
+  it('is healthy if its balanced services run on each node, whatever else runs on the master', async () => {
+    const { balanced, problems } = await statusOf([node('n1', [web, db]), node('n2'), node('n3')]);
     expect(balanced?.[0]).toEqual({
       app: 'shop',
       node: 'n1',
@@ -66,53 +66,58 @@ describe('an app on several nodes', () => {
     expect(problems).toEqual([]);
   });
 
-  it('that runs on its master alone has no such nodes', async () => {
-    expect((await told([node('n1')], record(['n1']))).balanced).toEqual([]);
+  it('has no balanced rows if it runs only on its master', async () => {
+    expect((await statusOf([node('n1')], record(['n1']))).balanced).toEqual([]);
   });
 
   it.each<[string, ContainerStatus[], string, string[]]>([
-    ['nothing there', [], 'n3: down, web is not running', ['service-down shop n3 web']],
+    ['no container', [], 'n3: down, web is not running', ['service-down shop n3 web']],
     [
-      'a container of another app alone',
+      'only a container of another app',
       [{ ...web, app: 'blog' }],
       'n3: down, web is not running',
       ['service-down shop n3 web'],
     ],
     [
-      'one that has ended, whatever its health was',
+      'an exited container',
       [{ ...web, state: 'exited' }],
       'n3: down, web is exited',
       ['service-down shop n3 web'],
     ],
-    // These are problems by themselves, and are told once.
+    // These containers are problems themselves, so the service is not reported again.
     [
-      'one that starts again and again',
+      'a restarting container',
       [{ ...web, state: 'restarting' }],
       'n3: down, web is restarting',
       ['container-failing shop n3 shop-web-1'],
     ],
     [
-      'one that is unhealthy',
+      'an unhealthy container',
       [{ ...web, health: 'unhealthy' }],
       'n3: down, web is unhealthy',
       ['container-failing shop n3 shop-web-1'],
     ],
-    // A deploy waits for it; it is no problem yet.
-    ['one that is not healthy yet', [{ ...web, health: 'starting' }], 'n3: starting, web is starting', []],
+    // A deploy waits for a starting container, so it is not a problem yet.
     [
-      'one whose check says why',
+      'a container that is still starting',
+      [{ ...web, health: 'starting' }],
+      'n3: starting, web is starting',
+      [],
+    ],
+    [
+      'a starting container whose health check gives a reason',
       [{ ...web, health: 'starting', complaint: 'waits for its disk' }],
       'n3: starting, web is starting: waits for its disk',
       [],
     ],
-    ['an old one beside a new one', [{ ...web, state: 'exited' }, web], 'n3: up', []],
-  ])('with %s on one of them', async (_, containers, state, problems) => {
+    ['an exited container next to a running one', [{ ...web, state: 'exited' }, web], 'n3: up', []],
+  ])('has the expected state and problems if one node has %s', async (_, containers, state, problems) => {
     const nodes = [node('n1'), node('n2'), node('n3', containers)];
     expect(await states(nodes)).toEqual(['n1: up', 'n2: up', state]);
-    expect(identities((await told(nodes)).details)).toEqual(problems);
+    expect(identities((await statusOf(nodes)).details)).toEqual(problems);
   });
 
-  it('has each of its services looked at', async () => {
+  it('is down on a node where one of its services is missing', async () => {
     const shop = record(['n1', 'n2'], ['web', 'db']);
     expect(await states([node('n1', [web, db]), node('n2', [db])], shop)).toEqual([
       'n1: up',
@@ -120,9 +125,11 @@ describe('an app on several nodes', () => {
     ]);
   });
 
-  it('of whose node nobody knows, or that has left, has no further problem there', async () => {
-    expect(await states([node('n1'), node('n2'), away])).toEqual(['n1: up', 'n2: up', 'n3: unknown']);
-    expect(identities((await told([node('n1'), node('n2'), away])).details)).toEqual(['peer-unreachable n3']);
+  it('gets no extra problem for a node that is unreachable or has left', async () => {
+    expect(await states([node('n1'), node('n2'), unreachable])).toEqual(['n1: up', 'n2: up', 'n3: unknown']);
+    expect(identities((await statusOf([node('n1'), node('n2'), unreachable])).details)).toEqual([
+      'peer-unreachable n3',
+    ]);
     expect(await states([node('n1'), node('n2')])).toEqual(['n1: up', 'n2: up', 'n3: left']);
     const members = [{ name: 'n3', address: '10.0.0.3', state: 'left', server: true } as const];
     const records = { shop: record(['n1', 'n2', 'n3']) };
@@ -130,20 +137,20 @@ describe('an app on several nodes', () => {
     expect((await statusFrom(memory)).problems).toEqual([]);
   });
 
-  it('of which nothing runs on its master has that said once, and what runs there in part too', async () => {
+  it('gets one problem if nothing runs on its master, and one if only a service is missing there', async () => {
     const others = [node('n2'), node('n3')];
-    expect(identities((await told([node('n1', []), ...others])).details)).toEqual([
+    expect(identities((await statusOf([node('n1', []), ...others])).details)).toEqual([
       'app-not-running shop n1',
     ]);
-    expect(identities((await told([node('n1', [db]), ...others])).details)).toEqual([
+    expect(identities((await statusOf([node('n1', [db]), ...others])).details)).toEqual([
       'service-down shop n1 web',
     ]);
   });
 
-  it('says the same by the other calls', async () => {
-    const nodes = [node('n1'), node('n2', []), away];
+  it('has the same balanced rows in Status, Apps and App', async () => {
+    const nodes = [node('n1'), node('n2', []), unreachable];
     const memory = memoryOf({ nodes, records: { shop: record(['n1', 'n2', 'n3']) } });
-    const { balanced } = await told(nodes);
+    const { balanced } = await statusOf(nodes);
     expect((await apps({ memory })({}, call)).apps?.[0]?.balanced).toEqual(balanced);
     const kv = { get: async () => undefined };
     const peer = fakePeers({ Snapshots: async () => ({}), Outdated: async () => ({ images: [] }) });
@@ -154,17 +161,17 @@ describe('an app on several nodes', () => {
     expect(identities(one.details)).toEqual(['service-down shop n2 web', 'app-node-unreachable shop n3']);
   });
 
-  it('is listed too by a peer that has heard of nobody yet', async () => {
+  it('is listed with unknown states by a peer that has no node reports yet', async () => {
     const memory = memoryOf({ records: { shop: record(['n1', 'n2']) } });
-    const nobody = () => {
+    const noReports = () => {
       throw new CoveyError('unavailable', 'n1 has not heard from Consul yet who the members are.');
     };
-    const reply = await apps({ memory: { ...memory, nodes: nobody } })({}, call);
+    const reply = await apps({ memory: { ...memory, nodes: noReports } })({}, call);
     expect(reply.apps?.[0]?.balanced?.map(({ state }) => state)).toEqual(['unknown', 'unknown']);
   });
 });
 
-describe('a database whose members decide by majority', () => {
+describe('a quorum service', () => {
   const postgres = JSON.stringify({
     repo_url: 'r',
     branch: 'b',
@@ -177,13 +184,13 @@ describe('a database whose members decide by majority', () => {
     { ...db, health, member: { service: 'db', role, lagBytes } },
   ];
 
-  it('says who leads, and who lags', async () => {
+  it('reports the role and the lag of each member', async () => {
     const nodes = [
       node('n1', member('replica')),
       node('n2', member('leader')),
       node('n3', member('replica', 'healthy', 5)),
     ];
-    const { balanced = [], problems } = await told(nodes, postgres);
+    const { balanced = [], problems } = await statusOf(nodes, postgres);
     expect(balanced.map(({ members }) => members)).toEqual([
       [{ service: 'db', role: 'replica', lagBytes: 0 }],
       [{ service: 'db', role: 'leader', lagBytes: 0 }],
@@ -197,60 +204,66 @@ describe('a database whose members decide by majority', () => {
     expect(rows).toMatchObject([{ even: true, quorum: [{ service: 'db', members: 3, well: 3, needed: 2 }] }]);
   });
 
-  it('does not call the volumes of its members left behind', async () => {
+  it("does not have its members' volumes listed as unreplicated", async () => {
     const { balanced, ...rest } = JSON.parse(postgres);
     const volumes = ['shop_data', 'shop_cache'];
-    const more = {
+    const overrides = {
       balanced: { ...balanced, volumes },
       outside: { volumes },
       schedules: [{ volume: 'shop_data' }],
     };
-    const memory = memoryOf({ nodes: [node('n1')], records: { shop: JSON.stringify({ ...rest, ...more }) } });
+    const memory = memoryOf({
+      nodes: [node('n1')],
+      records: { shop: JSON.stringify({ ...rest, ...overrides }) },
+    });
     expect((await apps({ memory })({}, call)).apps).toMatchObject([{ unreplicated: ['shop_cache'] }]);
   });
 
   it.each<[string, string, string[], boolean]>([
-    ['all are well', 'stop', ['healthy', 'healthy', 'healthy'], false],
-    ['another one is not well', 'stop', ['healthy', 'healthy', 'starting'], true],
-    ['it is the last one', 'stop', ['healthy', 'starting', 'starting'], true],
-    ['it is the one that is not well', 'stop', ['starting', 'healthy', 'healthy'], false],
-    ['nothing is stopped', 'keep', ['healthy', 'healthy', 'starting'], false],
-  ])("stops the master's member only if it can be spared: %s", (_, kind, healths, isRefused) => {
-    const nodes = healths.map((health, at) => node(`n${at + 1}`, member('replica', health)));
-    const memory = memoryOf({ nodes, records: { shop: postgres } });
-    const shop = { name: 'shop', index: 1, record: parseRecord('shop', postgres) };
-    const stop = () =>
-      assertStoppable({ memory }, shop, { steps: [{ action: { kind } }] } as unknown as Plan);
-    if (isRefused)
-      expect(stop).toThrow(
-        /^The operation would stop the member of db on n1, and only \d of 3 members are healthy/,
-      );
-    else expect(stop).not.toThrow();
-  });
+    ['all members are healthy', 'stop', ['healthy', 'healthy', 'healthy'], false],
+    ['another member is unhealthy', 'stop', ['healthy', 'healthy', 'starting'], true],
+    ['it is the last healthy member', 'stop', ['healthy', 'starting', 'starting'], true],
+    ['it is the unhealthy member', 'stop', ['starting', 'healthy', 'healthy'], false],
+    ['the plan stops nothing', 'keep', ['healthy', 'healthy', 'starting'], false],
+  ])(
+    "allows stopping the master's member only if the quorum can spare it: %s",
+    (_, kind, healths, isRefused) => {
+      const nodes = healths.map((health, at) => node(`n${at + 1}`, member('replica', health)));
+      const memory = memoryOf({ nodes, records: { shop: postgres } });
+      const shop = { name: 'shop', index: 1, record: parseRecord('shop', postgres) };
+      const stop = () =>
+        assertStoppable({ memory }, shop, { steps: [{ action: { kind } }] } as unknown as Plan);
+      if (isRefused)
+        expect(stop).toThrow(
+          /^The operation would stop the member of db on n1, and only \d of 3 members are healthy/,
+        );
+      else expect(stop).not.toThrow();
+    },
+  );
 
   it.each<[string, ContainerStatus[][], string[]]>([
     [
-      'one more loss would hurt',
+      'it cannot lose another member',
       [member('leader'), member('replica'), member('replica', 'starting')],
       [
         'quorum-at-risk: Service db of shop has 2 of 3 healthy members (unhealthy: n3). If one more fails, it stops accepting writes.',
       ],
     ],
     [
-      'too few are left',
+      'too few members are healthy',
       [member('replica'), member('replica', 'starting'), member('replica', 'starting')],
       [
         'quorum-lost: Service db of shop has 1 of 3 healthy members (unhealthy: n2, n3). It needs 2 to accept writes.',
       ],
     ],
     [
-      'nobody leads',
+      'it has no leader',
       [member('replica'), member('replica'), member('replica')],
       ['quorum-no-leader: Service db of shop has no leader.'],
     ],
-  ])('says that %s', async (_, containers, problems) => {
+  ])('has a problem if %s', async (_, containers, problems) => {
     const nodes = containers.map((each, at) => node(`n${at + 1}`, each));
-    const { details = [] } = await told(nodes, postgres);
+    const { details = [] } = await statusOf(nodes, postgres);
     expect(details.map(({ reason, message }) => `${reason}: ${message}`)).toEqual(problems);
   });
 });

@@ -6,7 +6,7 @@ import type { Snapshot } from '../../../../src/volumes/store.ts';
 import type { Trouble } from '../../../../src/volumes/tell.ts';
 import { app, HOUR } from '../volume-pictures.ts';
 
-describe('the inventory', () => {
+describe('the volume inventory', () => {
   const at = (hour: number) => Date.UTC(2026, 0, 1, hour) * 1000;
   const snapshot = (name: string, readonly = true): Snapshot => {
     const parsed = parseSnapshotName(name);
@@ -23,9 +23,9 @@ describe('the inventory', () => {
     };
     return { ...parsed, subvolume };
   };
-  const look = (
-    more: Partial<AppRecord>,
-    given: {
+  const inventoryOf = (
+    overrides: Partial<AppRecord>,
+    options: {
       live?: string[];
       snapshots?: Snapshot[];
       node?: string;
@@ -36,11 +36,11 @@ describe('the inventory', () => {
     },
   ) =>
     inventory({
-      node: given.node ?? 'node1',
-      view: { apps: [app(more)], maintenance: new Set(), members: [] },
-      live: given.live ?? [],
-      snapshots: given.snapshots ?? [],
-      origins: new Set(given.origins),
+      node: options.node ?? 'node1',
+      view: { apps: [app(overrides)], maintenance: new Set(), members: [] },
+      live: options.live ?? [],
+      snapshots: options.snapshots ?? [],
+      origins: new Set(options.origins),
       replicas: {
         of: (_, peer) => ({
           equalAt: peer === 'node2' ? 5 : 0,
@@ -49,11 +49,11 @@ describe('the inventory', () => {
           pending: null,
         }),
       },
-      pins: { common: () => given.common ?? [] },
-      doubt: (volume) => (given.doubt?.includes(volume) ? 'its clock is 3 h ahead of node2' : null),
+      pins: { common: () => options.common ?? [] },
+      doubt: (volume) => (options.doubt?.includes(volume) ? 'its clock is 3 h ahead of node2' : null),
       now: at(9) / 1000,
       subvolumes: new Map([['others', ['x']]]),
-      troubles: given.troubles ?? [],
+      troubles: options.troubles ?? [],
     });
   const base = {
     volume: 'db',
@@ -74,17 +74,17 @@ describe('the inventory', () => {
   };
   const sending = { replicatedTo: 'node2', replicatedAt: 5, intervalMs: HOUR, replicationError: 'no room' };
 
-  it('has diverged data of a volume that the app no longer declares', () => {
+  it('includes diverged snapshots of a volume that the app no longer declares', () => {
     const [mine, others] = ['shop_gone', 'shopping_gone'].map((name) =>
       snapshot(formatSnapshotName(name, at(1), 'diverged')),
     ) as [Snapshot, Snapshot];
-    const found = look({ volumes: [] }, { snapshots: [mine, others], node: 'node3' });
+    const found = inventoryOf({ volumes: [] }, { snapshots: [mine, others], node: 'node3' });
     expect(found).toEqual([{ ...base, volume: 'shop_gone', snapshots: 1, diverged: [mine.name] }]);
   });
 
-  it('has what is in the way of a volume, though nothing else of it is there', () => {
+  it('includes a leftover that blocks a volume, even if the node has nothing else of it', () => {
     const troubles = [{ volume: 'db', path: '/s/.old@db', error: 'busy' }];
-    const [found] = look({}, { troubles, node: 'node3' });
+    const [found] = inventoryOf({}, { troubles, node: 'node3' });
     expect(found).toEqual({
       ...base,
       trouble: '/s/.old@db is in the way of volume db: busy',
@@ -92,31 +92,31 @@ describe('the inventory', () => {
     });
   });
 
-  it('has what may be missed, also of volumes that are no app’s, until the volume is put back to it', () => {
-    const kept = (volume: string, label: string) => snapshot(formatSnapshotName(volume, at(1), label));
-    const removed = kept('db', 'removed');
-    const gone = kept('shop_gone', 'undone');
-    const nobodys = kept('rescue', 'removed');
-    const asked = kept('other', 'before-restore');
-    const snapshots = [removed, gone, nobodys, asked, kept('past', 'diverged')];
-    const keeps = (given: object) =>
-      look({}, { snapshots, node: 'node3', ...given }).map(({ app: of, volume, kept: names }) => [
+  it('includes only-copy snapshots, even of volumes without an app, until they are restored', () => {
+    const labelled = (volume: string, label: string) => snapshot(formatSnapshotName(volume, at(1), label));
+    const removed = labelled('db', 'removed');
+    const gone = labelled('shop_gone', 'undone');
+    const withoutApp = labelled('rescue', 'removed');
+    const beforeRestore = labelled('other', 'before-restore');
+    const snapshots = [removed, gone, withoutApp, beforeRestore, labelled('past', 'diverged')];
+    const onlyCopies = (options: object) =>
+      inventoryOf({}, { snapshots, node: 'node3', ...options }).map(({ app: of, volume, kept: names }) => [
         of,
         volume,
         names,
       ]);
-    expect(keeps({})).toEqual([
+    expect(onlyCopies({})).toEqual([
       ['shop', 'db', [removed.name]],
       ['shop', 'shop_gone', [gone.name]],
-      ['', 'rescue', [nobodys.name]],
+      ['', 'rescue', [withoutApp.name]],
     ]);
-    expect(keeps({ origins: ['u'] })).toEqual([
+    expect(onlyCopies({ origins: ['u'] })).toEqual([
       ['shop', 'db', []],
       ['shop', 'shop_gone', []],
     ]);
   });
 
-  it('of a master has its volumes, snapshots and what it sends', () => {
+  it('of a master has the volume, its snapshots and its replication state', () => {
     const newest = formatSnapshotName('db', at(3));
     const snapshots = [
       snapshot(formatSnapshotName('db', at(1))),
@@ -127,7 +127,7 @@ describe('the inventory', () => {
       snapshot(formatSnapshotName('db', at(7)), false),
       snapshot(formatSnapshotName('other', at(8))),
     ];
-    expect(look({}, { live: ['db', 'other'], snapshots })).toEqual([
+    expect(inventoryOf({}, { live: ['db', 'other'], snapshots })).toEqual([
       {
         ...base,
         ...sending,
@@ -141,37 +141,37 @@ describe('the inventory', () => {
   });
 
   it.each<[string, number, boolean, number]>([
-    ['the state that came to the other node or from it by a move', 3, true, at(3) / 1000],
-    ['no state that is not here any more', 3, false, 5],
-    ['no state of a time that has not come', 10, true, 5],
-  ])('of a master counts as equal %s', (_, hour, isHere, replicatedAt) => {
+    ['uses a common snapshot from a move', 3, true, at(3) / 1000],
+    ['ignores a common snapshot that no longer exists', 3, false, 5],
+    ['ignores a common snapshot with a future date', 10, true, 5],
+  ])('of a master has a replication time that %s', (_, hour, exists, replicatedAt) => {
     const moved = formatSnapshotName('db', at(hour));
-    const given = { common: [moved], snapshots: isHere ? [snapshot(moved)] : [] };
-    expect(look({}, given)).toMatchObject([{ replicatedTo: 'node2', replicatedAt }]);
+    const options = { common: [moved], snapshots: exists ? [snapshot(moved)] : [] };
+    expect(inventoryOf({}, options)).toMatchObject([{ replicatedTo: 'node2', replicatedAt }]);
   });
 
-  it('has why nothing is purged where the clock is in doubt, and a purge is due at all', () => {
-    const given = { doubt: ['db'], snapshots: [snapshot(formatSnapshotName('db', at(1)))] };
+  it('reports a suspect clock only on a node that purges the volume', () => {
+    const options = { doubt: ['db'], snapshots: [snapshot(formatSnapshotName('db', at(1)))] };
     const clockDoubt = 'its clock is 3 h ahead of node2';
-    const common = given.snapshots.map(({ name }) => name);
-    // Neither can it say how old a state is that another node has dated.
-    expect(look({}, { ...given, common })).toMatchObject([{ clockDoubt, replicatedAt: 5 }]);
-    expect(look({}, { ...given, node: 'node3' })).toMatchObject([{ clockDoubt: '' }]);
+    const common = options.snapshots.map(({ name }) => name);
+    // With a suspect clock, the node also ignores the date of a snapshot from another node.
+    expect(inventoryOf({}, { ...options, common })).toMatchObject([{ clockDoubt, replicatedAt: 5 }]);
+    expect(inventoryOf({}, { ...options, node: 'node3' })).toMatchObject([{ clockDoubt: '' }]);
   });
 
-  it('of a slave has what came', () => {
+  it('of a slave has the received snapshots', () => {
     const newest = formatSnapshotName('db', at(3));
-    expect(look({}, { node: 'node2', snapshots: [snapshot(newest)] })).toEqual([
+    expect(inventoryOf({}, { node: 'node2', snapshots: [snapshot(newest)] })).toEqual([
       { ...base, snapshots: 1, newest, newestAt: at(3) / 1000 },
     ]);
   });
 
-  it('of a master without its volume has that it is to send it', () => {
-    expect(look({}, {})).toEqual([{ ...base, ...sending }]);
-    expect(look({ slave: null }, {})).toEqual([]);
+  it('of a master includes a missing volume only if it must be replicated', () => {
+    expect(inventoryOf({}, {})).toEqual([{ ...base, ...sending }]);
+    expect(inventoryOf({ slave: null }, {})).toEqual([]);
   });
 
-  it('of a node without anything is empty', () => {
-    expect(look({}, { node: 'node3' })).toEqual([]);
+  it('of a node without volumes or snapshots is empty', () => {
+    expect(inventoryOf({}, { node: 'node3' })).toEqual([]);
   });
 });

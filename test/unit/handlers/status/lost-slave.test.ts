@@ -35,7 +35,7 @@ async function problemsAfter(...deploys: Deploy[]) {
 const replicated = { master: 'n1', slave: 'n2' };
 const takeover = { master: 'n2', isTakeover: true };
 
-it('a takeover that leaves an app without its slave is a problem, with both ways to clear it', async () => {
+it('a failover that leaves an app without its slave is a problem, with both ways to clear it', async () => {
   const deploy = 'covey deploy https://h/shop main --same-commit';
   expect(await problemsAfter(replicated, takeover)).toEqual([
     `${name} has had no replica since its failover. Add a slave with \`${deploy} --slave NODE\`. ` +
@@ -52,7 +52,7 @@ it.each([
 
 it.each<[string, Deploy[]]>([
   ['the app never had a slave', [{ master: 'n1' }, takeover]],
-  ['the takeover names a new slave', [replicated, { ...takeover, slave: 'n3' }]],
+  ['the failover names a new slave', [replicated, { ...takeover, slave: 'n3' }]],
   ['a later deploy names a slave', [replicated, takeover, { master: 'n2', slave: 'n1' }]],
   ['the operator declines a slave', [replicated, takeover, { master: 'n2', declinesSlave: true }]],
   ['the new slave is dropped later', [replicated, takeover, { master: 'n2', slave: 'n1' }, { master: 'n2' }]],

@@ -22,8 +22,8 @@ const records = { shop: record({ owner: 'anna', cron, update: times }), api: rec
 async function statusWith(findings: Finding[]) {
   const memory = memoryOf({ records, nodes: [{ name: 'n1', reachable: true, containers, findings }] });
   const full = await statusFrom(memory);
-  const sight = createSight('anna', { apps: memory.view().apps.map(seenApp), nodes: [] });
-  return { full, anna: cutStatus(full, sight) };
+  const tenantView = createSight('anna', { apps: memory.view().apps.map(seenApp), nodes: [] });
+  return { full, anna: cutStatus(full, tenantView) };
 }
 
 it('each failed cron job and update is a problem, and a tenant sees only those of their apps', async () => {

@@ -33,9 +33,9 @@ function cluster(dead: string[], records: Record<string, string>) {
 }
 
 describe('an app whose master is dead', () => {
-  it('is reported as down, with the takeover command', async () => {
-    const given = cluster(['n1'], { shop: record({ slave: 'n2' }) });
-    expect(await statusOf(given)).toMatchObject({
+  it('is reported as down, with the failover command', async () => {
+    const scenario = cluster(['n1'], { shop: record({ slave: 'n2' }) });
+    expect(await statusOf(scenario)).toMatchObject({
       problems: [
         'n1 is not alive. Start n1, or check its network connection.',
         'shop is down: its master n1 is not alive. Start n1, or make sure that it is off and fail over with ' +
@@ -47,7 +47,7 @@ describe('an app whose master is dead', () => {
         { reason: 'master-down', app: 'shop', node: 'n1' },
       ],
     });
-    expect(await statesOf(given)).toEqual(['down']);
+    expect(await statesOf(scenario)).toEqual(['down']);
   });
 
   it.each([
@@ -66,7 +66,7 @@ describe('an app whose master is dead', () => {
       { consulHasLeader: false },
       'Start n1. A failover needs a Consul majority.',
     ],
-  ])('gets no takeover command if %s', async (_, dead, fields, consul, advice) => {
+  ])('gets no failover command if %s', async (_, dead, fields, consul, advice) => {
     const problems = await problemsOf({ ...cluster(dead, { shop: record(fields) }), ...consul });
     expect(problems?.at(-1)).toMatch(/^shop is down/);
     expect(problems?.at(-1)).toContain(advice);
@@ -81,9 +81,9 @@ describe('an app whose master is dead', () => {
 
   it('is degraded, not down, while another node runs its services', async () => {
     const balanced = { nodes: ['n1', 'n2'], services: ['web'], hosts: [] };
-    const given = cluster(['n1'], { shop: record({ slave: 'n2', balanced }) });
-    expect((await problemsOf(given))?.at(-1)).toMatch(/^shop is degraded: its master n1 is not alive/);
-    expect(await statesOf(given)).toEqual(['degraded']);
+    const scenario = cluster(['n1'], { shop: record({ slave: 'n2', balanced }) });
+    expect((await problemsOf(scenario))?.at(-1)).toMatch(/^shop is degraded: its master n1 is not alive/);
+    expect(await statesOf(scenario)).toEqual(['degraded']);
   });
 
   it('is shown to its tenant and to no other tenant', async () => {
@@ -91,30 +91,30 @@ describe('an app whose master is dead', () => {
       shop: record({ owner: 'anna' }),
       blog: record({ owner: 'bob', repo_url: 'https://h/b' }),
     };
-    const given = cluster(['n1'], records);
-    const sight = createSight('anna', { apps: memoryOf(given).view().apps.map(seenApp), nodes: [] });
-    expect(cutStatus(await statusOf(given), sight)).toMatchObject({
+    const scenario = cluster(['n1'], records);
+    const tenantView = createSight('anna', { apps: memoryOf(scenario).view().apps.map(seenApp), nodes: [] });
+    expect(cutStatus(await statusOf(scenario), tenantView)).toMatchObject({
       problems: [expect.stringMatching(/^shop is down/)],
       kinds: ['master'],
     });
   });
 });
 
-describe('the state of an app is unknown, and no takeover is suggested,', () => {
+describe('the state of an app is unknown, and no failover is suggested,', () => {
   const unknown = ['peer-unreachable n1', 'master-unreachable shop n1'];
   const dead = cluster(['n1'], { shop: record({ slave: 'n2' }) });
 
   it('if only the peer of its master is unreachable', async () => {
-    const given = { ...dead, members: cluster([], {}).members };
-    expect(identities((await statusOf(given)).details)).toEqual(unknown);
-    expect(await statesOf(given)).toEqual(['unknown']);
+    const scenario = { ...dead, members: cluster([], {}).members };
+    expect(identities((await statusOf(scenario)).details)).toEqual(unknown);
+    expect(await statesOf(scenario)).toEqual(['unknown']);
   });
 
   it('if only the Consul agent of its master has failed', async () => {
     const reach = [{ node: 'n1', reached: true, since: 1 }];
-    const given = { ...dead, nodes: dead.nodes.map((node) => ({ ...node, reach })) };
-    expect(identities((await statusOf(given)).details)).toEqual(unknown);
-    expect(await statesOf(given)).toEqual(['unknown']);
+    const scenario = { ...dead, nodes: dead.nodes.map((node) => ({ ...node, reach })) };
+    expect(identities((await statusOf(scenario)).details)).toEqual(unknown);
+    expect(await statesOf(scenario)).toEqual(['unknown']);
   });
 });
 
@@ -137,12 +137,12 @@ it('a completed one-shot service is not a problem, although Docker marks it as u
     health: 'unhealthy',
   };
   const records = { shop: record({ ct: { web: web.name, migrate: migrate.name } }) };
-  const given = (down: boolean) => ({
+  const scenario = (down: boolean) => ({
     nodes: [{ name: 'n1', reachable: true, containers: [web, { ...migrate, down }] }],
     records,
   });
-  expect([await problemsOf(given(false)), await statesOf(given(false))]).toEqual([[], ['live']]);
-  expect(await problemsOf(given(true))).toHaveLength(1);
+  expect([await problemsOf(scenario(false)), await statesOf(scenario(false))]).toEqual([[], ['live']]);
+  expect(await problemsOf(scenario(true))).toHaveLength(1);
 });
 
 it('an app is down if its master is no longer a member', async () => {
@@ -150,9 +150,12 @@ it('an app is down if its master is no longer a member', async () => {
 });
 
 it('the apps of a dead slave are reported as unprotected', async () => {
-  const given = cluster(['n3'], { shop: record({ slave: 'n3' }) });
-  expect(identities((await statusOf(given)).details)).toEqual(['node-down n3', 'slave-unreachable shop n3']);
-  expect(await statesOf(given)).toEqual(['live']);
+  const scenario = cluster(['n3'], { shop: record({ slave: 'n3' }) });
+  expect(identities((await statusOf(scenario)).details)).toEqual([
+    'node-down n3',
+    'slave-unreachable shop n3',
+  ]);
+  expect(await statesOf(scenario)).toEqual(['live']);
 });
 
 describe('Consul without a leader', () => {
@@ -172,8 +175,8 @@ describe('Consul without a leader', () => {
   });
 
   it('is reported as the only Consul problem if the agent also refuses to list the members', async () => {
-    const given = { ...cluster(['n1', 'n3'], {}), members: cluster([], {}).members };
-    const { problems, kinds } = await statusOf({ ...given, consulHasLeader: false, consulAnswers: false });
+    const scenario = { ...cluster(['n1', 'n3'], {}), members: cluster([], {}).members };
+    const { problems, kinds } = await statusOf({ ...scenario, consulHasLeader: false, consulAnswers: false });
     expect(problems?.[0]).toContain('1 of 3 servers up');
     expect(kinds).toEqual(['consul', 'node', 'node']);
   });

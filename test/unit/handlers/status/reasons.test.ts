@@ -18,7 +18,7 @@ it.each([
     joinSentences([withOutput('btrfs exited with 1.', 'one'), 'Nothing was changed.']),
     'btrfs exited with 1. [output: one] Nothing was changed.',
   ],
-])('a problem quotes an error with %s on one line', (_what, error, expected) => {
+])('a problem quotes an error with %s on one line', (_label, error, expected) => {
   expect(messageFor(error)).toBe(`Replication failed: ${expected}`);
 });
 

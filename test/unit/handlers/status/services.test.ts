@@ -24,74 +24,78 @@ const web: ContainerStatus = {
   oneOff: false,
 };
 const db = { ...web, service: 'db', name: 'shop-db-1' };
-/** With the exit status 0, and nothing by which Docker would start it again. */
+/** A container that has exited with status 0 and that Docker will not restart. */
 const done = { state: 'exited' };
 const killed = { state: 'exited', down: true };
 
-/** What is wrong where the app's master has these containers. */
-async function problems(containers: ContainerStatus[], more: object = {}) {
+/** Returns the problems of a cluster in which the app's master has these containers. */
+async function problems(containers: ContainerStatus[], overrides: object = {}) {
   const nodes = ['n1', 'n2'].map((name) => ({
     name,
     reachable: true,
     containers: name === 'n1' ? containers : [],
   }));
-  const records = { shop: JSON.stringify({ ...fields, ...more }) };
+  const records = { shop: JSON.stringify({ ...fields, ...overrides }) };
   return identities((await statusFrom(memoryOf({ nodes, records }))).details);
 }
 
-describe('a service on the master of an app', () => {
+describe("a service on an app's master", () => {
   it.each<[string, ContainerStatus[], string[]]>([
-    ['runs', [web, db], []],
-    ['has ended', [web, { ...db, ...killed }], ['service-down shop n1 db']],
-    ['was made and never started', [web, { ...db, state: 'created' }], ['service-down shop n1 db']],
-    ['is not there', [web], ['service-down shop n1 db']],
-    ['is one of another app', [web, { ...db, app: 'blog' }], ['service-down shop n1 db']],
-    ['is a task that has done its work', [web, { ...db, ...done }], []],
-    ['has ended in peace, though sites ask it', [{ ...web, ...done }, db], ['service-down shop n1 web']],
+    ['is running', [web, db], []],
+    ['has crashed', [web, { ...db, ...killed }], ['service-down shop n1 db']],
+    ['was created but never started', [web, { ...db, state: 'created' }], ['service-down shop n1 db']],
+    ['has no container', [web], ['service-down shop n1 db']],
+    ['has only a container of another app', [web, { ...db, app: 'blog' }], ['service-down shop n1 db']],
+    ['is a completed one-shot task', [web, { ...db, ...done }], []],
     [
-      'was only run by hand',
+      'has exited with status 0 although sites send requests to it',
+      [{ ...web, ...done }, db],
+      ['service-down shop n1 web'],
+    ],
+    [
+      'has only a one-off container',
       [web, { ...db, name: 'shop-db-run-1', oneOff: true }],
       ['service-down shop n1 db'],
     ],
-    ['failed when it was run by hand', [web, db, { ...db, ...killed, oneOff: true }], []],
-    // What a container is that is unwell is a problem by itself, and is told once.
+    ['runs next to a failed one-off container', [web, db, { ...db, ...killed, oneOff: true }], []],
+    // A failing container is a problem itself, so the service is not reported again.
+    ['keeps restarting', [web, { ...db, state: 'restarting' }], ['container-failing shop n1 shop-db-1']],
+    ['has crashed and nothing else of the app runs', [{ ...db, ...killed }], ['app-not-running shop n1']],
     [
-      'starts again and again',
-      [web, { ...db, state: 'restarting' }],
-      ['container-failing shop n1 shop-db-1'],
+      'has only a one-off container and nothing else of the app runs',
+      [{ ...db, oneOff: true }],
+      ['app-not-running shop n1'],
     ],
-    ['has nothing beside it that runs', [{ ...db, ...killed }], ['app-not-running shop n1']],
-    ['runs in a task by hand alone', [{ ...db, oneOff: true }], ['app-not-running shop n1']],
-  ])('that %s', async (_, containers, expected) => {
+  ])('has the expected problems if it %s', async (_, containers, expected) => {
     expect(await problems(containers)).toEqual(expected);
   });
 
-  it('of which the record does not say that it is there is not missed', async () => {
+  it('is not reported as missing if the record has no container for it', async () => {
     expect(await problems([web], { ct: { web: 'shop-web-1' } })).toEqual([]);
   });
 });
 
-describe('the services that belong on a node', () => {
-  const apps = (more: object = {}) => [readApp('shop', JSON.stringify({ ...fields, ...more }), 1)];
-  const here = (node: string, containers: ContainerStatus[], more: object = {}) =>
-    servicesHere(node, apps(more), containers).map(({ service, runs }) => `${service} ${runs}`);
+describe('the local service states', () => {
+  const apps = (overrides: object = {}) => [readApp('shop', JSON.stringify({ ...fields, ...overrides }), 1)];
+  const statesOn = (node: string, containers: ContainerStatus[], overrides: object = {}) =>
+    servicesHere(node, apps(overrides), containers).map(({ service, runs }) => `${service} ${runs}`);
 
-  it('are all on the master, and on another one of several nodes those that run there', () => {
-    expect(here('n1', [web, db])).toEqual(['web true', 'db true']);
-    expect(here('n2', [])).toEqual([]);
-    expect(here('n3', [], { balanced })).toEqual(['web false']);
+  it('cover all services on the master, and only the balanced ones on an additional node', () => {
+    expect(statesOn('n1', [web, db])).toEqual(['web true', 'db true']);
+    expect(statesOn('n2', [])).toEqual([]);
+    expect(statesOn('n3', [], { balanced })).toEqual(['web false']);
     expect(servicesHere('n1', [readApp('shop', '{', 1)], [])).toEqual([]);
   });
 
   it.each<[string, ContainerStatus[], boolean]>([
-    ['that is not there', [web], false],
-    ['that has ended', [web, { ...db, ...killed }], false],
-    ['that has done its work', [web, { ...db, ...done }], true],
-    // These have an alert of their own.
-    ['that is unhealthy', [web, { ...db, health: 'unhealthy' }], true],
-    ['that Docker starts again just now', [web, { ...db, state: 'restarting' }], true],
-    ['that is starting', [web, { ...db, health: 'starting' }], true],
-  ])('and one %s', (_, containers, runs) => {
-    expect(here('n1', containers)).toEqual(['web true', `db ${runs}`]);
+    ['has no container as not running', [web], false],
+    ['has crashed as not running', [web, { ...db, ...killed }], false],
+    ['has completed its task as running', [web, { ...db, ...done }], true],
+    // These states have their own alert, so the service counts as running.
+    ['is unhealthy as running', [web, { ...db, health: 'unhealthy' }], true],
+    ['is restarting as running', [web, { ...db, state: 'restarting' }], true],
+    ['is starting as running', [web, { ...db, health: 'starting' }], true],
+  ])('report a service that %s', (_, containers, runs) => {
+    expect(statesOn('n1', containers)).toEqual(['web true', `db ${runs}`]);
   });
 });

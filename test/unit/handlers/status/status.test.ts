@@ -11,9 +11,9 @@ const problems = async (remembered: Remembered) =>
 
 const record = JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n1' });
 const container = { app: 'shop', service: 'web', name: 'shop-web-1', state: 'running', health: '' };
-const well = { name: 'n1', reachable: true, containers: [container] };
+const healthy = { name: 'n1', reachable: true, containers: [container] };
 
-it('tells once what is wrong with a swarm key, and of each node what its HAProxy refuses', async () => {
+it('reports an invalid swarm key once, and a key that HAProxy rejects once per node', async () => {
   const quarantines: Quarantine[] = [
     { app: 'swarm/a', part: 'swarm', error: 'swarm/a is not valid JSON' },
     { app: 'swarm/b', part: 'haproxy', error: 'no such option' },
@@ -26,15 +26,16 @@ it('tells once what is wrong with a swarm key, and of each node what its HAProxy
   ]);
 });
 
-it('tells of apps that do not run, and of containers that are not well, where their node is reached', async () => {
-  const ask = (node: object) => problems({ nodes: [{ ...well, ...node }], records: { shop: record } });
-  expect(await ask({})).toEqual([]);
-  expect(await ask({ containers: [] })).toEqual(['app-not-running shop n1']);
-  expect(await ask({ containers: [{ ...container, health: 'unhealthy' }] })).toEqual([
+it('reports stopped apps and failing containers only if their node is reachable', async () => {
+  const problemsWith = (node: object) =>
+    problems({ nodes: [{ ...healthy, ...node }], records: { shop: record } });
+  expect(await problemsWith({})).toEqual([]);
+  expect(await problemsWith({ containers: [] })).toEqual(['app-not-running shop n1']);
+  expect(await problemsWith({ containers: [{ ...container, health: 'unhealthy' }] })).toEqual([
     'container-failing shop n1 shop-web-1',
   ]);
   const error = 'the peer of n1 does not answer: refused';
-  expect(await ask({ reachable: false, error, containers: [] })).toEqual([
+  expect(await problemsWith({ reachable: false, error, containers: [] })).toEqual([
     'peer-unreachable n1',
     'master-unreachable shop n1',
   ]);
@@ -42,7 +43,7 @@ it('tells of apps that do not run, and of containers that are not well, where th
 
 it('derives problems, kinds and notices from the details, each on one line', async () => {
   const nodes = [
-    { ...well, containers: [], lacking: [{ app: 'blog', error: 'no space\n  left' }] },
+    { ...healthy, containers: [], lacking: [{ app: 'blog', error: 'no space\n  left' }] },
     { name: 'n2', reachable: false, error: 'The peer of n2 is unreachable: refused' },
   ];
   const { details, problems, kinds, notices } = await statusFrom(
@@ -63,7 +64,7 @@ it('derives problems, kinds and notices from the details, each on one line', asy
   expect(notices).toEqual([expect.stringMatching(/: no space left\.$/)]);
 });
 
-it('tells what records want of a node that Consul has forgotten, whatever its part', async () => {
+it('reports every role that a record assigns to a node that Consul has forgotten', async () => {
   const base = { repo_url: 'r', branch: 'b', master: 'n1' };
   const records = {
     shop: JSON.stringify({ ...base, master: 'n2', slave: 'n1' }),
@@ -75,7 +76,7 @@ it('tells what records want of a node that Consul has forgotten, whatever its pa
     }),
   };
   const containers = ['blog', 'wiki'].map((app) => ({ ...container, app }));
-  const nodes = [{ ...well, containers }];
+  const nodes = [{ ...healthy, containers }];
   expect(await problems({ nodes, records })).toEqual([
     'master-down shop n2',
     'master-not-member shop n2',
@@ -84,7 +85,7 @@ it('tells what records want of a node that Consul has forgotten, whatever its pa
     'node-not-member wiki n2',
     'node-not-member wiki n3',
   ]);
-  // back, though not well yet: that is told as ever
+  // Once the nodes are members again but still unreachable, the usual problems apply.
   const back = ['n2', 'n3'].map((name) => ({ name, reachable: false, error: `${name} is away` }));
   expect(await problems({ nodes: [...nodes, ...back], records })).toEqual([
     'peer-unreachable n2',
@@ -95,10 +96,10 @@ it('tells what records want of a node that Consul has forgotten, whatever its pa
   ]);
 });
 
-it('tells what is in the way of a volume, and which volumes have subvolumes inside', async () => {
+it('reports a blocked volume and nested subvolumes', async () => {
   const volume = { app: 'shop', volume: 'shop_db' };
   const volumes = [{ ...volume, subvolumes: ['a\nb'], trouble: '/x is in the way' }, volume];
-  const reply = await statusFrom(memoryOf({ nodes: [{ ...well, volumes }] }));
+  const reply = await statusFrom(memoryOf({ nodes: [{ ...healthy, volumes }] }));
   expect(identities(reply.details)).toEqual([
     'volume-blocked shop n1 shop_db',
     'nested-subvolumes shop n1 shop_db',
@@ -108,25 +109,29 @@ it('tells what is in the way of a volume, and which volumes have subvolumes insi
   expect(reply.notices).toEqual([expect.stringContaining('nested BTRFS subvolumes: "a\\nb". ')]);
 });
 
-it('tells who does not reach whom, of those that others reach', async () => {
+it('reports a broken link only to a peer that other nodes can reach', async () => {
   const since = Date.now() - 10 * 60_000 - 500;
-  const away = { node: 'n3', reached: false, since };
-  const cut = { name: 'n2', reachable: true, reach: [{ node: 'n1', reached: false, since }, away] };
+  const unreachableLink = { node: 'n3', reached: false, since };
+  const partitioned = {
+    name: 'n2',
+    reachable: true,
+    reach: [{ node: 'n1', reached: false, since }, unreachableLink],
+  };
   expect(
-    await problems({ nodes: [well, cut, { name: 'n3', reachable: false, error: 'n3 is away' }] }),
+    await problems({ nodes: [healthy, partitioned, { name: 'n3', reachable: false, error: 'n3 is away' }] }),
   ).toEqual(['peer-unreachable n3', 'peer-link-down n2 n1']);
 });
 
-it('says that Consul does not answer, and shows what was last known', async () => {
-  expect(await problems({ nodes: [well], records: { shop: record }, consulAnswers: false })).toEqual([
+it('reports only that Consul is unreachable, and uses the cached state', async () => {
+  expect(await problems({ nodes: [healthy], records: { shop: record }, consulAnswers: false })).toEqual([
     'consul-unreachable n1',
   ]);
 });
 
-it('nodes are shown with what they told, those that left too', async () => {
+it("the node list has each node's report, and includes nodes that have left", async () => {
   const load = { cpus: 2 };
   const memory = memoryOf({
-    nodes: [{ ...well, version: '1.2.3', commit: '0123abcd', load }],
+    nodes: [{ ...healthy, version: '1.2.3', commit: '0123abcd', load }],
     members: [
       { name: 'n1', address: '10.0.0.1', state: 'alive', server: true },
       { name: 'n2', address: '10.0.0.2', state: 'left', server: true },
@@ -170,14 +175,14 @@ it('nodes are shown with what they told, those that left too', async () => {
   ]);
 });
 
-it('tells what is not well with a node itself: errors as problems, warnings as notices', async () => {
+it("reports a node's failed checks as problems and its warnings as notices", async () => {
   const finding = { check: 'host disk', found: 'it is full', hint: 'make room' };
   const findings = [
     { ...finding, state: 'error' },
     { ...finding, check: 'certificate dates', state: 'warning', found: 'it ends' },
   ];
   const nodes = [
-    { ...well, containers: [], findings },
+    { ...healthy, containers: [], findings },
     { name: 'n2', reachable: false, findings },
   ];
   const reply = await statusFrom(memoryOf({ nodes }));
@@ -191,17 +196,17 @@ it('tells what is not well with a node itself: errors as problems, warnings as n
   ]);
 });
 
-it('tells whose the apps of tenants are', async () => {
+it("returns the owner of each tenant's app", async () => {
   const records = {
     shop: JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n1', owner: 'agency' }),
     wiki: record,
     bad: 'no JSON',
   };
-  const reply = await statusFrom(memoryOf({ nodes: [well], records }));
+  const reply = await statusFrom(memoryOf({ nodes: [healthy], records }));
   expect(reply.owners).toEqual({ shop: 'agency' });
 });
 
-it('tells of which apps Consul had forgotten the maintenance, or its end', async () => {
+it('reports the apps whose maintenance mode was restored after Consul lost it', async () => {
   const memory = memoryOf({ nodes: [], records: { blog: record, shop: record, wiki: record } });
   const view = { ...memory.view(), maintenance: new Set(['shop', 'wiki']), kept: ['blog', 'gone', 'shop'] };
   const { notices } = await statusFrom({ ...memory, view: () => view });

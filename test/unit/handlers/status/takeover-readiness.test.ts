@@ -6,7 +6,7 @@ import { memoryOf, type Remembered } from '../../../support/memory.ts';
 import { statusFrom } from '../../../support/status.ts';
 
 const takeover = { after: '10s', max_age: '1h' };
-const record = (more: object = {}) =>
+const record = (overrides: object = {}) =>
   JSON.stringify({
     repo_url: 'https://h/a',
     branch: 'm',
@@ -14,54 +14,54 @@ const record = (more: object = {}) =>
     slave: 'node2',
     volumes: ['a_db'],
     takeover,
-    ...more,
+    ...overrides,
   });
 const now = Date.now();
-const volume = (at: number, more: object = {}) => ({
+const volume = (at: number, overrides: object = {}) => ({
   volume: 'a_db',
   newest: 'a_db@1',
   newestAt: at,
-  ...more,
+  ...overrides,
 });
 const container = { app: 'a', service: 'web', name: 'a-web-1', state: 'running', health: '' };
-const seen: SeenLease = {
+const observedLease: SeenLease = {
   silentFor: 1_000,
   hasChanged: true,
   seenAfter: 0,
   lease: { incarnation: 'x', counter: 1, apps: ['a'], guarded: true },
 };
-const node = (name: string, more: object = {}) => ({ name, reachable: true, ...more });
-const well: Remembered = {
+const node = (name: string, overrides: object = {}) => ({ name, reachable: true, ...overrides });
+const ready: Remembered = {
   nodes: [
     node('node1', { containers: [container] }),
     node('node2', { volumes: [volume(now - 60_000)] }),
     node('node3'),
   ],
   records: { a: record() },
-  leases: { node1: seen },
+  leases: { node1: observedLease },
 };
-const notices = async (more: Remembered = {}) =>
-  (await statusFrom(memoryOf({ ...well, ...more }), 'node3')).notices;
+const notices = async (overrides: Remembered = {}) =>
+  (await statusFrom(memoryOf({ ...ready, ...overrides }), 'node3')).notices;
 
-it('the status tells of a slave that lacks the release, as long as it is reached', async () => {
+it('the status reports a slave without the release only while the slave is reachable', async () => {
   const lacking = [{ app: 'a', error: "Docker's disk is full" }];
-  const nodes = (well.nodes ?? []).map((each) => (each.name === 'node2' ? { ...each, lacking } : each));
+  const nodes = (ready.nodes ?? []).map((each) => (each.name === 'node2' ? { ...each, lacking } : each));
   expect(await notices({ nodes })).toEqual([
     "The slave node2 does not have the release of a, so a failover would need git or a registry: Docker's disk is full.",
   ]);
-  const away = nodes.map((each) => ({ ...each, reachable: each.name !== 'node2' }));
-  expect(await notices({ nodes: away })).not.toContainEqual(expect.stringContaining('registry'));
+  const slaveUnreachable = nodes.map((each) => ({ ...each, reachable: each.name !== 'node2' }));
+  expect(await notices({ nodes: slaveUnreachable })).not.toContainEqual(expect.stringContaining('registry'));
 });
 
 describe('the status', () => {
-  it('says nothing where a takeover could happen, or where nobody asked for one', async () => {
+  it('has no notice if automatic failover is ready or is not enabled', async () => {
     expect(await notices()).toEqual([]);
     expect(await notices({ records: { a: record({ takeover: null }) }, leases: {} })).toEqual([]);
   });
 
   it.each<[string, Remembered, string]>([
     [
-      'that nobody knows how old the data is',
+      'the age of the replica is unknown',
       {
         nodes: [
           node('node1', { containers: [container] }),
@@ -74,12 +74,12 @@ describe('the status', () => {
         'a clock was wrong, or the volume has not been replicated yet',
     ],
     [
-      'that there is no slave',
+      'the app has no slave',
       { records: { a: record({ slave: null }) } },
       'a has automatic failover enabled, but no slave. Deploy the app with `--slave NODE`.',
     ],
     [
-      'that the data is too old',
+      'the replica is too old',
       {
         nodes: [
           node('node1', { containers: [container] }),
@@ -90,18 +90,18 @@ describe('the status', () => {
       'a would not fail over automatically from node1 to node2: the replica of volume a_db is 2 h old, and the limit is 1 h',
     ],
     [
-      'that there is no lease',
+      'the master has no lease',
       { leases: {} },
       'a would not fail over automatically from node1 to node2: node1 has no lease, so it might not stop the app when it is cut off',
     ],
     [
-      'that two servers are too few',
-      { nodes: well.nodes?.slice(0, 2) ?? [] },
+      'there are only two Consul servers',
+      { nodes: ready.nodes?.slice(0, 2) ?? [] },
       'Automatic failover is not possible with 2 Consul servers: losing one leaves no majority. Add a witness. See ' +
         'docs/guides/failover.md, "Two nodes and a witness".',
     ],
     [
-      'why it does not happen',
+      'the master has failed but its peer was stopped deliberately',
       {
         members: ['node1', 'node2', 'node3'].map((name) => ({
           name,
@@ -109,24 +109,24 @@ describe('the status', () => {
           server: true,
           state: name === 'node1' ? ('failed' as const) : ('alive' as const),
         })),
-        leases: { node1: { ...seen, lease: { ...seen.lease, guarded: false } } },
+        leases: { node1: { ...observedLease, lease: { ...observedLease.lease, guarded: false } } },
       },
       'a will not fail over automatically from node1 to node2: the peer of node1 was stopped deliberately, so the app may still be running there',
     ],
-  ])('says %s', async (_what, more, notice) => {
-    expect(await notices(more)).toEqual([expect.stringContaining(notice)]);
+  ])('has a failover notice if %s', async (_label, overrides, notice) => {
+    expect(await notices(overrides)).toEqual([expect.stringContaining(notice)]);
   });
 });
 
-describe('a replica', () => {
+describe('the age of a replica', () => {
   const ageWith = (nodes: Remembered['nodes']) =>
     situationOf(
-      memoryOf({ ...well, nodes: nodes ?? [] }),
+      memoryOf({ ...ready, nodes: nodes ?? [] }),
       { name: 'a', record: parseRecord('a', record()) },
       now,
     )?.volumes[0]?.age;
 
-  it('is as old as the last time that the master said it equals its volume', () => {
+  it('is the time since the master last reported that it was in sync', () => {
     const slave = node('node2', { volumes: [volume(now - 7_200_000)] });
     const sent = (replicatedTo: string) =>
       node('node1', {
@@ -142,11 +142,11 @@ describe('a replica', () => {
     [1_000, 0],
     [60_000, 'unknown'],
     [3_600_000, 'unknown'],
-  ])('that is dated %i ms from now is not taken for new', (ahead, age) => {
+  ])('dated %i ms in the future is zero within the clock tolerance, and otherwise unknown', (ahead, age) => {
     expect(ageWith([node('node2', { volumes: [volume(now + ahead)] })])).toBe(age);
   });
 
-  it('is not made younger by a name that goes on from the time of a wrong clock', () => {
+  it("uses the master's report, not a snapshot name that continues from a wrong clock", () => {
     const sent = { volume: 'a_db', replicatedTo: 'node2', replicatedAt: now - 7_200_000 };
     const slave = node('node2', { volumes: [volume(now - 1_000)] });
     expect(ageWith([node('node1', { volumes: [sent] }), slave])).toBe(7_200_000);
@@ -154,12 +154,12 @@ describe('a replica', () => {
   });
 });
 
-it('who reaches the master is asked of those that are reached themselves', () => {
+it('only other reachable nodes count as reaching the master', () => {
   const reach = [{ node: 'node1', reached: true }];
-  const memory = (nodes: Remembered['nodes']) => memoryOf({ ...well, nodes: nodes ?? [] });
+  const memory = (nodes: Remembered['nodes']) => memoryOf({ ...ready, nodes: nodes ?? [] });
   const app = { name: 'a', record: parseRecord('a', record()) };
-  const reachers = (nodes: Remembered['nodes']) => situationOf(memory(nodes), app, now)?.reachedBy;
-  expect(reachers([node('node1', { reach }), node('node2', { reach }), node('node3')])).toEqual(['node2']);
-  expect(reachers([node('node3', { reach, reachable: false })])).toEqual([]);
-  expect(reachers([node('node3', { reach: [{ node: 'node1', reached: false }] })])).toEqual([]);
+  const reachedBy = (nodes: Remembered['nodes']) => situationOf(memory(nodes), app, now)?.reachedBy;
+  expect(reachedBy([node('node1', { reach }), node('node2', { reach }), node('node3')])).toEqual(['node2']);
+  expect(reachedBy([node('node3', { reach, reachable: false })])).toEqual([]);
+  expect(reachedBy([node('node3', { reach: [{ node: 'node1', reached: false }] })])).toEqual([]);
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Container } from '../../../../src/docker/containers.ts';
-import type { TrafficReply__Output as Told } from '../../../../src/generated/covey/v1/TrafficReply.ts';
+import type { TrafficReply__Output as NodeReply } from '../../../../src/generated/covey/v1/TrafficReply.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { traffic, trafficHere } from '../../../../src/handlers/status/traffic.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
@@ -20,11 +20,11 @@ const site = (host: string, requests: number[], slow = 5) => ({
   slowMs: requests.map((each) => (each < 0 ? -1 : slow)),
 });
 
-const held = (until: number) => ({ host: 'a.example', issuer: 'an authority', until });
+const certificate = (until: number) => ({ host: 'a.example', issuer: 'an authority', until });
 
 const past = (node: string, cpu: number[]) => ({ node, cpu, memoryMb: cpu, lagS: cpu });
 
-async function asked(byNode: Record<string, Partial<Told> | CoveyError>, app = APP) {
+async function callTraffic(byNode: Record<string, Partial<NodeReply> | CoveyError>, app = APP) {
   const record = JSON.stringify({ repo_url: 'https://h/shop', branch: 'main', master: 'n1' });
   const deps = {
     memory: memoryOf({
@@ -39,10 +39,10 @@ async function asked(byNode: Record<string, Partial<Told> | CoveyError>, app = A
     }),
     peer: fakePeers({
       Traffic: async (node: string) => {
-        const told = byNode[node];
-        if (!told || told instanceof CoveyError) throw told;
+        const reply = byNode[node];
+        if (!reply || reply instanceof CoveyError) throw reply;
         const none = { sites: [], services: [], problems: [], certificates: [], past: [] };
-        return { since: 10 * TEN_MINUTES, ...none, ...told };
+        return { since: 10 * TEN_MINUTES, ...none, ...reply };
       },
     }),
     bounds: { observe: 1_000 },
@@ -50,19 +50,19 @@ async function asked(byNode: Record<string, Partial<Told> | CoveyError>, app = A
   return traffic(deps)({ app }, context);
 }
 
-test('what an app was asked on the node that it has left counts too, also where clocks differ', async () => {
+test('merges the traffic of all live nodes, and aligns series that end at different intervals', async () => {
   const use = { node: 'n1', service: 'web', cpuMs: 5, memoryBytes: 7, at: 1 };
-  const reply = await asked({
+  const reply = await callTraffic({
     n1: {
       sites: [site('a.example', [-1, 0, 4], 9), site('b.example', [1, 1, 90])],
       services: [use],
-      certificates: [held(5)],
+      certificates: [certificate(5)],
       past: [past('n1', [4, 5, 6])],
     },
     n2: {
       since: 9 * TEN_MINUTES,
       sites: [site('a.example', [5, 6, 7])],
-      certificates: [held(9)],
+      certificates: [certificate(9)],
       past: [past('n2', [1, 2, 3])],
     },
     n3: new CoveyError('unavailable', 'it does not answer'),
@@ -75,19 +75,19 @@ test('what an app was asked on the node that it has left counts too, also where 
     ],
     services: [use],
     problems: ['n3: it does not answer'],
-    certificates: [held(9)],
+    certificates: [certificate(9)],
     past: [past('n1', [4, 5, 6]), past('n2', [2, 3, -1])],
   });
 });
 
-test('an app that is not there is told', async () => {
-  await expect(asked({ n1: {} }, 'blog_main.22222')).rejects.toMatchObject({ code: 'not-found' });
+test('fails with not-found for an unknown app', async () => {
+  await expect(callTraffic({ n1: {} }, 'blog_main.22222')).rejects.toMatchObject({ code: 'not-found' });
 });
 
-test('a node adds up what the containers of a service use, as far as Docker can tell', async () => {
-  const container = (id: string, service: string, more = {}) =>
-    ({ id, service, state: 'running', oneOff: false, ...more }) as Container;
-  const here = trafficHere({
+test("a node sums the usage of each service's containers, and omits a service that it cannot measure", async () => {
+  const container = (id: string, service: string, overrides = {}) =>
+    ({ id, service, state: 'running', oneOff: false, ...overrides }) as Container;
+  const handler = trafficHere({
     node: 'n1',
     engine: {
       containers: async () => [
@@ -97,15 +97,15 @@ test('a node adds up what the containers of a service use, as far as Docker can 
       usage: async (id) => (id === '4' ? undefined : { cpu: 10 * Number(id), moved: 0, memory: Number(id) }),
     },
     sites: () => ({ since: 3, sites: [site('a.example', [1])], past: [] }),
-    held: async () => [held(3)],
+    held: async () => [certificate(3)],
   });
-  expect(await here({ app: APP }, context)).toMatchObject({
+  expect(await handler({ app: APP }, context)).toMatchObject({
     since: 3,
     sites: [{ host: 'a.example' }],
     services: [
       { node: 'n1', service: 'web', cpuMs: 30, memoryBytes: 3, at: expect.any(Number) },
       { node: 'n1', service: 'db', cpuMs: 30, memoryBytes: 3 },
     ],
-    certificates: [held(3)],
+    certificates: [certificate(3)],
   });
 });
