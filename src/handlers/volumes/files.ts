@@ -12,7 +12,9 @@ import type { Deps } from '../deps.ts';
 import type { NodeDeps } from '../nodes/node.ts';
 import { fullSnapshotName, ownVolumes } from './own-volumes.ts';
 
-/** What a volume of an app holds, or held, or its release has, on the app's master. */
+/**
+ * Reads files from an app's volume, snapshot or release directory on its master, or from a backup.
+ */
 export function files(
   deps: Pick<Deps, 'kv' | 'members' | 'peer' | 'logger' | 'backups'>,
 ): Handlers['Cluster']['Files'] {
@@ -24,7 +26,7 @@ export function files(
           hint: 'Specify only a volume, and use `--at` to choose the backup.',
         });
       deps.logger.info({ app, path, caller: caller.name }, 'Reading files from a backup');
-      return yield* inBackup(deps, request, signal);
+      return yield* readFromBackup(deps, request, signal);
     }
     const existing = findApp(await loadRecords(deps.kv, signal), app);
     if (release && (request.volume || request.snapshot))
@@ -41,55 +43,55 @@ export function files(
       );
     }
     assertMasterAlive(existing, liveNames(await deps.members()));
-    const about = { app, volume, snapshot, path, release };
+    const location = { app, volume, snapshot, path, release };
     deps.logger.info(
-      { ...about, caller: caller.name },
+      { ...location, caller: caller.name },
       `Reading files from a ${release ? 'release' : 'volume'}`,
     );
-    yield* deps.peer(existing.record.master).VolumeFiles(about, { signal });
+    yield* deps.peer(existing.record.master).VolumeFiles(location, { signal });
   };
 }
 
-/** Also of an app that is gone. */
-async function* inBackup(
+/** Reads files from a backup. This also works for an app that has been destroyed. */
+async function* readFromBackup(
   deps: Pick<Deps, 'backups'>,
   { app, volume, path, at }: { app: string; volume: string; path: string; at: string },
   signal: AbortSignal,
 ) {
   const backup = await chosen(deps, { app, at, snapshots: [] }, signal);
-  const full = [volume, `${projectOf(app)}_${volume}`].find((name) => backup.volumes.includes(name));
+  const fullName = [volume, `${projectOf(app)}_${volume}`].find((name) => backup.volumes.includes(name));
   const names = path.split('/').filter((name) => name !== '');
-  if (full === undefined || names.some((name) => name === '.' || name === '..'))
+  if (fullName === undefined || names.some((name) => name === '.' || name === '..'))
     throw new CoveyError('not-found', `The backup does not contain ${volume}${path && `/${path}`}.`, {
       hint: `It contains the volumes ${backup.volumes.join(', ')}.`,
     });
-  for await (const found of deps.backups.look(backup.id, [full, ...names].join('/'), signal))
-    yield told(found);
+  for await (const item of deps.backups.look(backup.id, [fullName, ...names].join('/'), signal))
+    yield toFilesMessage(item);
 }
 
-const told = (found: Entry | Buffer) =>
-  Buffer.isBuffer(found) ? { data: found } : { entry: { ...found, kind: KINDS[found.kind] } };
+const toFilesMessage = (item: Entry | Buffer) =>
+  Buffer.isBuffer(item) ? { data: item } : { entry: { ...item, kind: ENTRY_KINDS[item.kind] } };
 
-const KINDS = { file: 'FILE', folder: 'FOLDER', link: 'LINK', other: 'OTHER' } as const;
+const ENTRY_KINDS = { file: 'FILE', folder: 'FOLDER', link: 'LINK', other: 'OTHER' } as const;
 
-/** The same on this node. */
+/** Reads files from a volume, a snapshot or a release directory on this node. */
 export function filesHere({
   store,
   lookAt,
   view,
   deployRoot,
 }: Pick<NodeDeps, 'store' | 'lookAt' | 'view' | 'deployRoot'>): Handlers['Peer']['VolumeFiles'] {
-  const releaseOf = (app: string) => {
+  const releaseRoot = (app: string) => {
     const record = recordOf(view(), app);
     if (record === undefined) throw noApp(app);
     return deployFolder(deployRoot, app, record);
   };
   return async function* ({ app, volume, snapshot, path, release }, { signal }) {
-    const ofVolume = () => (snapshot === '' ? store.volumePath(volume) : store.snapshotPath(snapshot));
-    const root = release ? releaseOf(app) : ofVolume();
-    for await (const found of lookAt(root, path)) {
+    const volumeRoot = () => (snapshot === '' ? store.volumePath(volume) : store.snapshotPath(snapshot));
+    const root = release ? releaseRoot(app) : volumeRoot();
+    for await (const item of lookAt(root, path)) {
       signal.throwIfAborted();
-      yield told(found);
+      yield toFilesMessage(item);
     }
   };
 }

@@ -6,59 +6,63 @@ import { CoveyError } from '../../lib/errors.ts';
 import { assertVolumeName } from '../../volumes/snapshot-name.ts';
 
 /**
- * Full names of volumes that the app's master has snapshots of, asked for by short or full name;
- * none asked for: all.
- * @throws CoveyError `refused` for one that is not on BTRFS or not there, and where there is none
- * at all
+ * Resolves short or full volume names to the full names of the volumes that the app's master
+ * snapshots. Returns all of these volumes if `requested` is empty.
+ * @throws CoveyError `refused` if a volume is not on BTRFS or does not exist, or if the app has no
+ * such volumes
  */
-export function ownVolumes({ name, record }: Existing, asked: readonly string[]): string[] {
+export function ownVolumes({ name, record }: Existing, requested: readonly string[]): string[] {
   const all = snapshotted(record);
   if (all.length === 0) {
     throw new CoveyError('refused', `${name} has no replicated volumes.`, {
       hint: `Only volumes that use covey's BTRFS driver have snapshots. To declare one, see docs/reference/apps.md, "Volumes".`,
     });
   }
-  if (asked.length === 0) return all;
-  const full = asked.map((each) => {
+  if (requested.length === 0) return all;
+  const fullNames = requested.map((each) => {
     const found = all.find((volume) => isNamed(name, volume, each));
     if (found !== undefined) return found;
     throw new CoveyError('refused', `${name} has no replicated volume ${JSON.stringify(each)}.`, {
       hint: `Use one of its replicated volumes: ${all.join(', ')}. Other volumes are local to their node and have no snapshots.`,
     });
   });
-  return [...new Set(full)];
+  return [...new Set(fullNames)];
 }
 
 /**
- * The same of those that may get another state: none of which each of several nodes has its own.
+ * Like `resolveAppVolumes`, but only for volumes whose data may be replaced, which excludes
+ * per-node volumes.
  * @throws CoveyError `refused`
  */
-export function replaceableVolumes(app: Existing, asked: readonly string[]): string[] {
+export function replaceableVolumes(app: Existing, requested: readonly string[]): string[] {
   const { name, record } = app;
-  const meant = record.balanced?.volumes?.find((volume) =>
-    asked.length === 0 ? record.volumes.length === 0 : asked.some((each) => isNamed(name, volume, each)),
+  const perNodeVolume = record.balanced?.volumes?.find((volume) =>
+    requested.length === 0
+      ? record.volumes.length === 0
+      : requested.some((each) => isNamed(name, volume, each)),
   );
-  if (meant === undefined) return ownVolumes(app, asked).filter((volume) => record.volumes.includes(volume));
+  if (perNodeVolume === undefined)
+    return ownVolumes(app, requested).filter((volume) => record.volumes.includes(volume));
   const quorum = record.balanced?.quorum;
   if (quorum === undefined)
     throw new CoveyError(
       'refused',
-      `Cannot replace volume ${meant} of ${name}: each node of the app has its own copy.`,
+      `Cannot replace volume ${perNodeVolume} of ${name}: each node of the app has its own copy.`,
       {
         hint: 'Run `covey restore` with `--to` to restore a snapshot into another volume, and copy the data from there.',
       },
     );
   throw new CoveyError(
     'refused',
-    `Cannot replace volume ${meant} on a single node: the members of ${quorum.join(', ')} replicate its data themselves.`,
+    `Cannot replace volume ${perNodeVolume} on a single node: the members of ${quorum.join(', ')} replicate its data themselves.`,
     {
       hint: `Restore from the database's own backups. See docs/guides/databases.md, "Backups and point-in-time recovery".`,
     },
   );
 }
 
-const isNamed = (app: string, volume: string, asked: string): boolean =>
-  volume === asked || volume === `${projectOf(app)}_${asked}`;
+const isNamed = (app: string, volume: string, requested: string): boolean =>
+  volume === requested || volume === `${projectOf(app)}_${requested}`;
 
 /**
  * Expands `data@DATE` to `PROJECT_data@DATE` if `data` is the short name of one of `volumes`.
@@ -72,8 +76,8 @@ export function fullSnapshotName(app: string, volumes: readonly string[], snapsh
 }
 
 /**
- * What a volume holds is replaced only where no other app has it on that node, which would go on
- * writing to what is put aside.
+ * Checks that no other app on the same master writes to one of the volumes. After the volume is
+ * replaced, that app would keep writing to the old data.
  * @throws CoveyError `refused`
  */
 export function assertAlone(
@@ -95,17 +99,16 @@ export function assertAlone(
   }
 }
 
-/** Docker's rule, which is narrower than the store's. */
-const DOCKER_NAME = /^[A-Za-z0-9][A-Za-z0-9_.-]+$/;
+/** Docker's rule for volume names, which is stricter than the volume store's. */
+const DOCKER_VOLUME_NAME = /^[A-Za-z0-9][A-Za-z0-9_.-]+$/;
 
 /**
- * A name that a copy may be given.
- * @throws CoveyError `invalid` for what is no volume's name, `refused` for a volume that a record
- * names
+ * Checks that `to` can be used as the name of a copy of a volume.
+ * @throws CoveyError `invalid` if it is not a valid volume name, or `refused` if a record uses it
  */
 export function assertFree(to: string, records: Records): void {
   assertVolumeName(to);
-  if (!DOCKER_NAME.test(to)) {
+  if (!DOCKER_VOLUME_NAME.test(to)) {
     throw new CoveyError('invalid', `${JSON.stringify(to)} is not a valid Docker volume name.`, {
       hint: 'Use at least two letters, digits, "_", "." or "-", starting with a letter or a digit.',
     });
@@ -116,7 +119,7 @@ export function assertFree(to: string, records: Records): void {
       hint: "Choose a name that no app uses. To restore the app's own volumes, omit `--to`.",
     });
   }
-  // One that can't be read may name any volume.
+  // An unreadable record may use any volume.
   const broken = records.unreadable[0];
   if (broken) {
     const hint = `Correct the key \`app/${broken.name}\` in Consul.`;

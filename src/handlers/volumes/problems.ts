@@ -1,7 +1,7 @@
 import { parseDeployDate } from '../../app/record.ts';
 import type { Existing } from '../../cluster/records.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
-import type { Volume__Output as Row } from '../../generated/covey/v1/Volume.ts';
+import type { Volume__Output as VolumeRow } from '../../generated/covey/v1/Volume.ts';
 import type { VolumeStatus } from '../../generated/covey/v1/VolumeStatus.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
@@ -15,7 +15,7 @@ const MAX_LISTED_SUBVOLUMES = 3;
 
 /** Returns a problem for each late or failed replica. An unreachable master has its own problem. */
 export function replicationProblems(
-  rows: readonly Row[],
+  rows: readonly VolumeRow[],
   records: readonly Existing[],
   nodes: readonly NodeStatus[],
   now: number,

@@ -17,18 +17,21 @@ import { type Found, onMaster } from '../apps/on-master.ts';
 import type { Deps } from '../deps.ts';
 import { assertAlone, assertFree, fullSnapshotName, ownVolumes, replaceableVolumes } from './own-volumes.ts';
 
-/** Puts volumes of an app back to snapshots of its master, or one of them into another. */
+/**
+ * Restores an app's volumes from snapshots on its master. With `to`, restores one snapshot into
+ * another volume instead.
+ */
 export function restore(deps: Deps): Handlers['Cluster']['Restore'] {
   return (request, call) => {
     const { app, to, wait, planOnly } = request;
     const alsoHeld = to === '' ? [] : [to];
     return onMaster(deps, { app, kind: 'restore', wait, planOnly, alsoHeld }, call, (found) =>
-      plan(deps, request, found),
+      planRestoreRequest(deps, request, found),
     );
   };
 }
 
-async function plan(deps: Deps, request: RestoreRequest__Output, found: Found): Promise<Plan> {
+async function planRestoreRequest(deps: Deps, request: RestoreRequest__Output, found: Found): Promise<Plan> {
   const { to } = request;
   const { existing, project, signal } = found;
   const { master } = existing.record;
@@ -37,7 +40,7 @@ async function plan(deps: Deps, request: RestoreRequest__Output, found: Found): 
   const reply = await deps.peer(master).Snapshots({ project, volumes }, { signal });
   const { snapshots = [], unfinished = [] } = reply;
   const now = Date.now();
-  const choices = choose(request, found, { node: master, snapshots, unfinished }, now);
+  const choices = chooseSnapshots(request, found, { node: master, snapshots, unfinished }, now);
   if (to === '') {
     const replaced = replaceableVolumes(
       existing,
@@ -59,30 +62,30 @@ async function plan(deps: Deps, request: RestoreRequest__Output, found: Found): 
   return planRestoreTo({ ...found, choices, choice, to, now });
 }
 
-function choose(
+function chooseSnapshots(
   { volumes, at, snapshots, to }: RestoreRequest__Output,
   { existing, project, survey }: Found,
-  held: MasterSnapshots,
+  available: MasterSnapshots,
   now: number,
 ): Choice[] {
   const until = at === '' ? null : parseMoment(at, now);
   if (snapshots.length === 0) {
-    const wanted = (to === '' ? replaceableVolumes : ownVolumes)(existing, volumes);
-    const gone = wanted.filter((volume) => !survey.volumes.includes(volume));
-    return newestOfEach(wanted, held, until, gone);
+    const selected = (to === '' ? replaceableVolumes : ownVolumes)(existing, volumes);
+    const missing = selected.filter((volume) => !survey.volumes.includes(volume));
+    return newestOfEach(selected, available, until, missing);
   }
   if (volumes.length > 0 || until !== null) {
     throw new CoveyError('invalid', '`--snapshot` cannot be used together with `--volume` or `--at`.', {
       hint: 'Omit `--volume` and `--at`, because the name of a snapshot already specifies the volume and the time.',
     });
   }
-  // What the app no longer declares it has no place for, but another volume has.
+  // A volume that the app no longer declares can only be restored into another volume.
   const isOwn = (volume: string) =>
     snapshotted(existing.record).includes(volume) || (to !== '' && volume.startsWith(`${project}_`));
-  const heldVolumes = held.snapshots.flatMap((name) => parseSnapshotName(name)?.volume ?? []);
-  const candidates = [...snapshotted(existing.record), ...heldVolumes];
+  const availableVolumes = available.snapshots.flatMap((name) => parseSnapshotName(name)?.volume ?? []);
+  const candidates = [...snapshotted(existing.record), ...availableVolumes];
   const fullNames = snapshots.map((name) => fullSnapshotName(existing.name, candidates, name));
-  return named(fullNames, held, isOwn);
+  return named(fullNames, available, isOwn);
 }
 
 export function snapshot(deps: Deps): Handlers['Cluster']['Snapshot'] {
@@ -95,7 +98,7 @@ export function snapshot(deps: Deps): Handlers['Cluster']['Snapshot'] {
 export function clone(deps: Deps): Handlers['Cluster']['Clone'] {
   return ({ app, volume, to, wait, planOnly }, call) =>
     onMaster(deps, { app, kind: 'clone', wait, planOnly, alsoHeld: [to] }, call, (found) => {
-      const [own = ''] = ownVolumes(found.existing, [volume]);
+      const [source = ''] = ownVolumes(found.existing, [volume]);
       assertFree(to, found.records);
       if (found.survey.volumes.includes(to)) {
         const { master } = found.existing.record;
@@ -103,6 +106,6 @@ export function clone(deps: Deps): Handlers['Cluster']['Clone'] {
           hint: 'Choose another name with `--to`.',
         });
       }
-      return planClone({ ...found, volume: own, to });
+      return planClone({ ...found, volume: source, to });
     });
 }

@@ -11,9 +11,10 @@ import type { Deps } from '../deps.ts';
 import type { NodeDeps } from '../nodes/node.ts';
 
 /**
- * What a purge would remove now on the nodes that have snapshots of the apps, by app, volume and
- * node. A node that does not answer hinders no other.
- * @param app name of the only one, or empty
+ * Returns what a purge would remove now on each node that has snapshots of the apps, sorted by app,
+ * volume and node. The rows of an unreachable node have the error in `held`, and do not affect the
+ * other nodes.
+ * @param app the name of one app, or empty for all
  */
 export async function retentionOfAll(
   { peer, bounds }: Pick<Deps, 'peer' | 'bounds'>,
@@ -28,15 +29,15 @@ export async function retentionOfAll(
       ...(volumesOfEach(record).length > 0 ? furtherNodes(record) : []),
     ]),
   );
-  const answers = await Promise.all(
+  const replies = await Promise.all(
     [...names].map(async (node) => {
       try {
-        const bounded = AbortSignal.any([signal, AbortSignal.timeout(bounds.examine)]);
-        return (await peer(node).Retention({ app }, { signal: bounded })).retention;
+        const timeoutSignal = AbortSignal.any([signal, AbortSignal.timeout(bounds.examine)]);
+        return (await peer(node).Retention({ app }, { signal: timeoutSignal })).retention;
       } catch (thrown) {
         const held = `the node could not be queried: ${asCoveyError(thrown).message}`;
         return records.flatMap(({ name, record }) =>
-          retained(node, name, record).map(({ volume, pattern }) => ({
+          purgedVolumes(node, name, record).map(({ volume, pattern }) => ({
             app: name,
             volume,
             node,
@@ -47,27 +48,27 @@ export async function retentionOfAll(
       }
     }),
   );
-  const key = ({ app: of, volume, node }: Retention) => JSON.stringify([of, volume, node]);
-  return answers.flat().sort((a, b) => (key(a) < key(b) ? -1 : 1));
+  const key = ({ app: appName, volume, node }: Retention) => JSON.stringify([appName, volume, node]);
+  return replies.flat().sort((a, b) => (key(a) < key(b) ? -1 : 1));
 }
 
-/** Answers for this node, by the records as it knows them. */
+/** Returns what a purge would remove on this node, according to its cached records. */
 export function retentionHere({
   node,
   view,
   purger,
   kv,
 }: Pick<NodeDeps, 'node' | 'view' | 'purger'> & { kv: Pick<Kv, 'get'> }): Handlers['Peer']['Retention'] {
-  return async ({ app: asked }, { signal }) => {
-    const apps = (view()?.apps ?? []).filter(({ name }) => asked === '' || name === asked);
-    const mine = apps.flatMap((app) => ('record' in app ? retained(node, app.name, app.record) : []));
-    // Once for each app: many have several volumes.
-    const names = [...new Set(mine.map(({ app }) => app))];
-    const known = new Map(
+  return async ({ app: requested }, { signal }) => {
+    const apps = (view()?.apps ?? []).filter(({ name }) => requested === '' || name === requested);
+    const purged = apps.flatMap((app) => ('record' in app ? purgedVolumes(node, app.name, app.record) : []));
+    // The releases are read once per app, because many apps have several volumes.
+    const names = [...new Set(purged.map(({ app }) => app))];
+    const releaseSnapshots = new Map(
       await Promise.all(names.map(async (app) => [app, await namedByReleases(kv, app, signal)] as const)),
     );
-    const retention = mine.map(async ({ app, volume, pattern, partner }): Promise<Retention> => {
-      const releases = known.get(app) ?? null;
+    const retention = purged.map(async ({ app, volume, pattern, partner }): Promise<Retention> => {
+      const releases = releaseSnapshots.get(app) ?? null;
       const plan = await purger.plan({ volume, ages: parseRetention(pattern), partner, releases });
       return { app, volume, node, pattern, ...plan, held: plan.held ?? '' };
     });
@@ -75,8 +76,8 @@ export function retentionHere({
   };
 }
 
-/** The volumes of an app that a node purges. */
-function retained(node: string, app: string, record: Existing['record']) {
+/** Returns the volumes of an app whose snapshots a node purges. */
+function purgedVolumes(node: string, app: string, record: Existing['record']) {
   return snapshotted(record).flatMap((volume) => {
     const retention = retentionOn(node, record, volume);
     return retention === null ? [] : [{ app, volume, ...retention }];

@@ -18,7 +18,7 @@ import type { Deps } from '../deps.ts';
 import { noNode } from '../nodes/membership.ts';
 import type { NodeDeps } from '../nodes/node.ts';
 
-/** The snapshots that this node has of an app's volumes, and which of some images. */
+/** Lists this node's snapshots of an app's volumes, and which of the requested images it has. */
 export function snapshotsHere({
   store,
   engine,
@@ -31,21 +31,21 @@ export function snapshotsHere({
     );
     const names = (readonly: boolean) =>
       all.filter(({ subvolume }) => subvolume.readonly === readonly).map(({ name }) => name);
-    // By the name that keeps it: Docker may know it by another id here.
+    // The retained name is checked first, because the image may have another ID on this node.
     const hasImage = async (id: string) =>
       (await engine.hasImage(keptName(project, id), { signal })) || engine.hasImage(id, { signal });
-    const isHere = await Promise.all(images.map(hasImage));
-    const here = images.filter((_, index) => isHere[index]);
+    const isPresent = await Promise.all(images.map(hasImage));
+    const presentImages = images.filter((_, index) => isPresent[index]);
     const pulledAs = async (id: string) => {
       const name = keptName(project, id);
-      const known = (await engine.hasImage(name, { signal })) ? name : id;
-      return [id, await engine.pulledAs(known, { signal })] as const;
+      const reference = (await engine.hasImage(name, { signal })) ? name : id;
+      return [id, await engine.pulledAs(reference, { signal })] as const;
     };
-    const pulled = origins ? await Promise.all(here.map(pulledAs)) : [];
+    const pulled = origins ? await Promise.all(presentImages.map(pulledAs)) : [];
     return {
       snapshots: names(true),
       unfinished: names(false),
-      images: here,
+      images: presentImages,
       ...(origins && {
         pulled: Object.fromEntries(pulled.flatMap(([id, name]) => (name ? [[id, name]] : []))),
       }),
@@ -57,24 +57,24 @@ export function snapshots(deps: Deps): Handlers['Cluster']['Snapshots'] {
   return async ({ app, node }, { signal }) => {
     const { readable, unreadable } = await loadRecords(deps.kv, signal);
     const record = readable.find(({ name }) => name === app)?.record;
-    const isKnown = record !== undefined || unreadable.some(({ name }) => name === app);
-    const about = { project: projectOf(app), volumes: record ? snapshotted(record) : [] };
+    const hasRecord = record !== undefined || unreadable.some(({ name }) => name === app);
+    const query = { project: projectOf(app), volumes: record ? snapshotted(record) : [] };
     const problems: string[] = [];
-    const asked = asksOf(await deps.members(), node);
-    const held = await Promise.all(
-      asked.map(async (member) => {
+    const targets = membersToQuery(await deps.members(), node);
+    const rowsByNode = await Promise.all(
+      targets.map(async (member) => {
         try {
-          return rowsOf(member.name, await ask(deps, member, about, signal));
+          return rowsOf(member.name, await querySnapshots(deps, member, query, signal));
         } catch (thrown) {
           problems.push(`${member.name}: ${asCoveyError(thrown).message}`);
           return [];
         }
       }),
     );
-    const rows = held
+    const rows = rowsByNode
       .flat()
       .toSorted((a, b) => bySnapshotDate(a.parsed, b.parsed) || (a.node < b.node ? -1 : 1));
-    if (!isKnown && rows.length === 0 && problems.length === 0) {
+    if (!hasRecord && rows.length === 0 && problems.length === 0) {
       throw new CoveyError('not-found', `There is no app ${app}, and no snapshot of its volumes.`, {
         hint: 'Run `covey apps` to list the apps. For a destroyed app, use the full name that it had.',
       });
@@ -83,35 +83,40 @@ export function snapshots(deps: Deps): Handlers['Cluster']['Snapshots'] {
   };
 }
 
-/** @throws CoveyError `not-found` */
-function asksOf(members: Member[], node: string): Member[] {
+/**
+ * Returns the requested node, or all members that have not left if `node` is empty.
+ * @throws CoveyError `not-found`
+ */
+function membersToQuery(members: Member[], node: string): Member[] {
   if (node === '') return members.filter(({ state }) => state !== 'left');
   const found = members.filter(({ name }) => name === node);
   if (found.length > 0) return found;
   throw noNode(node);
 }
 
-async function ask(
+async function querySnapshots(
   { peer, bounds }: Deps,
   { name, state }: Member,
-  about: { project: string; volumes: string[] },
+  query: { project: string; volumes: string[] },
   signal: AbortSignal,
 ): Promise<NodeSnapshotsReply> {
-  // What Consul says of a node that is not alive.
+  // A node that is not alive is not queried. Its state in Consul is reported instead.
   if (state !== 'alive')
     throw new CoveyError('unavailable', `The node is not alive: Consul reports it as "${state}".`);
-  return peer(name).Snapshots(about, {
+  return peer(name).Snapshots(query, {
     signal: AbortSignal.any([signal, AbortSignal.timeout(bounds.observe)]),
   });
 }
 
-/** The snapshots of one node, the newest plain one of each volume marked. */
+/**
+ * Returns the rows for one node's snapshots, and marks the newest plain snapshot of each volume.
+ */
 function rowsOf(
   node: string,
   { snapshots = [], unfinished = [] }: NodeSnapshotsReply,
 ): (HeldSnapshot & { node: string; parsed: SnapshotName })[] {
-  const whole = snapshots.flatMap((name) => parseSnapshotName(name) ?? []);
-  const byVolume = Map.groupBy(whole, ({ volume }) => volume);
+  const complete = snapshots.flatMap((name) => parseSnapshotName(name) ?? []);
+  const byVolume = Map.groupBy(complete, ({ volume }) => volume);
   const newest = new Set([...byVolume.values()].flatMap((names) => newestOf(names)?.name ?? []));
   const row = (parsed: SnapshotName, kind: string) => ({
     node,
@@ -124,7 +129,7 @@ function rowsOf(
     parsed,
   });
   return [
-    ...whole.map((parsed) => row(parsed, parsed.kind)),
+    ...complete.map((parsed) => row(parsed, parsed.kind)),
     ...unfinished.flatMap((name) => parseSnapshotName(name) ?? []).map((parsed) => row(parsed, 'unfinished')),
   ];
 }

@@ -2,7 +2,7 @@ import { replicateEvery } from '../../app/definition/schedules.ts';
 import type { Existing } from '../../cluster/records.ts';
 import { findApp, recordsOf } from '../../cluster/records.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
-import type { Volume__Output as Row } from '../../generated/covey/v1/Volume.ts';
+import type { Volume__Output as VolumeRow } from '../../generated/covey/v1/Volume.ts';
 import type { VolumeStatus } from '../../generated/covey/v1/VolumeStatus.ts';
 import { problemText } from '../../lib/problem.ts';
 import type { Handlers } from '../../rpc/handler.ts';
@@ -11,40 +11,53 @@ import { troubleFix } from './problems.ts';
 import { retentionOfAll } from './retention.ts';
 
 /**
- * The replicated volumes of one app or of all: their newest snapshots, how old their replicas are,
- * and, if asked for, what a purge would remove.
+ * Lists the replicated volumes of one app or of all apps, with their newest snapshots and the age
+ * of their replicas. With `retention`, also lists what a purge would remove.
  */
 export function volumes(deps: Deps): Handlers['Cluster']['Volumes'] {
   return async ({ app, retention }, { signal }) => {
     const records = recordsOf(deps.memory.view().apps);
-    const asked = app === '' ? records.readable : [findApp(records, app)];
+    const apps = app === '' ? records.readable : [findApp(records, app)];
     return {
-      volumes: volumeRows(asked, deps.memory.nodes(), Date.now()),
-      retention: retention ? await retentionOfAll(deps, asked, app, signal) : [],
+      volumes: volumeRows(apps, deps.memory.nodes(), Date.now()),
+      retention: retention ? await retentionOfAll(deps, apps, app, signal) : [],
     };
   };
 }
 
-/** One row for each replicated volume, by what the nodes say. Times are unix ms. */
-export function volumeRows(records: readonly Existing[], nodes: readonly NodeStatus[], now: number): Row[] {
+/**
+ * Returns a row for each replicated volume, from the nodes' reports. Times are Unix milliseconds.
+ */
+export function volumeRows(
+  records: readonly Existing[],
+  nodes: readonly NodeStatus[],
+  now: number,
+): VolumeRow[] {
   return records.flatMap((app) => app.record.volumes.map((volume) => rowOf(app, volume, nodes, now)));
 }
 
-function rowOf({ name, record }: Existing, volume: string, nodes: readonly NodeStatus[], now: number): Row {
+function rowOf(
+  { name, record }: Existing,
+  volume: string,
+  nodes: readonly NodeStatus[],
+  now: number,
+): VolumeRow {
   const { master, slave } = record;
-  const on = (node: string | null) => held(nodes, node, volume);
-  const away = !answers(nodes, master);
-  const last = on(away ? slave : master);
-  const sending = sendingOf(on(master), slave);
-  // Whatever was sent, a slave that has lost it has no replica.
-  const its = nodes.find((node) => node.name === slave && node.reachable)?.volumes;
-  const isLost = its !== undefined && !on(slave)?.newest;
-  const told = away ? last?.newestAt : sending?.replicatedAt;
-  const replicatedAt = slave === null || isLost ? 0 : Number(told ?? 0);
-  // Nothing is replicated while Docker mounts something else than the store's volume.
-  const here = on(master);
+  const statusOn = (node: string | null) => volumeStatusOf(nodes, node, volume);
+  const isMasterUnreachable = !isReachable(nodes, master);
+  const last = statusOn(isMasterUnreachable ? slave : master);
+  const sending = replicationTo(statusOn(master), slave);
+  // A slave that has lost its snapshots has no replica, whatever the master has sent.
+  const slaveVolumes = nodes.find((node) => node.name === slave && node.reachable)?.volumes;
+  const isLost = slaveVolumes !== undefined && !statusOn(slave)?.newest;
+  const reportedAt = isMasterUnreachable ? last?.newestAt : sending?.replicatedAt;
+  const replicatedAt = slave === null || isLost ? 0 : Number(reportedAt ?? 0);
+  // Nothing is replicated while Docker mounts a volume that is not in the volume store.
+  const onMaster = statusOn(master);
   const blocker =
-    here?.live === false && here.trouble ? problemText({ message: here.trouble, fix: troubleFix(here) }) : '';
+    onMaster?.live === false && onMaster.trouble
+      ? problemText({ message: onMaster.trouble, fix: troubleFix(onMaster) })
+      : '';
   return {
     app: name,
     volume,
@@ -57,20 +70,24 @@ function rowOf({ name, record }: Existing, volume: string, nodes: readonly NodeS
     intervalMs: blocker ? 0 : replicateEvery(record, volume),
     error: blocker || (sending?.replicationError ?? ''),
     diverged: nodes.flatMap(({ name: node = '' }) =>
-      (on(node)?.diverged ?? []).map((snapshot) => ({ node, snapshot })),
+      (statusOn(node)?.diverged ?? []).map((snapshot) => ({ node, snapshot })),
     ),
   };
 }
 
-/** One that has not seen the newest record speaks of another slave. */
-function sendingOf(here: VolumeStatus | undefined, slave: string | null): VolumeStatus | undefined {
-  return here?.replicatedTo === slave ? here : undefined;
+/** Ignores the report of a master that has an outdated record and therefore names another slave. */
+function replicationTo(onMaster: VolumeStatus | undefined, slave: string | null): VolumeStatus | undefined {
+  return onMaster?.replicatedTo === slave ? onMaster : undefined;
 }
 
-function held(nodes: readonly NodeStatus[], node: string | null, volume: string): VolumeStatus | undefined {
+function volumeStatusOf(
+  nodes: readonly NodeStatus[],
+  node: string | null,
+  volume: string,
+): VolumeStatus | undefined {
   return nodes.find(({ name }) => name === node)?.volumes?.find((each) => each.volume === volume);
 }
 
-function answers(nodes: readonly NodeStatus[], node: string): boolean {
+function isReachable(nodes: readonly NodeStatus[], node: string): boolean {
   return nodes.some(({ name, reachable }) => name === node && reachable === true);
 }

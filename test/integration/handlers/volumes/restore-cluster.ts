@@ -32,8 +32,8 @@ export const inSnapshot = (name: string) => readFile(path.join(store.snapshotPat
 export const journal = () => kv.get(`${JOURNAL_PREFIX}${APP}`);
 
 /**
- * Master n1 with a real store, on which the app writes `started` whenever it starts; n3 coordinates
- * and dies where told.
+ * Simulates the master n1 with a real volume store. The app appends `+started` to its file at each
+ * start. n3 is the coordinator and dies at the fault point `dies`.
  */
 export function cluster({ dies = '', fails = '', slave = 'alive', meanwhile = async () => {} } = {}) {
   let state = 'running';
@@ -56,7 +56,7 @@ export function cluster({ dies = '', fails = '', slave = 'alive', meanwhile = as
       mounts: [] as Container['mounts'],
       aliases: {},
     }) as Container;
-  const end = () => {
+  const stop = () => {
     state = 'exited';
   };
   const engine = {
@@ -66,8 +66,8 @@ export function cluster({ dies = '', fails = '', slave = 'alive', meanwhile = as
         : others.map((name) => ({ name, project: '', state: 'running', mounts: [] })),
     volumes: async () => store.list(),
     ending: async () => [],
-    stopContainer: async () => end(),
-    removeContainer: async () => end(),
+    stopContainer: async () => stop(),
+    removeContainer: async () => stop(),
     tagImage: async () => undefined,
   };
   const up = async () => {
@@ -79,7 +79,7 @@ export function cluster({ dies = '', fails = '', slave = 'alive', meanwhile = as
   };
   const actions = actionsWith({
     engine,
-    // The folder is one of version 0.1.0, which sealed none: what is there is started as it is.
+    // The release is from version 0.1.0, which did not pin releases, so it is started unchanged.
     compose: { start: up, images: async () => ({ web: {} }) },
     store,
     handOff,
@@ -118,9 +118,9 @@ export function cluster({ dies = '', fails = '', slave = 'alive', meanwhile = as
     ],
     performerFor: () => performer,
     peer: fakePeers({
-      Snapshots: (_, about) =>
+      Snapshots: (_, query) =>
         snapshotsHere({ store, engine: { hasImage: async () => true, pulledAs: async () => undefined } })(
-          { images: [], ...about } as unknown as Parameters<ReturnType<typeof snapshotsHere>>[0],
+          { images: [], ...query } as unknown as Parameters<ReturnType<typeof snapshotsHere>>[0],
           call,
         ),
     }),
@@ -134,20 +134,20 @@ export function cluster({ dies = '', fails = '', slave = 'alive', meanwhile = as
       },
     },
   } as unknown as Deps;
-  const which = { volumes: [], at: '', snapshots: [], to: '', fromBackup: false, master: '' };
-  const asked = { app: APP, ...which, wait: false, planOnly: false };
+  const selection = { volumes: [], at: '', snapshots: [], to: '', fromBackup: false, master: '' };
+  const defaults = { app: APP, ...selection, wait: false, planOnly: false };
   return {
     did,
     sent,
     others,
     state: () => state,
-    restore: (more: Partial<RestoreRequest__Output> = {}) =>
-      Array.fromAsync(restore(deps)({ ...asked, ...more }, call)),
-    snapshot: (more: Partial<SnapshotRequest__Output> = {}) =>
-      Array.fromAsync(snapshot(deps)({ ...asked, stop: false, ...more }, call)),
-    clone: (more: Partial<CloneRequest__Output> = {}) =>
-      Array.fromAsync(clone(deps)({ ...asked, volume: 'db', ...more }, call)),
-    /** Another peer ends what was left. */
+    restore: (overrides: Partial<RestoreRequest__Output> = {}) =>
+      Array.fromAsync(restore(deps)({ ...defaults, ...overrides }, call)),
+    snapshot: (overrides: Partial<SnapshotRequest__Output> = {}) =>
+      Array.fromAsync(snapshot(deps)({ ...defaults, stop: false, ...overrides }, call)),
+    clone: (overrides: Partial<CloneRequest__Output> = {}) =>
+      Array.fromAsync(clone(deps)({ ...defaults, volume: 'db', ...overrides }, call)),
+    /** Runs the recovery of the interrupted operation, as another peer would. */
     recover: async () => {
       coordinator.life.dead = false;
       const request = {
@@ -158,7 +158,7 @@ export function cluster({ dies = '', fails = '', slave = 'alive', meanwhile = as
       } as const;
       await operate(deps, { ...request, signal: call.signal, emit: () => undefined }, async () => undefined);
     },
-    /** The master's peer came back, found nothing that runs, and started it. */
+    /** Starts the app, as the master's peer does if it restarts and finds nothing running. */
     boot: up,
   };
 }
@@ -167,8 +167,8 @@ export const outcomeOf = (messages: Progress[]) => messages.at(-1)?.outcome;
 export const newest = async () => (await store.newest(DB))?.name;
 
 /**
- * For a file of tests: a Consul and a disk for all, and before each a store and an app with a
- * volume.
+ * Sets up one Consul and one disk for the test file, and a volume store and an app with a volume
+ * before each test.
  */
 export function useCluster(): void {
   useConsul();

@@ -29,27 +29,27 @@ describe('a restore', () => {
     await write('bad');
   });
 
-  it('takes the newest, keeps what was there, and takes the same again', async () => {
+  it('uses the newest snapshot, saves the replaced data, and uses the same snapshot when repeated', async () => {
     const { restore, did, sent, state } = cluster();
     const outcome = outcomeOf(await restore());
     expect([await read(), state(), await newest()]).toEqual(['good+started', 'running', good]);
     expect(outcome?.snapshots).toEqual([expect.stringMatching(/@\+before-restore$/)]);
-    const [kept = ''] = outcome?.snapshots ?? [];
-    expect(await inSnapshot(kept)).toBe('bad');
+    const [saved = ''] = outcome?.snapshots ?? [];
+    expect(await inSnapshot(saved)).toBe('bad');
     expect(sent).toEqual([`${good} to n2`]);
     expect(await journal()).toBeUndefined();
     expect(did.filter((id) => id.startsWith('undo'))).toEqual([]);
     const again = outcomeOf(await restore())?.snapshots ?? [];
     expect(await read()).toBe('good+started');
     expect(await inSnapshot(again[0] ?? '')).toBe('good+started');
-    // No state is kept twice.
-    expect((await store.snapshots(DB)).map(({ name }) => name)).toEqual([good, kept, ...again]);
-    await restore({ snapshots: [kept] });
+    // No state is saved in two snapshots.
+    expect((await store.snapshots(DB)).map(({ name }) => name)).toEqual([good, saved, ...again]);
+    await restore({ snapshots: [saved] });
     expect(await read()).toBe('bad+started');
     expect(await inSnapshot((await newest()) ?? '')).toBe('bad');
   });
 
-  it('to an older state makes that the newest, which is what is sent', async () => {
+  it('of an older snapshot makes its data the newest snapshot and sends that to the slave', async () => {
     const later = await store.snapshot(DB);
     const { restore, sent } = cluster();
     await restore({ snapshots: [good] });
@@ -61,7 +61,7 @@ describe('a restore', () => {
     expect([await read(), await newest()]).toEqual(['good+started', now]);
   });
 
-  it('of a time takes the newest until then', async () => {
+  it('with --at uses the newest snapshot up to that time', async () => {
     const date = good.split('@')[1] ?? '';
     await store.snapshot(DB);
     await cluster().restore({ at: date });
@@ -73,26 +73,26 @@ describe('a restore', () => {
     await expect(cluster().restore({ at: 'soon' })).rejects.toMatchObject({ code: 'invalid' });
   });
 
-  it('that only plans changes nothing, and tells what it would take', async () => {
+  it('with --plan changes nothing and lists the snapshot that it would use', async () => {
     const { restore, did } = cluster();
     const [, , plan] = await restore({ planOnly: true });
     expect(plan?.plan).toMatchObject({ operation: 'restore', snapshots: [good] });
     expect([did, await read()]).toEqual([['survey@n1'], 'bad']);
   });
 
-  it('whose app does not become healthy is undone', async () => {
+  it('is undone if the app does not become healthy', async () => {
     const { restore, did, state } = cluster({ fails: 'health@n1' });
     const failure = await restore().catch((thrown: Error) => thrown);
     const undone = (await store.snapshots(DB)).find(({ mark }) => mark === 'undone')?.name ?? '';
     expect(await inSnapshot(undone)).toBe('good+started');
-    const told = `The operation was undone. n1 saved volume ${DB} before the undo. To get that data back, run \`covey restore ${APP} --snapshot ${undone}\`.`;
+    const undoMessage = `The operation was undone. n1 saved volume ${DB} before the undo. To get that data back, run \`covey restore ${APP} --snapshot ${undone}\`.`;
     expect(failure).toMatchObject({
       message: expect.stringMatching(
         /^web exited with 3\. The step .* failed on n1\. The operation was undone/,
       ),
     });
-    expect(failure).toMatchObject({ message: expect.stringContaining(told) });
-    expect((await kv.get(`${OPERATIONS_PREFIX}${APP}`))?.value).toContain(told);
+    expect(failure).toMatchObject({ message: expect.stringContaining(undoMessage) });
+    expect((await kv.get(`${OPERATIONS_PREFIX}${APP}`))?.value).toContain(undoMessage);
     expect([await read(), state(), await newest(), await journal()]).toEqual([
       'bad',
       'running',
@@ -112,13 +112,13 @@ describe('a restore', () => {
     'end:health@n1',
     'begin:commit@n3',
   ])(
-    'whose coordinator dies at %s is undone by the next, though the app was started meanwhile',
+    'whose coordinator dies at %s is undone by recovery, even if the app was started meanwhile',
     async (dies) => {
       const { restore, recover, boot, state } = cluster({ dies });
       await expect(restore()).rejects.toThrow('has died');
       await boot();
       await recover();
-      // What the app had written by then is named for good.
+      // The history names the snapshot of the data that the app had written by then.
       const undone = (await store.snapshots(DB)).filter(({ mark }) => mark === 'undone');
       const history = (await kv.get(`${OPERATIONS_PREFIX}${APP}`))?.value ?? '';
       expect(undone).toHaveLength(dies === 'end:health@n1' || dies === 'begin:commit@n3' ? 1 : 0);
@@ -133,11 +133,12 @@ describe('a restore', () => {
   );
 
   it.each(['end:commit@n3', 'begin:promote@n1', 'end:promote@n1', 'begin:send@n1'])(
-    'whose coordinator dies at %s is finished by the next',
+    'whose coordinator dies at %s is finished by recovery',
     async (dies) => {
       await store.snapshot(DB);
       const { restore, recover, sent } = cluster({ dies });
-      await restore({ snapshots: [good] }).catch(() => undefined); // after the commit it is a warning to whoever asked
+      // After the commit, the failure is only a warning for the caller.
+      await restore({ snapshots: [good] }).catch(() => undefined);
       expect(await journal()).toBeDefined();
       await recover();
       const now = (await newest()) ?? '';
@@ -150,18 +151,18 @@ describe('a restore', () => {
     },
   );
 
-  it('that cannot begin leaves what is there, and what is written to it', async () => {
+  it('is refused and leaves the data unchanged if another container uses the volume', async () => {
     const { restore, others } = cluster();
     others.push('psql');
     await expect(restore()).rejects.toMatchObject({
       code: 'refused',
       message: expect.stringMatching(/is still in use by psql, .*The operation was undone\.$/),
     });
-    const kept = (await store.snapshots(DB)).map(({ kind }) => kind);
-    expect([await read(), kept]).toEqual(['bad', ['plain', 'aside']]);
+    const saved = (await store.snapshots(DB)).map(({ kind }) => kind);
+    expect([await read(), saved]).toEqual(['bad', ['plain', 'aside']]);
   });
 
-  it('brings a volume back that is lost, and takes it away again where that fails', async () => {
+  it('recreates a missing volume, and removes it again if the restore fails', async () => {
     await store.remove(DB);
     await expect(cluster({ fails: 'health@n1' }).restore()).rejects.toThrow('The operation was undone.');
     expect(await store.exists(DB)).toBe(false);
@@ -169,7 +170,7 @@ describe('a restore', () => {
     expect(await read()).toBe('good+started');
   });
 
-  it('brings back what a volume held last that Docker has removed, or what it is asked for', async () => {
+  it('of a removed volume uses its last data by default, or the requested snapshot', async () => {
     await store.snapshot(DB, { label: 'removed' });
     await store.remove(DB);
     await cluster().restore({ planOnly: true });
@@ -180,7 +181,7 @@ describe('a restore', () => {
     expect(await read()).toBe('good+started');
   });
 
-  it('into another volume leaves the app alone, and keeps what is there', async () => {
+  it('into another volume does not stop the app, and saves the previous data of the target', async () => {
     const { restore, did, others } = cluster();
     await restore({ to: 'rescue' });
     await writeFile(file('rescue'), 'changed');
@@ -198,35 +199,35 @@ describe('a restore', () => {
   });
 
   it.each<[string, Partial<RestoreRequest__Output>, object]>([
-    ['an app that is none', { app: 'none' }, { code: 'not-found', message: 'There is no app none.' }],
+    ['an unknown app', { app: 'none' }, { code: 'not-found', message: 'There is no app none.' }],
     [
       'a volume that is not replicated',
       { volumes: ['cache'] },
       { code: 'refused', message: `${APP} has no replicated volume "cache".` },
     ],
     [
-      'a name and a time',
+      '--snapshot together with --at',
       { snapshots: [`${DB}@2026-01-01T00:00:00.000000`], at: '1h' },
       { code: 'invalid', message: '`--snapshot` cannot be used together with `--volume` or `--at`.' },
     ],
-    ['a path', { snapshots: [`${DB}@../../etc`] }, { code: 'invalid' }],
-    ['a path as target', { to: '../x' }, { code: 'invalid' }],
+    ['a snapshot name that contains a path', { snapshots: [`${DB}@../../etc`] }, { code: 'invalid' }],
+    ['a target that is a path', { to: '../x' }, { code: 'invalid' }],
     [
-      'what Docker refuses',
+      'a target that is not a valid Docker volume name',
       { to: '_x' },
       { code: 'invalid', message: '"_x" is not a valid Docker volume name.' },
     ],
     [
-      'an app’s volume as target',
+      'a target that is a volume of an app',
       { to: DB },
       { code: 'refused', message: `Volume ${DB} belongs to ${APP}.` },
     ],
-  ])('is refused for %s', async (_, request, error) => {
+  ])('is rejected for %s', async (_, request, error) => {
     await expect(cluster().restore(request)).rejects.toMatchObject(error);
     expect([await read(), await journal()]).toEqual(['bad', undefined]);
   });
 
-  it('into another volume takes one state only, and knows whose the target is', async () => {
+  it('is rejected for several volumes with --to, an unreadable record with --to, or no volumes', async () => {
     const record = JSON.parse((await kv.get(`app/${APP}`))?.value ?? '');
     await kv.put(`app/${APP}`, JSON.stringify({ ...record, volumes: [DB, 'other'] }));
     await store.create('other');
@@ -248,7 +249,7 @@ describe('a restore', () => {
     });
   });
 
-  it('of an app whose record is changed meanwhile is undone', async () => {
+  it("is undone if the app's record changes in the meantime", async () => {
     const record = (await kv.get(`app/${APP}`))?.value ?? '';
     const meanwhile = async () => void (await kv.put(`app/${APP}`, record.replace('"id"', '"id2"')));
     const { restore, state } = cluster({ meanwhile });

@@ -22,21 +22,21 @@ describe('a snapshot', () => {
     await write('now');
   });
 
-  it('is kept while the app runs, and is named', async () => {
+  it('is taken while the app runs, and its name is returned', async () => {
     const { snapshot, did } = cluster();
-    const made = outcomeOf(await snapshot({ volumes: ['db'] }))?.snapshots ?? [];
-    expect([await inSnapshot(made[0] ?? ''), await newest()]).toEqual(['now', made[0]]);
+    const created = outcomeOf(await snapshot({ volumes: ['db'] }))?.snapshots ?? [];
+    expect([await inSnapshot(created[0] ?? ''), await newest()]).toEqual(['now', created[0]]);
     expect(did).toEqual(['survey@n1', 'keep@n1']);
     expect(await journal()).toBeUndefined();
   });
 
-  it('is kept while the app is stopped, if asked so', async () => {
+  it('with --stop is taken while the app is stopped', async () => {
     const { snapshot, did, state } = cluster();
     await snapshot({ stop: true });
     expect([did.slice(1), state()]).toEqual([['stop@n1', 'keep@n1', 'start@n1', 'health@n1'], 'running']);
   });
 
-  it('of a coordinator that dies is never put back under a running app', async () => {
+  it('is not restored under the running app if its coordinator dies', async () => {
     const { snapshot, recover } = cluster({ dies: 'end:keep@n1' });
     await expect(snapshot()).rejects.toThrow('has died');
     await write('later');
@@ -45,7 +45,7 @@ describe('a snapshot', () => {
   });
 });
 
-it('a clone is writable, and takes nobody’s place', async () => {
+it('a clone is writable, and never overwrites an existing volume', async () => {
   await store.create(DB);
   await write('now');
   const { clone } = cluster();

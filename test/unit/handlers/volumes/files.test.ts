@@ -18,18 +18,18 @@ const call = { signal: new AbortController().signal, caller: { name: 'anna', rol
 let root: string;
 beforeAll(async () => {
   root = await mkdtemp(join(tmpdir(), 'covey-files-'));
-  for (const [folder, text] of Object.entries({
+  for (const [directory, text] of Object.entries({
     [VOLUME]: 'new',
     [SNAPSHOT]: 'old',
     [`${APP}-id-1`]: 'code',
   })) {
-    await mkdir(join(root, folder));
-    await writeFile(join(root, folder, 'orders'), text);
+    await mkdir(join(root, directory));
+    await writeFile(join(root, directory, 'orders'), text);
   }
 });
 afterAll(() => rm(root, { recursive: true }));
 
-/** A cluster whose node n1 has the volume. */
+/** Simulates a cluster whose node n1 has the volume. */
 function cluster(state = 'alive') {
   const log: string[] = [];
   const record = {
@@ -39,7 +39,7 @@ function cluster(state = 'alive') {
     volumes: [VOLUME],
     deploy_id: 'id-1',
   };
-  const here = filesHere({
+  const nodeHandler = filesHere({
     lookAt,
     view: () => viewOfRecords(new Map([[APP, record]])),
     deployRoot: root,
@@ -54,7 +54,7 @@ function cluster(state = 'alive') {
     members: async () => [{ name: 'n1', address: '', state }],
     kv: { list: async () => [entry] },
     peer: fakePeers({
-      VolumeFiles: (node, request) => (node === 'n1' ? here(request as FilesRequest, call) : []),
+      VolumeFiles: (node, request) => (node === 'n1' ? nodeHandler(request as FilesRequest, call) : []),
     }),
     backups: {
       list: async (app: string) =>
@@ -65,7 +65,7 @@ function cluster(state = 'alive') {
     },
     logger: createLogger({ level: 'info' }, { write: (line) => log.push(line) }),
   } as unknown as Deps;
-  const ask = (more: Partial<FilesRequest>) =>
+  const ask = (overrides: Partial<FilesRequest>) =>
     Array.fromAsync(
       files(deps)(
         {
@@ -76,7 +76,7 @@ function cluster(state = 'alive') {
           release: false,
           fromBackup: false,
           at: '',
-          ...more,
+          ...overrides,
         },
         call,
       ),
@@ -84,7 +84,7 @@ function cluster(state = 'alive') {
   return { ask, log };
 }
 
-test('a volume and its snapshots are read on the master, and it is known by whom', async () => {
+test('reads a volume and its snapshots on the master, and logs the caller', async () => {
   const { ask, log } = cluster();
   const entry = { name: 'orders', kind: 'FILE', size: 3, modifiedAt: expect.any(Number) };
   expect(await ask({})).toEqual([{ entry }]);
@@ -106,7 +106,7 @@ test('a snapshot name may start with the short name of its volume', async () => 
   expect(await cluster().ask({ snapshot, path: 'orders' })).toEqual([{ data: Buffer.from('old') }]);
 });
 
-test('the files of the release that runs, and not of a volume at once', async () => {
+test('reads the running release, but rejects a path outside it or a volume in the same request', async () => {
   const { ask, log } = cluster();
   const release = { release: true, volume: '' };
   expect(await ask({ ...release, path: 'orders' })).toEqual([{ data: Buffer.from('code') }]);
@@ -116,7 +116,7 @@ test('the files of the release that runs, and not of a volume at once', async ()
     await expect(ask({ ...release, ...both })).rejects.toThrow('the release directory or a volume, not both');
 });
 
-test('nothing but its own volumes and their snapshots', async () => {
+test('rejects volumes and snapshots of other apps, and a master that is down', async () => {
   const { ask } = cluster();
   await expect(ask({ volume: 'blogmaster12345_db' })).rejects.toMatchObject({ code: 'refused' });
   await expect(ask({ volume: '' })).rejects.toMatchObject({ code: 'refused' });
@@ -125,7 +125,7 @@ test('nothing but its own volumes and their snapshots', async () => {
   await expect(cluster('failed').ask({})).rejects.toMatchObject({ code: 'refused' });
 });
 
-test('those of a backup, also where the app is gone', async () => {
+test('reads from a backup even if the master is down, and rejects what the backup does not contain', async () => {
   const { ask, log } = cluster('failed');
   const backup = { fromBackup: true };
   expect(await ask({ ...backup, path: 'a/b' })).toEqual([{ data: Buffer.from(`b2 ${VOLUME}/a/b`) }]);

@@ -7,10 +7,10 @@ import {
   replaceableVolumes,
 } from '../../../../src/handlers/volumes/own-volumes.ts';
 
-const app = (name: string, more: object) => ({
+const app = (name: string, overrides: object) => ({
   name,
   index: 1,
-  record: parseRecord(name, JSON.stringify({ repo_url: 'u', branch: 'b', master: 'n1', ...more })),
+  record: parseRecord(name, JSON.stringify({ repo_url: 'u', branch: 'b', master: 'n1', ...overrides })),
 });
 const shop = app('shop', { volumes: ['data', 'shop_db'] });
 const writes = (use: string) => ({ outside: { external: [{ name: 'data', use }] } });
@@ -18,15 +18,18 @@ const writes = (use: string) => ({ outside: { external: [{ name: 'data', use }] 
 it.each<[string, object, boolean]>([
   ['owns it', { volumes: ['data'] }, true],
   ['writes to it', writes('shared'), true],
-  ['reads it', writes('read'), false],
-  ['has one of that name on another node', { volumes: ['data'], master: 'n2' }, false],
-])('what a volume holds is not replaced where another app %s: %#', (_, more, isRefused) => {
-  const records = { readable: [shop, app('blog', more)], unreadable: [] };
-  const replace = (volume: string) => () => assertAlone(shop, [volume], records);
-  if (isRefused) expect(replace('data')).toThrow(/data is also used by blog/);
-  else expect(replace('data')).not.toThrow();
-  expect(replace('shop_db')).not.toThrow();
-});
+  ['only reads it', writes('read'), false],
+  ['has a volume of that name on another node', { volumes: ['data'], master: 'n2' }, false],
+])(
+  'replacing a volume is refused only if it has another writer; another app %s: %#',
+  (_, overrides, isRefused) => {
+    const records = { readable: [shop, app('blog', overrides)], unreadable: [] };
+    const replace = (volume: string) => () => assertAlone(shop, [volume], records);
+    if (isRefused) expect(replace('data')).toThrow(/data is also used by blog/);
+    else expect(replace('data')).not.toThrow();
+    expect(replace('shop_db')).not.toThrow();
+  },
+);
 
 it.each([
   ['db@2026-03-01T09:00:00.000000', 'shop_db@2026-03-01T09:00:00.000000'],
@@ -49,27 +52,24 @@ const schedules = [{ volume: 'shop_data', replicate: 'off' }];
 const existing = (volumes: string[]) => app('shop', { volumes, balanced, schedules });
 
 it.each<[string, string[], string[]]>([
-  ['all of an app that has no others', [], []],
-  ['one of them by its name', ['shop_files'], ['data']],
-  ['one of them by its full name', ['shop_files'], ['shop_files', 'shop_data']],
-])(
-  'what the members of a database keep the same goes back by the database alone: %s',
-  (_, volumes, asked) => {
-    expect(() => replaceableVolumes(existing(volumes), asked)).toThrow(
-      expect.objectContaining({
-        code: 'refused',
-        message:
-          'Cannot replace volume shop_data on a single node: the members of db replicate its data themselves.',
-      }),
-    );
-  },
-);
+  ['selected by default in an app without other volumes', [], []],
+  ['selected by its short name', ['shop_files'], ['data']],
+  ['selected by its full name', ['shop_files'], ['shop_files', 'shop_data']],
+])('the volume of a quorum service cannot be replaced: %s', (_, volumes, requested) => {
+  expect(() => replaceableVolumes(existing(volumes), requested)).toThrow(
+    expect.objectContaining({
+      code: 'refused',
+      message:
+        'Cannot replace volume shop_data on a single node: the members of db replicate its data themselves.',
+    }),
+  );
+});
 
-it('other volumes of such an app are as any', () => {
+it('the other volumes of an app with a quorum service can be replaced', () => {
   expect(replaceableVolumes(existing(['shop_files']), [])).toEqual(['shop_files']);
 });
 
-it('a volume that each node has for itself is snapshotted, looked into and copied, but not put back', () => {
+it('a per-node volume can be selected for snapshots, reading and copying, but cannot be replaced', () => {
   const agent = app('shop', { balanced: { ...balanced, quorum: undefined }, schedules });
   for (const each of [agent, existing([])]) expect(ownVolumes(each, ['data'])).toEqual(['shop_data']);
   expect(() => replaceableVolumes(agent, [])).toThrow(

@@ -10,17 +10,21 @@ const signal = new AbortController().signal;
 const call = { signal, caller: { name: 'alice', role: 'operator' as const } };
 const pattern = '1h:1d:1w:4w:1y';
 
-const record = (more: Partial<AppRecord> = {}): AppRecord => ({
+const record = (overrides: Partial<AppRecord> = {}): AppRecord => ({
   ...parseRecord('x', JSON.stringify({ repo_url: 'r', branch: 'b', master: 'node1', slave: 'node2' })),
   volumes: ['db'],
-  ...more,
+  ...overrides,
 });
-const app = (name: string, more: Partial<AppRecord> = {}) => ({ name, index: 1, record: record(more) });
+const app = (name: string, overrides: Partial<AppRecord> = {}) => ({
+  name,
+  index: 1,
+  record: record(overrides),
+});
 
-it('a node tells what it would remove of the volumes that records give it', async () => {
-  const asked: unknown[] = [];
+it('a node reports what a purge would remove from the volumes that the records assign to it', async () => {
+  const calls: unknown[] = [];
   const plan: Purger['plan'] = async (order) => {
-    asked.push(order);
+    calls.push(order);
     return { snapshots: 3, remove: ['db@1'], held: order.partner === null ? null : 'wait' };
   };
   const apps = [
@@ -34,25 +38,25 @@ it('a node tells what it would remove of the volumes that records give it', asyn
     get: async (key: string) =>
       key === 'covey/releases/wiki' ? { key, value: '{', modifyIndex: 1, createIndex: 1 } : undefined,
   };
-  const here = retentionHere({ node: 'node1', view, purger: { plan }, kv });
-  const told = { node: 'node1', snapshots: 3, remove: ['db@1'] };
-  const wiki = { ...told, app: 'wiki', volume: 'pages', pattern: '5m:1h', held: '' };
-  expect((await here({ app: '' }, call)).retention).toEqual([
-    { ...told, app: 'shop', volume: 'db', pattern, held: 'wait' },
+  const handler = retentionHere({ node: 'node1', view, purger: { plan }, kv });
+  const expected = { node: 'node1', snapshots: 3, remove: ['db@1'] };
+  const wiki = { ...expected, app: 'wiki', volume: 'pages', pattern: '5m:1h', held: '' };
+  expect((await handler({ app: '' }, call)).retention).toEqual([
+    { ...expected, app: 'shop', volume: 'db', pattern, held: 'wait' },
     wiki,
   ]);
-  expect(asked[0]).toMatchObject({ volume: 'db', releases: [] });
-  expect(asked[1]).toEqual({ volume: 'pages', ages: [300_000, 3_600_000], partner: null, releases: null });
-  expect((await here({ app: 'wiki' }, call)).retention).toEqual([wiki]);
+  expect(calls[0]).toMatchObject({ volume: 'db', releases: [] });
+  expect(calls[1]).toEqual({ volume: 'pages', ages: [300_000, 3_600_000], partner: null, releases: null });
+  expect((await handler({ app: 'wiki' }, call)).retention).toEqual([wiki]);
 });
 
-it('all masters and slaves are asked, and one that does not answer is told', async () => {
-  const asked: [string, string][] = [];
+it('queries the master and the slave, and reports an unreachable node in its row', async () => {
+  const calls: [string, string][] = [];
   const deps = {
     bounds: { examine: 1_000 },
     peer: fakePeers({
       Retention: async (node, { app: name = '' }) => {
-        asked.push([node, name]);
+        calls.push([node, name]);
         if (node === 'node2') throw new CoveyError('unavailable', 'node2 is away');
         return {
           retention: [{ app: 'shop', volume: 'db', node, pattern, snapshots: 1, remove: [], held: '' }],
@@ -70,13 +74,13 @@ it('all masters and slaves are asked, and one that does not answer is told', asy
       held: 'the node could not be queried: node2 is away',
     },
   ]);
-  expect(asked).toEqual([
+  expect(calls).toEqual([
     ['node1', 'shop'],
     ['node2', 'shop'],
   ]);
 });
 
-it('so are all nodes that have a volume of their own', async () => {
+it('also queries every node that has a per-node volume', async () => {
   const peer = fakePeers({
     Retention: async (node) => ({ retention: [{ app: 'shop', volume: 'db', node }] }),
   });

@@ -11,7 +11,7 @@ import { volumeRows } from '../../../../src/handlers/volumes/volumes.ts';
 import { identities } from '../../../support/status.ts';
 import { app, both, HOUR, NOW, node, onMaster, onSlave } from '../volume-pictures.ts';
 
-describe('a row', () => {
+describe('a volume row', () => {
   const base = {
     app: 'shop',
     volume: 'db',
@@ -25,11 +25,11 @@ describe('a row', () => {
     error: '',
     diverged: [],
   };
-  const nothing = { lastSnapshot: '', lastSnapshotAt: 0, lastReplicatedAt: 0, lagMs: -1 };
-  const away: NodeStatus = { name: 'node1', reachable: false };
+  const noData = { lastSnapshot: '', lastSnapshotAt: 0, lastReplicatedAt: 0, lagMs: -1 };
+  const unreachable: NodeStatus = { name: 'node1', reachable: false };
 
   it.each<[string, Partial<AppRecord>, NodeStatus[], object]>([
-    ['is what the master says', {}, both, {}],
+    ['has the values that the master reports', {}, both, {}],
     [
       'has the interval of the record',
       { schedules: [{ volume: 'db', replicate: '30s' }] },
@@ -55,25 +55,25 @@ describe('a row', () => {
       { error: 'full' },
     ],
     [
-      'takes no other slave for this one',
+      'ignores a replication to a slave that is not the recorded one',
       { slave: 'node3' },
       [node('node1', { ...onMaster, replicationError: 'full' }), node('node2', onSlave)],
       { slave: 'node3', lastReplicatedAt: 0, lagMs: -1 },
     ],
     [
-      'is what the slave has while the master is away',
+      'has the values that the slave reports if the master is unreachable',
       {},
-      [away, node('node2', onSlave)],
+      [unreachable, node('node2', onSlave)],
       { lastSnapshot: 'db@old', lastSnapshotAt: NOW - HOUR, lastReplicatedAt: NOW - HOUR, lagMs: HOUR },
     ],
     [
-      'has no lag where the slave has nothing, whatever was sent',
+      'has no lag if the slave has no snapshot, whatever the master has sent',
       {},
       [node('node1', onMaster), node('node2')],
       { lastReplicatedAt: 0, lagMs: -1 },
     ],
-    ['knows nothing while both are away', {}, [away], nothing],
-    ['is there though the volume is not', {}, [node('node1')], nothing],
+    ['has no snapshot or lag if both nodes are unreachable', {}, [unreachable], noData],
+    ['is listed even if the volume does not exist', {}, [node('node1')], noData],
     [
       'has the diverged snapshots of all nodes',
       {},
@@ -81,109 +81,119 @@ describe('a row', () => {
       { diverged: [{ node: 'node3', snapshot: 'db@x@+diverged' }] },
     ],
     [
-      'is not older than now',
+      'has a lag of zero if the replication time is in the future',
       {},
       [node('node1', { ...onMaster, replicatedAt: NOW + HOUR })],
       { lastReplicatedAt: NOW + HOUR, lagMs: 0 },
     ],
-  ])('%s', (_, more, nodes, expected) => {
-    expect(volumeRows([app(more)], nodes, NOW)).toEqual([{ ...base, ...expected }]);
+  ])('%s', (_, overrides, nodes, expected) => {
+    expect(volumeRows([app(overrides)], nodes, NOW)).toEqual([{ ...base, ...expected }]);
   });
 });
-describe('a problem', () => {
+describe('a replication problem', () => {
   const late = (ago: number, error = '') => [
     node('node1', { ...onMaster, replicatedAt: ago === 0 ? 0 : NOW - ago, replicationError: error }),
   ];
   const often = { schedules: [{ volume: 'db', replicate: '2s' }] };
   it.each<[string, Partial<AppRecord>, NodeStatus[], string[]]>([
-    ['is no replica that is young enough', {}, late(2 * HOUR), []],
+    ['is not reported for a replica that is at most two intervals old', {}, late(2 * HOUR), []],
     [
-      'is a late replica',
+      'is reported for a replica that is older than two intervals',
       {},
       late(3 * HOUR),
       ['Replication of volume db of shop to node2 is late: the replica is 3 h old, and the interval is 1 h.'],
     ],
     [
-      'is none that was due since the deploy',
+      'is reported if there is still no replica two intervals after the deploy',
       {},
       late(0),
       [
         'Replication of volume db of shop to node2 is late: there is no replica yet, and the interval is 1 h.',
       ],
     ],
-    ['is none yet after a new deploy', { deploy_date: '2026-01-02T113000.000000' }, late(0), []],
     [
-      'is an error',
+      'is not reported for a missing replica shortly after a deploy',
+      { deploy_date: '2026-01-02T113000.000000' },
+      late(0),
+      [],
+    ],
+    [
+      'is reported for a failed replication',
       {},
       late(HOUR, 'no room'),
       ['Replication of volume db of shop to node2 failed: no room.'],
     ],
     [
-      'is a late replica with its error',
+      'has the last error if the replica is also late',
       {},
       late(3 * HOUR, 'no room'),
       [
         'Replication of volume db of shop to node2 is late: the replica is 3 h old, and the interval is 1 h. Last error: no room.',
       ],
     ],
-    ['is no short delay of a short interval', often, late(30_000), []],
+    ['is not reported within a minute, even with a short interval', often, late(30_000), []],
     [
-      'is a long delay of a short interval',
+      'is reported after a minute with a short interval',
       often,
       late(90_000),
       [
         'Replication of volume db of shop to node2 is late: the replica is 90 s old, and the interval is 2 s.',
       ],
     ],
-    ['is nothing that is off', { schedules: [{ volume: 'db', replicate: 'off' }] }, late(0), []],
     [
-      'is nothing of a volume that never was made',
+      'is not reported if replication is off',
+      { schedules: [{ volume: 'db', replicate: 'off' }] },
+      late(0),
+      [],
+    ],
+    [
+      'is not reported for a volume that was never created',
       {},
       [node('node1', { ...onMaster, live: false, snapshots: 0, replicatedAt: 0, replicationError: 'gone' })],
       [],
     ],
-    ['is nothing of a master that is away', {}, [{ name: 'node1', reachable: false }], []],
-  ])('%s', (_, more, nodes, problems) => {
-    const records = [app(more)];
+    ['is not reported if the master is unreachable', {}, [{ name: 'node1', reachable: false }], []],
+  ])('%s', (_, overrides, nodes, problems) => {
+    const records = [app(overrides)];
     expect(replicationProblems(volumeRows(records, nodes, NOW), records, nodes, NOW)).toMatchObject(
       problems.map((message) => ({ app: 'shop', volume: 'db', node: 'node2', message })),
     );
   });
 });
 
-it('a notice names the node, the app and the snapshot', () => {
+it('a diverged-data notice names the node, the app and the snapshot', () => {
   const nodes = [...both, node('node3', { app: 'shop', volume: 'db', diverged: ['db@x@+diverged'] })];
   expect(identities(divergedNotices(nodes))).toEqual(['diverged-data shop node3 db db@x@+diverged']);
 });
 
-describe('what was kept though nobody asked for it', () => {
+describe('a safety snapshot notice', () => {
   const [old, removed, undone] = ['db@1@+removed', 'db@2@+removed', 'db@3@+undone'];
-  const kept = { volume: 'db', app: 'shop', live: true, newest: 'db@0', kept: [old, removed, undone] };
+  const status = { volume: 'db', app: 'shop', live: true, newest: 'db@0', kept: [old, removed, undone] };
   const restore = (snapshot: string) => expect.stringContaining(`covey restore shop --snapshot ${snapshot}`);
 
-  it('is named with the command that brings it back, the newest of each kind', () => {
-    expect(safetySnapshotNotices([app()], [node('node1', kept)])).toMatchObject([
+  it('names the newest snapshot of each kind, with the command that restores it', () => {
+    expect(safetySnapshotNotices([app()], [node('node1', status)])).toMatchObject([
       { reason: 'removed-data', app: 'shop', subject: removed, fix: restore(removed) },
       { reason: 'undone-data', app: 'shop', subject: undone, fix: restore(undone) },
     ]);
   });
 
   it.each([
-    ['another node than the master', [app()], node('node3', { ...kept, kept: [removed] }), 'shop'],
-    ['a node, of no app', [], node('node1', { ...kept, app: '', kept: [removed] }), undefined],
-  ])('is named where it is on %s', (_, records, on, app) => {
-    expect(safetySnapshotNotices(records, [on])).toMatchObject([
-      { app, node: on.name, subject: removed, fix: expect.stringContaining('docs/guides/volumes.md') },
+    ['is not on the master', [app()], node('node3', { ...status, kept: [removed] }), 'shop'],
+    ['belongs to no app', [], node('node1', { ...status, app: '', kept: [removed] }), undefined],
+  ])('refers to the manual if the snapshot %s', (_, records, report, app) => {
+    expect(safetySnapshotNotices(records, [report])).toMatchObject([
+      { app, node: report.name, subject: removed, fix: expect.stringContaining('docs/guides/volumes.md') },
     ]);
   });
 
-  it('or else the newest snapshot is, where the master has lost the volume', () => {
-    const told = (more: object) =>
-      safetySnapshotNotices([app()], [node('node1', { ...kept, kept: [], ...more })]);
-    expect(told({ live: false })).toMatchObject([
+  it('names the newest plain snapshot if the master has lost the volume', () => {
+    const noticesWith = (overrides: object) =>
+      safetySnapshotNotices([app()], [node('node1', { ...status, kept: [], ...overrides })]);
+    expect(noticesWith({ live: false })).toMatchObject([
       { reason: 'volume-missing', app: 'shop', node: 'node1', volume: 'db', fix: restore('db@0') },
     ]);
-    expect([...told({}), ...told({ live: false, newest: '' })]).toEqual([]);
+    expect([...noticesWith({}), ...noticesWith({ live: false, newest: '' })]).toEqual([]);
   });
 });
 
@@ -193,8 +203,8 @@ it('a suspect clock is a problem of each volume that a reachable node no longer 
     volume,
     clockDoubt: volume === 'fine' ? '' : clockDoubt,
   }));
-  const away = { name: 'node3', reachable: false, volumes };
-  expect(clockProblems([{ name: 'node1', reachable: true, volumes }, ...both, away])).toMatchObject(
+  const unreachable = { name: 'node3', reachable: false, volumes };
+  expect(clockProblems([{ name: 'node1', reachable: true, volumes }, ...both, unreachable])).toMatchObject(
     ['db', 'files'].map((volume) => ({
       reason: 'purge-paused',
       node: 'node1',

@@ -4,7 +4,7 @@ import { volumes } from '../../../../src/handlers/volumes/volumes.ts';
 import { memoryOf } from '../../../support/memory.ts';
 import { node, onMaster, record } from '../volume-pictures.ts';
 
-describe('the handler', () => {
+describe('the Volumes call', () => {
   const memory = memoryOf({
     nodes: [node('node1', onMaster), { name: 'node2', reachable: false }],
     records: {
@@ -14,26 +14,26 @@ describe('the handler', () => {
     },
   });
   const deps = { memory } as unknown as Deps;
-  const ask = async (name: string) => {
+  const listVolumes = async (name: string) => {
     const call = {
       signal: new AbortController().signal,
       caller: { name: 'alice', role: 'operator' as const },
     };
     return (await volumes(deps)({ app: name, retention: false }, call)).volumes?.map(
-      ({ app: of, volume }) => [of, volume],
+      ({ app: appName, volume }) => [appName, volume],
     );
   };
 
-  it('answers for all apps that can be read, or for one', async () => {
-    expect(await ask('')).toEqual([
+  it('lists the volumes of all readable apps, or of one app', async () => {
+    expect(await listVolumes('')).toEqual([
       ['shop', 'db'],
       ['wiki', 'pages'],
     ]);
-    expect(await ask('wiki')).toEqual([['wiki', 'pages']]);
+    expect(await listVolumes('wiki')).toEqual([['wiki', 'pages']]);
   });
 
-  it('refuses what is no app, or cannot be read', async () => {
-    await expect(ask('nothing')).rejects.toMatchObject({ code: 'not-found' });
-    await expect(ask('broken')).rejects.toMatchObject({ code: 'invalid' });
+  it('rejects an unknown app and an unreadable record', async () => {
+    await expect(listVolumes('nothing')).rejects.toMatchObject({ code: 'not-found' });
+    await expect(listVolumes('broken')).rejects.toMatchObject({ code: 'invalid' });
   });
 });
