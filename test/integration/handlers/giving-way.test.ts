@@ -21,8 +21,8 @@ beforeAll(async () => {
   kv = createKv(consul.client);
 }, 120_000);
 afterAll(() => consul?.stop());
-/** @param slave of the app, of which n2 has services in any case */
-async function record(slave: string): Promise<void> {
+/** Writes the app's record. n2 runs balanced services of the app, whichever node is the slave. */
+async function writeRecord(slave: string): Promise<void> {
   const value = {
     repo_url: 'https://git.example.com/shop',
     branch: 'master',
@@ -36,23 +36,23 @@ async function record(slave: string): Promise<void> {
 }
 
 /**
- * Node n2, on which steps take their turns as on a real one; that of one kind would go on for ever,
- * as one that does not succeed.
+ * Simulates the node n2, which serializes steps like a real node. A step of the kind `endless` runs
+ * until it is aborted, like a step that never succeeds.
  */
-async function node(endless: ActionKind) {
+async function fakeNode(endless: ActionKind) {
   const state = await mkdtemp(join(tmpdir(), 'covey-giving-way-'));
   onTestFinished(() => rm(state, { recursive: true }));
   const fences = await openFences(state);
   const turns = createTurns();
-  const begun: string[] = [];
+  const started: string[] = [];
   const reached = Promise.withResolvers<void>();
   const work = async ({ kind }: Action, signal: AbortSignal) => {
-    begun.push(kind);
-    if (kind !== endless || begun.includes('deploy')) return;
+    started.push(kind);
+    if (kind !== endless || started.includes('deploy')) return;
     reached.resolve();
     const { promise, reject } = Promise.withResolvers<never>();
     signal.addEventListener('abort', () => reject(signal.reason));
-    await promise.finally(() => begun.push(`end of ${kind}`));
+    await promise.finally(() => started.push(`end of ${kind}`));
   };
   const deps = {
     node: 'n2',
@@ -71,54 +71,69 @@ async function node(endless: ActionKind) {
     bounds: { undo: 1_000 },
     observer: { operation: () => undefined },
   } as unknown as Deps;
-  return { deps, begun, reached: reached.promise };
+  return { deps, started, reached: reached.promise };
 }
 
 it.each([
-  ['takes what the slave may need', 'n2', standBy, 'build', ['fetch', 'build']],
-  ['builds the release that it follows', 'n3', followRelease, 'build', ['fetch', 'build']],
-  ['builds it as the slave', 'n2', followRelease, 'build', ['fetch', 'build']],
-  ['starts it', 'n3', followRelease, 'health', ['fetch', 'build', 'balance', 'start', 'health']],
-] as const)('a deploy is not refused while a node %s', async (_what, slave, follow, endless, before) => {
-  await record(slave);
-  const { deps, begun, reached } = await node(endless);
-  const { signal } = new AbortController();
-  const following = follow(deps, 'shop', signal).catch((error: unknown) => error);
-  await reached;
+  ['prepares the release as the slave', 'n2', standBy, 'build', ['fetch', 'build']],
+  ['builds a release for its balanced services', 'n3', followRelease, 'build', ['fetch', 'build']],
+  [
+    'builds a release for its balanced services and is also the slave',
+    'n2',
+    followRelease,
+    'build',
+    ['fetch', 'build'],
+  ],
+  [
+    'starts a release for its balanced services',
+    'n3',
+    followRelease,
+    'health',
+    ['fetch', 'build', 'balance', 'start', 'health'],
+  ],
+] as const)(
+  'a deploy cancels the background work of a node that %s',
+  async (_label, slave, follow, endless, before) => {
+    await writeRecord(slave);
+    const { deps, started, reached } = await fakeNode(endless);
+    const { signal } = new AbortController();
+    const following = follow(deps, 'shop', signal).catch((error: unknown) => error);
+    await reached;
 
-  const asked = { kind: 'deploy', requestId: 'r', by: 'alice' } as const;
-  await operate(deps, { app: 'shop', ...asked, signal, emit: () => undefined }, async ({ prepare }) => {
-    begun.push('deploy');
-    await prepare('n2', 'fetch', {
-      kind: 'fetch',
-      folder: '/deploy/shop-r',
-      project: 'shop',
-      repo: 'r',
-      branch: 'b',
-      commit: 'd',
-      from: 'n1',
+    const request = { kind: 'deploy', requestId: 'r', by: 'alice' } as const;
+    await operate(deps, { app: 'shop', ...request, signal, emit: () => undefined }, async ({ prepare }) => {
+      started.push('deploy');
+      await prepare('n2', 'fetch', {
+        kind: 'fetch',
+        folder: '/deploy/shop-r',
+        project: 'shop',
+        repo: 'r',
+        branch: 'b',
+        commit: 'd',
+        from: 'n1',
+      });
     });
-  });
-  expect(await following).toMatchObject({
-    code: 'cancelled',
-    message: expect.stringMatching(/^Cancelled: another operation .*on shop\b/),
-  });
-  const rest = begun.slice(before.length);
-  expect(begun.slice(0, before.length)).toEqual(before);
-  expect(rest.toSorted()).toEqual(['deploy', `end of ${endless}`, 'fetch']);
-  // what the deploy does there begins when that has ended
-  expect(rest.at(-1)).toBe('fetch');
-  expect(await kv.get(`${JOURNAL_PREFIX}shop`)).toBeUndefined();
-});
+    expect(await following).toMatchObject({
+      code: 'cancelled',
+      message: expect.stringMatching(/^Cancelled: another operation .*on shop\b/),
+    });
+    const rest = started.slice(before.length);
+    expect(started.slice(0, before.length)).toEqual(before);
+    expect(rest.toSorted()).toEqual(['deploy', `end of ${endless}`, 'fetch']);
+    // The deploy's step starts only after the aborted step has finished.
+    expect(rest.at(-1)).toBe('fetch');
+    expect(await kv.get(`${JOURNAL_PREFIX}shop`)).toBeUndefined();
+  },
+);
 
-it('a node begins nothing while an operation works on the app', async () => {
-  await record('n2');
-  const { deps, begun } = await node('build');
+it("a node starts no background work while an operation holds the app's lock", async () => {
+  await writeRecord('n2');
+  const { deps, started } = await fakeNode('build');
   const { signal } = new AbortController();
-  const asked = { kind: 'deploy', requestId: 'r', by: 'alice' } as const;
-  await operate(deps, { app: 'shop', ...asked, signal, emit: () => undefined }, async () => {
+  const request = { kind: 'deploy', requestId: 'r', by: 'alice' } as const;
+  await operate(deps, { app: 'shop', ...request, signal, emit: () => undefined }, async () => {
     for (const follow of [standBy, followRelease])
       await expect(follow(deps, 'shop', signal)).rejects.toMatchObject({ code: 'locked' });
   });
-  expect(begun).toEqual([]);
+  expect(started).toEqual([]);
 });

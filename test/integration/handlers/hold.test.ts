@@ -19,32 +19,35 @@ import { mortal } from './mortal.ts';
 const APP = identity.name;
 const KEY = holdKey(APP);
 const { signal } = new AbortController();
-const at = (master: string): App => ({ master, caddyfile: 'foo.example.com {\n reverse_proxy foo-web-1\n}' });
+const appOn = (master: string): App => ({
+  master,
+  caddyfile: 'foo.example.com {\n reverse_proxy foo-web-1\n}',
+});
 
 useConsul();
-beforeEach(() => kv.put(`app/${APP}`, formatRecord(record(at('n1'), 'old'))));
+beforeEach(() => kv.put(`app/${APP}`, formatRecord(record(appOn('n1'), 'old'))));
 afterEach(async () => {
   for (const key of [KEY, `app/${APP}`, `${JOURNAL_PREFIX}${APP}`]) await kv.remove(key);
 });
 
-const stateOf = async () => parseHold((await kv.get(KEY))?.value ?? '')?.state ?? 'none';
+const holdState = async () => parseHold((await kv.get(KEY))?.value ?? '')?.state ?? 'none';
 
-interface World {
-  /** Step that fails when it has been done. */
+interface Faults {
+  /** The ID of a step that runs and then fails. */
   fails?: string;
-  /** The point at which the coordinator dies, or loses its lock. */
+  /** The fault points at which the coordinator dies, and at which it loses its lock. */
   dies?: string;
   loses?: string;
-  /** Nodes that do not acknowledge anything, and one that cannot serve what is held. */
+  /** The nodes that never acknowledge a generation, and a node that cannot apply the hold. */
   silent?: string[];
   refuses?: string;
 }
 
 /**
- * Nodes n1 to n4, of which n4 coordinates; what was done, each with the state of the hold, and what
- * was warned of.
+ * Simulates the nodes n1 to n4, with n4 as the coordinator. `did` lists the steps and undos, each
+ * with the state of the hold at that time.
  */
-function cluster({ fails, dies, loses, silent = [], refuses }: World = {}) {
+function cluster({ fails, dies, loses, silent = [], refuses }: Faults = {}) {
   const did: string[] = [];
   const warnings: string[] = [];
   const coordinator = mortal(kv, dies);
@@ -52,13 +55,13 @@ function cluster({ fails, dies, loses, silent = [], refuses }: World = {}) {
   const performer: Performer = {
     run: async ({ id, action }) => {
       if (action.kind === 'health') waited.push(action.waited);
-      did.push(`${id} ${await stateOf()}`);
+      did.push(`${id} ${await holdState()}`);
       if (id === fails) throw new CoveyError('failed', 'web exited with 3');
       return { snapshots: {} };
     },
     undo: async ({ id }) => {
       coordinator.assertAlive();
-      did.push(`undo ${id} ${await stateOf()}`);
+      did.push(`undo ${id} ${await holdState()}`);
     },
   };
   const deps = {
@@ -70,7 +73,7 @@ function cluster({ fails, dies, loses, silent = [], refuses }: World = {}) {
     performerFor: () => performer,
     peer: fakePeers({
       AwaitGeneration: async (node, _, { signal: until }) => {
-        const state = await stateOf();
+        const state = await holdState();
         if (silent.includes(node))
           await new Promise((_, reject) => until.addEventListener('abort', () => reject(until.reason)));
         if (state === 'returning') did.push(`${node} serves again`);
@@ -88,8 +91,8 @@ function cluster({ fails, dies, loses, silent = [], refuses }: World = {}) {
   } as unknown as Deps;
   const emit = ({ warning }: Progress) => void (warning && warnings.push(warning));
   const operation = (kind: 'deploy' | 'snapshot' | 'recover', body: Parameters<typeof operate>[2]) => {
-    const asked = { app: APP, kind, requestId: `${kind}-1`, by: 'alice' };
-    return operate(deps, { ...asked, signal, emit }, body);
+    const request = { app: APP, kind, requestId: `${kind}-1`, by: 'alice' };
+    return operate(deps, { ...request, signal, emit }, body);
   };
   const existing = async (now: AppRecord) => {
     const index = (await kv.get(`app/${APP}`))?.modifyIndex ?? 0;
@@ -101,17 +104,17 @@ function cluster({ fails, dies, loses, silent = [], refuses }: World = {}) {
     waited,
     deploy: (master: string) =>
       operation('deploy', async ({ execute }) => {
-        const given = input({ before: at('n1'), after: at(master) });
-        const before = await existing(record(at('n1'), 'old'));
-        const plan = planDeploy({ ...given, existing: before });
-        await execute(plan, before, { record: given.record }, 'new');
+        const deployInput = input({ before: appOn('n1'), after: appOn(master) });
+        const before = await existing(record(appOn('n1'), 'old'));
+        const plan = planDeploy({ ...deployInput, existing: before });
+        await execute(plan, before, { record: deployInput.record }, 'new');
       }),
     snapshot: () =>
       operation('snapshot', async ({ execute }) => {
-        const { survey, root } = input({ before: at('n1'), after: at('n1') });
-        const before = await existing(record(at('n1'), 'old'));
-        const about = { coordinator: 'n4', root, project: identity.project, existing: before, survey };
-        const plan = planSnapshot({ ...about, inMaintenance: false, volumes: [], stop: true });
+        const { survey, root } = input({ before: appOn('n1'), after: appOn('n1') });
+        const before = await existing(record(appOn('n1'), 'old'));
+        const options = { coordinator: 'n4', root, project: identity.project, existing: before, survey };
+        const plan = planSnapshot({ ...options, inMaintenance: false, volumes: [], stop: true });
         await execute(plan, before, 'unchanged', 'old');
       }),
     recover: () => {
@@ -121,33 +124,36 @@ function cluster({ fails, dies, loses, silent = [], refuses }: World = {}) {
   };
 }
 
-/** Without what comes before requests wait. */
-const since = (did: readonly string[]) => did.slice(did.findIndex((line) => line.startsWith('drain@')));
+/** Drops the entries before the drain step. */
+const fromDrain = (did: readonly string[]) => did.slice(did.findIndex((line) => line.startsWith('drain@')));
 const journal = () => kv.get(`${JOURNAL_PREFIX}${APP}`);
 
-describe('requests that wait', () => {
-  it.each(['n1', 'n2'])('go on with the very commit of a release on %s', async (master) => {
-    const { did, deploy, warnings, waited } = cluster();
-    await deploy(master);
-    // The gate gives up in time for them.
-    expect(waited).toEqual([expect.any(Number)]);
-    expect(since(did).slice(0, 2)).toEqual(['drain@n1 held', 'stop@n1 held']);
-    expect(did).toContain(`register@${master} held`);
-    expect(await stateOf()).toBe('open');
-    const [hold, committed] = [await kv.get(KEY), await kv.get(`app/${APP}`)];
-    expect(parseHold(hold?.value ?? '')).toMatchObject({ node: master, from: 'n1', operation: 'deploy-1' });
-    expect(hold?.modifyIndex).toBe(committed?.modifyIndex);
-    expect(warnings).toEqual([]);
-  });
+describe('held requests', () => {
+  it.each(['n1', 'n2'])(
+    'are released in the same transaction that commits a release on %s',
+    async (master) => {
+      const { did, deploy, warnings, waited } = cluster();
+      await deploy(master);
+      // The health step receives the time already spent, so that it fails before the hold expires.
+      expect(waited).toEqual([expect.any(Number)]);
+      expect(fromDrain(did).slice(0, 2)).toEqual(['drain@n1 held', 'stop@n1 held']);
+      expect(did).toContain(`register@${master} held`);
+      expect(await holdState()).toBe('open');
+      const [hold, committed] = [await kv.get(KEY), await kv.get(`app/${APP}`)];
+      expect(parseHold(hold?.value ?? '')).toMatchObject({ node: master, from: 'n1', operation: 'deploy-1' });
+      expect(hold?.modifyIndex).toBe(committed?.modifyIndex);
+      expect(warnings).toEqual([]);
+    },
+  );
 
-  it('go back to where they came from, where the record stays', async () => {
+  it('return to the same master after an operation that does not change the record', async () => {
     const { did, snapshot } = cluster();
     await snapshot();
     expect(did).toContain('keep@n1 held');
-    expect(await stateOf()).toBe('returned');
+    expect(await holdState()).toBe('returned');
   });
 
-  it('go on once the old release answers again, where the new one does not come up', async () => {
+  it('are released once the old release is back, if the new one fails its health check', async () => {
     const { did, deploy } = cluster({ fails: 'health@n1' });
     await expect(deploy('n1')).rejects.toThrow('The operation was undone.');
     expect(did.slice(did.indexOf('health@n1 held') + 1)).toEqual([
@@ -158,10 +164,10 @@ describe('requests that wait', () => {
       'undo check@n1 returned',
       'undo build@n1 returned',
     ]);
-    expect(await stateOf()).toBe('returned');
+    expect(await holdState()).toBe('returned');
   });
 
-  it('go on when the old master serves again, where a move is undone', async () => {
+  it('are released once the old master serves again, if a move is undone', async () => {
     const { did, deploy } = cluster({ fails: 'health@n2' });
     await expect(deploy('n2')).rejects.toThrow('The operation was undone.');
     const undone = did.slice(did.indexOf('undo stop@n1 held'));
@@ -174,53 +180,53 @@ describe('requests that wait', () => {
   });
 });
 
-describe('nothing is stopped', () => {
-  it.each<[string, World, string]>([
-    ['the new master cannot let them wait', { refuses: 'n2' }, "n2 cannot apply the app's routes: no room"],
-    ['the old master is silent', { silent: ['n1'] }, 'n1 has not confirmed'],
-  ])('where %s', async (_, world, why) => {
-    const { did, deploy } = cluster(world);
+describe('a move fails before it stops anything', () => {
+  it.each<[string, Faults, string]>([
+    ['the new master cannot hold requests', { refuses: 'n2' }, "n2 cannot apply the app's routes: no room"],
+    ['the old master is unreachable', { silent: ['n1'] }, 'n1 has not confirmed'],
+  ])('if %s', async (_, faults, reason) => {
+    const { did, deploy } = cluster(faults);
     await expect(deploy('n2')).rejects.toMatchObject({
       code: 'unavailable',
       message: expect.stringMatching(
-        new RegExp(`Cannot hold the requests for \\S+: ${why}.* The operation was undone\\.$`),
+        new RegExp(`Cannot hold the requests for \\S+: ${reason}.* The operation was undone\\.$`),
       ),
     });
     expect(did.filter((line) => /stop@|drain@/.test(line))).toEqual([]);
-    expect(await stateOf()).toBe('returned');
+    expect(await holdState()).toBe('returned');
   });
 });
 
-it('a node that is silent is named, and does not hinder a move between two others', async () => {
+it('a move between two nodes succeeds with a warning if a third node is unreachable', async () => {
   const { deploy, warnings } = cluster({ silent: ['n3'] });
   await deploy('n2');
   expect(warnings).toEqual([
     expect.stringMatching(/^n3 has not confirmed the app's routes: .* n3 still sends requests to n1/),
     expect.stringContaining('n3 has not confirmed'),
   ]);
-  expect(await stateOf()).toBe('open');
+  expect(await holdState()).toBe('open');
 });
 
-describe('whoever comes next lets them go on', () => {
+describe('recovery releases the held requests', () => {
   it.each([
     ['begin:drain@n1', 'n1', 'held'],
     ['begin:start@n2', 'n2', 'held'],
     ['begin:commit@n4', 'n2', 'held'],
-  ])('where the coordinator dies at %s', async (dies, master, left) => {
+  ])('if the coordinator dies at %s', async (dies, master, stateAfterCrash) => {
     const { did, deploy, recover } = cluster({ dies });
     await expect(deploy(master)).rejects.toThrow('the coordinator has died');
-    expect([await stateOf(), (await journal()) === undefined]).toEqual([left, false]);
+    expect([await holdState(), (await journal()) === undefined]).toEqual([stateAfterCrash, false]);
     await recover();
-    expect([await stateOf(), await journal()]).toEqual(['returned', undefined]);
+    expect([await holdState(), await journal()]).toEqual(['returned', undefined]);
     const last = did.filter((line) => /^undo (stop|drain)@/.test(line));
     expect(last.at(-1)).toBe('undo drain@n1 held');
   });
 
-  it('where the lock is lost in between', async () => {
+  it('if the coordinator loses its lock during the operation', async () => {
     const { deploy, recover } = cluster({ loses: 'end:stop@n1' });
     await expect(deploy('n2')).rejects.toThrow('The undo is incomplete');
-    expect(await stateOf()).toBe('held');
+    expect(await holdState()).toBe('held');
     await recover();
-    expect([await stateOf(), await journal()]).toEqual(['returned', undefined]);
+    expect([await holdState(), await journal()]).toEqual(['returned', undefined]);
   });
 });

@@ -2,8 +2,8 @@ import type { Kv } from '../../../src/consul/kv.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 
 /**
- * What a coordinator lives with that dies, once, at the point `dies`: from then on it commits
- * nothing and undoes nothing.
+ * Simulates a coordinator that dies once, at the fault point `dies`. From then on, it can neither
+ * commit nor undo anything.
  */
 export function mortal(kv: Kv, dies = '') {
   const life = { dies, dead: false };
@@ -11,7 +11,7 @@ export function mortal(kv: Kv, dies = '') {
     if (life.dead) throw new CoveyError('unavailable', 'the coordinator is dead');
   };
   return {
-    /** `dead` is false again where another one comes in its place. */
+    /** Set `dead` to false to simulate another coordinator that takes over. */
     life,
     assertAlive,
     kv: {

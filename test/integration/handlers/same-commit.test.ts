@@ -18,16 +18,16 @@ import { fakePeers } from '../../support/peers.ts';
 import type { StepFakes } from '../../support/steps.ts';
 import { actionsWith } from '../../support/steps.ts';
 
-/** What operators give; on nodes that are allowed to, git reads it from this machine's disk. */
+/** The URL that the operator passes. The simulated nodes read a local repository in its place. */
 const REPO = 'https://git.example.com/hosting/shop';
 const { name } = identify(REPO, 'master');
 const call = { signal: new AbortController().signal, caller: { name: 'alice', role: 'operator' } } as const;
 
-let folder: string;
+let tempDir: string;
 let work: string;
-/** The commit that runs on n1, and the one that the branch has by now. */
-let runs: string;
-let newest: string;
+/** The commit that runs on n1, and the current head of the branch. */
+let runningCommit: string;
+let newestCommit: string;
 
 const git = async (...args: string[]) => {
   const identity = ['-c', 'user.name=a', '-c', 'user.email=a@example.com'];
@@ -39,24 +39,24 @@ const publish = async (text: string) => {
   await git('commit', '-qm', text);
   return git('rev-parse', 'HEAD');
 };
-/** The deploy root of a node. */
-const rootOf = (node: string) => path.join(folder, node);
+/** Returns the deploy root of a node. */
+const rootOf = (node: string) => path.join(tempDir, node);
 
 beforeEach(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'covey-same-commit-'));
-  work = path.join(folder, 'work');
+  tempDir = await mkdtemp(path.join(tmpdir(), 'covey-same-commit-'));
+  work = path.join(tempDir, 'work');
   for (const node of ['n1', 'n2']) await mkdir(rootOf(node));
   await run('git', ['init', '-q', '-b', 'master', work]);
-  runs = await publish('one');
+  runningCommit = await publish('one');
   const dir = deployFolder(rootOf('n1'), name, { deploy_id: 'id-1', deploy_date: '' });
   await makeGit({ allowFile: true }).checkout(`file://${work}`, 'master', null, dir);
-  newest = await publish('two');
+  newestCommit = await publish('two');
 });
-afterEach(() => rm(folder, { recursive: true }));
+afterEach(() => rm(tempDir, { recursive: true }));
 
 /**
- * The app on n1, and n2 to which it may go; each with git and a deploy root of its own. What Docker
- * does is made up.
+ * Simulates n1, which runs the app, and n2, to which it can move. Each node has real git and its
+ * own deploy root. Docker is faked.
  */
 function cluster({ architectureOfN2 = 'amd64', isKnown = true, isNew = false, away = false } = {}) {
   const record = {
@@ -64,31 +64,31 @@ function cluster({ architectureOfN2 = 'amd64', isKnown = true, isNew = false, aw
     branch: 'master',
     master: 'n1',
     deploy_id: 'id-1',
-    ...(isKnown && { commit: runs }),
+    ...(isKnown && { commit: runningCommit }),
   };
   const entry = { key: `app/${name}`, value: JSON.stringify(record), modifyIndex: 7, createIndex: 1 };
-  /** What the release that was fetched says of itself, by the node. */
+  /** The content of the file `release` in each fetched release, prefixed with the node. */
   const read: string[] = [];
-  /** What git was asked for. */
-  const asked: string[] = [];
+  /** The git operations that were called. */
+  const gitCalls: string[] = [];
   const actionsOf = (node: string) => {
     const real = makeGit({ allowFile: true });
     return actionsWith({
       git: {
         ...real,
         resolve: async (_: string, branch: string) => {
-          asked.push('resolve');
+          gitCalls.push('resolve');
           if (away) throw new CoveyError('unavailable', 'no way to git');
           return real.resolve(`file://${work}`, branch);
         },
-        checkout: async (_: string, branch: string, wanted: string | null, dir: string) => {
-          asked.push('checkout');
+        checkout: async (_: string, branch: string, commit: string | null, dir: string) => {
+          gitCalls.push('checkout');
           if (away) throw new CoveyError('unavailable', 'no way to git');
-          return real.checkout(`file://${work}`, branch, wanted, dir);
+          return real.checkout(`file://${work}`, branch, commit, dir);
         },
       },
-      takeRelease: async (from: string, about: { folder: string }, dir: string) =>
-        cp(path.join(rootOf(from), about.folder), dir, { recursive: true }),
+      takeRelease: async (from: string, release: { folder: string }, dir: string) =>
+        cp(path.join(rootOf(from), release.folder), dir, { recursive: true }),
       compose: {
         config: async (dir: string) => {
           read.push(`${node}: ${await readFile(path.join(dir, 'release'), 'utf8')}`);
@@ -109,14 +109,14 @@ function cluster({ architectureOfN2 = 'amd64', isKnown = true, isNew = false, aw
     } as unknown as StepFakes);
   };
   const options = { ...call, report: () => undefined, mandate: { app: name, fence: 1, operation: 'o' } };
-  /** Each node has its own root; here they lie side by side. */
-  const there = <T extends object>(node: string, action: T): T =>
+  /** Rewrites the directory of an action to the node's own deploy root. */
+  const onNode = <T extends object>(node: string, action: T): T =>
     'folder' in action
       ? { ...action, folder: path.join(rootOf(node), path.basename(String(action.folder))) }
       : action;
   const performer: Performer = {
-    run: async ({ node, action }) => actionsOf(node).run(there(node, action), options),
-    undo: async ({ node, action }, result) => actionsOf(node).undo(there(node, action), result, options),
+    run: async ({ node, action }) => actionsOf(node).run(onNode(node, action), options),
+    undo: async ({ node, action }, result) => actionsOf(node).undo(onNode(node, action), result, options),
   };
   const deps = {
     node: 'n1',
@@ -138,13 +138,13 @@ function cluster({ architectureOfN2 = 'amd64', isKnown = true, isNew = false, aw
   } as unknown as Deps;
   return {
     read,
-    asked,
-    /** The plan of a move to n2, with n1 as its slave, and what was said before. */
+    gitCalls,
+    /** Plans a move to n2 with n1 as the slave, and returns the step titles and the warnings. */
     move: async (sameCommit: boolean) => {
       const request = { repo: REPO, branch: 'master', master: 'n2', slave: 'n1', requestId: '', sameCommit };
-      const how = { update: false, wait: false, planOnly: true, fromReplica: false };
+      const flags = { update: false, wait: false, planOnly: true, fromReplica: false };
       const messages: Progress[] = [];
-      for await (const each of deploy(deps)({ ...request, ...how } as DeployRequest__Output, call))
+      for await (const each of deploy(deps)({ ...request, ...flags } as DeployRequest__Output, call))
         messages.push(each);
       return {
         titles: messages.flatMap(({ plan }) => plan?.steps?.map(({ title }) => title) ?? []),
@@ -154,46 +154,46 @@ function cluster({ architectureOfN2 = 'amd64', isKnown = true, isNew = false, aw
   };
 }
 
-const fetches = (commit: string) => `fetch commit ${commit.slice(0, 10)} from n2`;
+const fetchTitle = (commit: string) => `fetch commit ${commit.slice(0, 10)} from n2`;
 
-it('a move takes the newest commit of the branch, or the one that runs', async () => {
+it('a move deploys the head of the branch, or the running commit with --same-commit', async () => {
   const one = cluster();
-  expect((await one.move(false)).titles).toContain(fetches(newest));
+  expect((await one.move(false)).titles).toContain(fetchTitle(newestCommit));
   expect(one.read).toEqual(['n2: two']);
   const other = cluster();
-  expect((await other.move(true)).titles).toContain(fetches(runs));
+  expect((await other.move(true)).titles).toContain(fetchTitle(runningCommit));
   expect(other.read).toEqual(['n2: one']);
 });
 
-it('the commit that runs comes from the old master, and git is not asked, which may be away', async () => {
+it('--same-commit copies the release from the old master, so it works if git is unreachable', async () => {
   const away = cluster({ away: true });
   const { titles, warnings } = await away.move(true);
-  expect(titles).toContain(fetches(runs));
-  expect([away.read, away.asked]).toEqual([['n2: one'], []]);
+  expect(titles).toContain(fetchTitle(runningCommit));
+  expect([away.read, away.gitCalls]).toEqual([['n2: one'], []]);
   expect(warnings).toEqual([]);
 });
 
-it('comes from git where no node has it any more', async () => {
+it('--same-commit checks the commit out from git if no node has the release', async () => {
   await rm(rootOf('n1'), { recursive: true });
   const other = cluster();
-  expect((await other.move(true)).titles).toContain(fetches(runs));
-  expect([other.read, other.asked]).toEqual([['n2: one'], ['checkout']]);
+  expect((await other.move(true)).titles).toContain(fetchTitle(runningCommit));
+  expect([other.read, other.gitCalls]).toEqual([['n2: one'], ['checkout']]);
   await expect(cluster({ away: true }).move(true)).rejects.toMatchObject({
     code: 'unavailable',
     message: expect.stringContaining('no way to git'),
   });
 });
 
-it('a move of what the branch still has takes it from the old master too, as its commit has it', async () => {
-  await git('reset', '-q', '--hard', runs);
+it('a move of an unchanged branch copies the release from the old master and discards local changes', async () => {
+  await git('reset', '-q', '--hard', runningCommit);
   const dir = deployFolder(rootOf('n1'), name, { deploy_id: 'id-1', deploy_date: '' });
   await writeFile(path.join(dir, 'release'), 'changed by a script');
   const other = cluster();
-  expect((await other.move(false)).titles).toContain(fetches(runs));
-  expect([other.read, other.asked]).toEqual([['n2: one'], ['resolve']]);
+  expect((await other.move(false)).titles).toContain(fetchTitle(runningCommit));
+  expect([other.read, other.gitCalls]).toEqual([['n2: one'], ['resolve']]);
 });
 
-it('is refused where nobody knows which commit runs', async () => {
+it('--same-commit is rejected if the running commit is unknown or the app does not exist', async () => {
   await expect(cluster({ isKnown: false }).move(true)).rejects.toMatchObject({
     code: 'refused',
     message: `The running commit of ${name} is unknown, because another program wrote its record.`,

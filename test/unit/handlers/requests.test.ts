@@ -22,7 +22,7 @@ const call: CallContext = {
 };
 const repo = 'https://git.example.com/shop';
 
-/** A cluster of two nodes, one of them dead, and the records that a test gives. */
+/** Simulates a cluster with these records and two nodes, one of which has failed. */
 function cluster(records: Record<string, string> = {}): Deps {
   const entries = Object.entries(records).map(([key, value]) => ({
     key,
@@ -42,21 +42,21 @@ function cluster(records: Record<string, string> = {}): Deps {
   } as unknown as Deps;
 }
 
-/** Until it throws. */
-async function all(events: AsyncIterable<unknown>): Promise<void> {
+/** Consumes a stream, so that its error is thrown. */
+async function consume(events: AsyncIterable<unknown>): Promise<void> {
   for await (const _ of events);
 }
 
-describe('a deploy is refused', () => {
+describe('a deploy request', () => {
   it.each<[string, Partial<DeployRequest__Output>, object]>([
-    ['without a master', { master: '' }, { code: 'invalid', message: 'No master was specified.' }],
+    ['has no master', { master: '' }, { code: 'invalid', message: 'No master was specified.' }],
     [
-      'with one node in both roles',
+      'has the same node as master and slave',
       { master: 'node1', slave: 'node1' },
       { code: 'invalid', message: 'node1 cannot be both the master and the slave.' },
     ],
     [
-      'to a node that is none',
+      'has an unknown master',
       { master: 'node7' },
       {
         code: 'invalid',
@@ -65,27 +65,27 @@ describe('a deploy is refused', () => {
       },
     ],
     [
-      'with a slave that is none',
+      'has an unknown slave',
       { master: 'node1', slave: 'node7' },
       { code: 'invalid', message: 'Cannot use node7 as the slave: there is no such node.' },
     ],
     [
-      'to a node that is dead',
+      'has a master that has failed',
       { master: 'node2' },
       { code: 'refused', message: 'Cannot use node2 as the master: Consul reports the node as "failed".' },
     ],
     [
-      'without a repository',
+      'has no repository',
       { repo: '' },
       { code: 'invalid', message: expect.stringContaining('Invalid repository URL "": ') },
     ],
     [
-      'without a branch',
+      'has no branch',
       { branch: '' },
       { code: 'invalid', message: expect.stringContaining('Invalid branch name "": ') },
     ],
     [
-      'under a request id that is none',
+      'has an invalid request ID',
       { requestId: 'a b' },
       {
         code: 'invalid',
@@ -93,49 +93,49 @@ describe('a deploy is refused', () => {
         hint: 'Use at most 64 letters, digits and hyphens.',
       },
     ],
-  ])('%s', async (_, given, error) => {
-    const request = { repo, branch: 'main', master: 'node1', slave: '', requestId: '', ...given };
+  ])('is rejected if it %s', async (_, overrides, error) => {
+    const request = { repo, branch: 'main', master: 'node1', slave: '', requestId: '', ...overrides };
     const events = deploy(cluster())(request as DeployRequest__Output, call);
-    await expect(all(events)).rejects.toMatchObject(error);
+    await expect(consume(events)).rejects.toMatchObject(error);
   });
 
-  it('and one that is alive is taken', () => {
+  it('may have a live master and a well-formed request ID', () => {
     const members: Member[] = [{ name: 'node1', address: '10.0.0.1', state: 'alive' } as Member];
     expect(liveMember('master', 'node1', members)).toBe(members[0]);
     expect(requestIdOf('abc-1')).toBe('abc-1');
   });
 });
 
-describe('where an app is deployed again', () => {
+describe('the placement of a redeploy', () => {
   const existing = (slave: string | null) => ({
     name: 'shop',
     index: 1,
     record: parseRecord('shop', JSON.stringify({ repo_url: repo, branch: 'main', master: 'node1', slave })),
   });
   it.each<[string, [string, string], string | null, [string, string]]>([
-    ['stays as it is where no node is named', ['', ''], 'node2', ['node1', 'node2']],
-    ['also without a slave', ['', ''], null, ['node1', '']],
-    ['gets another slave where that alone is named', ['', 'node3'], 'node2', ['node1', 'node3']],
-    ['has no slave where the master alone is named', ['node1', ''], 'node2', ['node1', '']],
+    ['is unchanged if no node is specified', ['', ''], 'node2', ['node1', 'node2']],
+    ['still has no slave if the app had none and no node is specified', ['', ''], null, ['node1', '']],
+    ['changes only the slave if only a slave is specified', ['', 'node3'], 'node2', ['node1', 'node3']],
+    ['has no slave if only the master is specified', ['node1', ''], 'node2', ['node1', '']],
   ])('%s', (_, [master, slave], before, [to, replica]) => {
-    const asked = { master, slave, fromReplica: false };
-    expect(placesOf(asked, existing(before))).toEqual({ master: to, slave: replica });
+    const requested = { master, slave, fromReplica: false };
+    expect(placesOf(requested, existing(before))).toEqual({ master: to, slave: replica });
   });
 
-  it('needs a master where the old one is lost, and two different nodes', () => {
-    const asked = { master: '', slave: '', fromReplica: true };
-    expect(() => placesOf(asked, existing('node2'))).toThrow('No master was specified.');
+  it('requires a master for a failover, and a slave that differs from the master', () => {
+    const requested = { master: '', slave: '', fromReplica: true };
+    expect(() => placesOf(requested, existing('node2'))).toThrow('No master was specified.');
     const same = { master: '', slave: 'node1', fromReplica: false };
     expect(() => placesOf(same, existing('node2'))).toThrow('node1 cannot be both the master and the slave.');
   });
 });
 
-describe('what is asked of an app', () => {
+describe('a request for an app', () => {
   const request = { repo, branch: 'main', requestId: '' } as DestroyRequest__Output;
   const { name } = identify(repo, 'main');
 
-  it('that is not there is refused', async () => {
-    await expect(all(destroy(cluster())(request, call))).rejects.toMatchObject({
+  it('that does not exist fails with not-found', async () => {
+    await expect(consume(destroy(cluster())(request, call))).rejects.toMatchObject({
       code: 'not-found',
       message: expect.stringMatching(/^There is no app \S+ \(https:\/\/git.example.com\/shop, main\)\.$/),
       hint: 'Run `covey apps` to list the apps.',
@@ -152,21 +152,21 @@ describe('what is asked of an app', () => {
     });
   });
 
-  it('whose record is damaged says what is wrong with it, and where', async () => {
+  it('whose record is invalid fails with the parse error and the Consul key', async () => {
     const broken = {
       code: 'invalid',
       message: expect.stringContaining(`The record app/${name} is not valid JSON`),
       hint: `Correct the key \`app/${name}\` in Consul.`,
     };
     const deps = cluster({ [`app/${name}`]: '{' });
-    await expect(all(destroy(deps)(request, call))).rejects.toMatchObject(broken);
+    await expect(consume(destroy(deps)(request, call))).rejects.toMatchObject(broken);
     await expect(volumes(deps)({ app: name, retention: false }, call)).rejects.toMatchObject(broken);
   });
 });
 
-it('a step of another version is refused', async () => {
+it('a step of an unknown kind is rejected', async () => {
   const request = { app: 'shop', fence: 1, operationId: 'o', action: '{"kind":"fly"}', result: '' };
-  await expect(all(runStep({} as StepDeps)(request as StepRequest__Output, call))).rejects.toMatchObject({
+  await expect(consume(runStep({} as StepDeps)(request as StepRequest__Output, call))).rejects.toMatchObject({
     code: 'invalid',
     message: 'The coordinator requested a step that this peer does not support.',
   });

@@ -4,13 +4,17 @@ import type { NodeStatus } from '../../../src/generated/covey/v1/NodeStatus.ts';
 export const HOUR = 3_600_000;
 export const NOW = Date.UTC(2026, 0, 2, 12);
 
-export const record = (more: Partial<AppRecord> = {}): AppRecord => ({
+export const record = (overrides: Partial<AppRecord> = {}): AppRecord => ({
   ...parseRecord('x', JSON.stringify({ repo_url: 'r', branch: 'b', master: 'node1', slave: 'node2' })),
   deploy_date: '2026-01-02T090000.000000',
   volumes: ['db'],
-  ...more,
+  ...overrides,
 });
-export const app = (more: Partial<AppRecord> = {}) => ({ name: 'shop', index: 1, record: record(more) });
+export const app = (overrides: Partial<AppRecord> = {}) => ({
+  name: 'shop',
+  index: 1,
+  record: record(overrides),
+});
 
 export const onMaster = {
   volume: 'db',
