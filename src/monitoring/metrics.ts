@@ -11,10 +11,10 @@ export interface Metrics {
   gossip: ReturnType<typeof countGossip>;
 }
 
-/** @param look is called at each scrape */
-export function createMetrics(version: string, look: () => Picture): Metrics {
+/** @param readState is called on each scrape */
+export function createMetrics(version: string, readState: () => Picture): Metrics {
   const registry = new Registry();
-  // What Node tells of itself: CPU, memory, garbage, the event loop's lag.
+  // The metrics of the Node.js process: CPU, memory, garbage collection and event loop lag.
   collectDefaultMetrics({ register: registry });
   new Gauge({
     name: 'covey_build_info',
@@ -22,15 +22,18 @@ export function createMetrics(version: string, look: () => Picture): Metrics {
     labelNames: ['version'],
     registers: [registry],
   }).set({ version }, 1);
-  const watchCall = watchCalls(registry);
+  const watchCall = countCalls(registry);
   const operations = countOperations(registry);
   const gossip = countGossip(registry);
-  showNode(registry, look);
+  showNode(registry, readState);
   return { registry, watchCall, operations, gossip };
 }
 
-/** Counts and times calls to this peer. Unknown calls don't get here, so labels are bounded. */
-function watchCalls(registry: Registry): WatchCall {
+/**
+ * Counts and times the gRPC calls to this peer. Calls of unknown methods never reach the counter,
+ * so the set of labels is bounded.
+ */
+function countCalls(registry: Registry): WatchCall {
   const registers = [registry];
   const labelNames = ['service', 'method'] as const;
   const running = new Gauge({
@@ -56,10 +59,10 @@ function watchCalls(registry: Registry): WatchCall {
     const [, service = '', method = ''] = path.split('/');
     const labels = { service, method };
     running.inc(labels);
-    const measured = duration.startTimer(labels);
+    const stopTimer = duration.startTimer(labels);
     return (code) => {
       running.dec(labels);
-      measured();
+      stopTimer();
       calls.inc({ ...labels, code });
     };
   };
@@ -67,7 +70,10 @@ function watchCalls(registry: Registry): WatchCall {
 
 const OUTCOMES = ['done', 'failed', 'cancelled'] as const;
 
-/** Counts and times operations that this peer coordinates. Each app's history is in Consul. */
+/**
+ * Counts and times the operations that this peer coordinates. There is no label for the app, whose
+ * history is in Consul.
+ */
 function countOperations(registry: Registry): Observer {
   const registers = [registry];
   const labelNames = ['kind', 'outcome'] as const;
@@ -76,7 +82,7 @@ function countOperations(registry: Registry): Observer {
     help: 'Number of operations that this peer is currently coordinating.',
     registers,
   });
-  const ended = new Counter({
+  const finished = new Counter({
     name: 'covey_operations_total',
     help: 'Number of operations that this peer has coordinated, by kind and outcome (done, failed, cancelled).',
     labelNames,
@@ -89,21 +95,21 @@ function countOperations(registry: Registry): Observer {
     buckets: [1, 2.5, 5, 10, 30, 60, 180, 600, 1_800, 7_200],
     registers,
   });
-  // So that the first failure is a step from 0 to 1, which `increase` sees.
-  for (const kind of OPERATION_KINDS) for (const outcome of OUTCOMES) ended.inc({ kind, outcome }, 0);
+  // Start each series at 0, so that PromQL's `increase` detects the first failure.
+  for (const kind of OPERATION_KINDS) for (const outcome of OUTCOMES) finished.inc({ kind, outcome }, 0);
 
   return {
     operation: ({ kind, phase, durationMs = 0 }) => {
       if (phase === 'started') return running.inc();
       running.dec();
-      ended.inc({ kind, outcome: phase });
+      finished.inc({ kind, outcome: phase });
       duration.observe({ kind, outcome: phase }, durationMs / 1_000);
     },
   };
 }
 
 function countGossip(registry: Registry): {
-  conversations(ended: readonly Contact[]): void;
+  conversations(contacts: readonly Contact[]): void;
   heard(request: Pick<Request, 'kind'>): void;
 } {
   const registers = [registry];
@@ -128,9 +134,9 @@ function countGossip(registry: Registry): {
   for (const kind of ['syn', 'deltas', 'news'] satisfies Request['kind'][]) messages.inc({ kind }, 0);
 
   return {
-    conversations: (ended) => {
-      if (ended.length > 0) rounds.inc();
-      for (const { error } of ended)
+    conversations: (contacts) => {
+      if (contacts.length > 0) rounds.inc();
+      for (const { error } of contacts)
         conversations.inc({ outcome: error === undefined ? 'answered' : 'failed' });
     },
     heard: ({ kind }) => messages.inc({ kind }),

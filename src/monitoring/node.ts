@@ -4,75 +4,81 @@ import type { ServiceHere } from '../handlers/status/services.ts';
 import type { Told } from '../observed/told.ts';
 import type { Checks } from './server.ts';
 
-/** A node at the moment of a scrape. Times are unix milliseconds. */
+/** The state of a node at the time of a scrape. Times are in unix milliseconds. */
 export interface Picture {
   now: number;
-  /** What the node tells the others of itself; empty lists where it has told nothing yet. */
+  /**
+   * The facts that the node publishes by gossip. The lists are empty until it has published any.
+   */
   told: Told;
-  /** The services of apps that belong on it by the records; none where it has told nothing yet. */
+  /** The services that the records place on this node. Empty until it has published its state. */
   services: readonly ServiceHere[];
-  /** How it went to prove the backups of the apps whose master it is. */
-  proofs: readonly ProofHere[];
-  /** The backups of the apps whose master it is, and of Consul's data. */
+  /** The backup verification results of the apps whose master this node is. */
+  proofs: readonly VerificationStatus[];
+  /** The backups of the apps whose master this node is, and of Consul's data. */
   backups: readonly BackupHealth[];
   /** The periodic tasks on the backup repository that have run at least once. */
   repositoryTasks: readonly { task: string; hasFailed: boolean }[];
   /** The members of all quorum services in the cluster. */
   quorumMembers: readonly MemberHealth[];
-  /** The HTTPS sites of the apps whose master it is. `expiresAt` is 0 without a certificate. */
+  /**
+   * The HTTPS sites of the apps whose master this node is. `expiresAt` is 0 without a certificate.
+   */
   siteCertificates: readonly { app: string; host: string; expiresAt: number; isFaulty: boolean }[];
-  /** The apps with scheduled updates whose master it is. */
+  /** The apps with scheduled updates whose master this node is. */
   updates: readonly { app: string; hasFailed: boolean }[];
-  /** The apps whose master it is, and that a takeover has left without a slave. */
+  /** The apps whose master this node is and that have had no slave since a failover. */
   appsWithLostSlave: readonly string[];
   /** Undefined if the local Consul agent cannot be queried. */
   consulHasLeader: boolean | undefined;
-  /** Consul's index of the newest record that it has read; undefined: none were read yet. */
+  /**
+   * The Consul index of the newest record that the peer has read, or undefined if it has read none.
+   */
   newestRecord: number | undefined;
-  /** Since when the newest records wait for the proxies; undefined: they do not. */
+  /** When the proxies fell behind the newest records, or undefined if they are up to date. */
   behindSince: number | undefined;
-  /** Undefined without TLS. */
+  /** When the node's certificate expires. Undefined without TLS. */
   certificateEnds: number | undefined;
   checks: Checks;
 }
 
-interface ProofHere {
+interface VerificationStatus {
   app: string;
-  /** The last that answered: when its data was made, and how long that took in ms. */
+  /** The last backup that passed: the time of its data, and the test restore's duration in ms. */
   good?: { at: number; took: number } | null | undefined;
-  /** It failed since. */
+  /** Whether a later verification has failed. */
   isFailing: boolean;
 }
 
 type Sample = [value: number, labels?: Record<string, string>];
 
-interface Definition {
+interface GaugeDefinition {
   name: string;
   help: string;
   labels?: readonly string[];
-  of(picture: Picture): Sample[];
+  of(state: Picture): Sample[];
 }
 
-const one = (value: number | undefined): Sample[] => (value === undefined ? [] : [[value]]);
+const optionalSample = (value: number | undefined): Sample[] => (value === undefined ? [] : [[value]]);
 
-/** One sample for each combination of labels: the sum of theirs. */
-function summed(samples: readonly Sample[]): Sample[] {
-  const alike = Map.groupBy(samples, ([, labels]) => JSON.stringify(labels));
-  return [...alike.values()].map((same) => [same.reduce((sum, [value]) => sum + value, 0), same[0]?.[1]]);
+/** Returns one sample for each combination of labels, with the sum of the values that have it. */
+function sumByLabels(samples: readonly Sample[]): Sample[] {
+  const groups = Map.groupBy(samples, ([, labels]) => JSON.stringify(labels));
+  return [...groups.values()].map((group) => [group.reduce((sum, [value]) => sum + value, 0), group[0]?.[1]]);
 }
 
-const sent = ({ told }: Picture) =>
-  told.volumes
+const replicatedVolumes = ({ told: facts }: Picture) =>
+  facts.volumes
     .filter(({ replicatedTo, intervalMs }) => replicatedTo !== '' && intervalMs > 0)
     .map((volume) => ({ ...volume, labels: { app: volume.app, volume: volume.volume } }));
 
-const members = ({ containers }: Told) =>
+const healthyQuorumMembers = ({ containers }: Told) =>
   containers.flatMap(({ app, service, health, member }) =>
     member && health === 'healthy' ? [{ ...member, labels: { app, service } }] : [],
   );
 
-/** The machine's load: names of metrics, what they are, and the fields that have them. */
-const LOAD = [
+/** The gauges of the machine's load: metric name, help text, and the field with the value. */
+const LOAD_GAUGES = [
   ['covey_load1', 'One-minute load average of the node.', 'load'],
   ['covey_cpus', 'Number of CPUs of the node.', 'cpus'],
   ['covey_memory_bytes', 'Total memory of the node.', 'memoryBytes'],
@@ -81,8 +87,11 @@ const LOAD = [
   ['covey_store_free_bytes', 'Free space in the volume store.', 'storeFreeBytes'],
 ] as const;
 
-/** All gauges of the node's state. Labels are apps, volumes and nodes: some hundreds. */
-const definitions: readonly Definition[] = [
+/**
+ * All gauges of the node's state. The label values are apps, volumes and nodes, so there are at
+ * most a few hundred.
+ */
+const definitions: readonly GaugeDefinition[] = [
   {
     name: 'covey_check_ok',
     help: '1 if a check of /readyz (grpc, records, proxies, consul) passes, else 0. The consul check does not affect readiness.',
@@ -97,30 +106,33 @@ const definitions: readonly Definition[] = [
   {
     name: 'covey_records_generation',
     help: 'Consul index of the newest app record that the peer has read.',
-    of: ({ newestRecord }) => one(newestRecord),
+    of: ({ newestRecord }) => optionalSample(newestRecord),
   },
   {
     name: 'covey_served_generation',
     help: "Consul index of the newest app record that the node's proxies serve.",
-    of: ({ told }) => one(told.serving?.generation),
+    of: ({ told: facts }) => optionalSample(facts.serving?.generation),
   },
   {
     name: 'covey_routes_behind_seconds',
     help: "Time for which the node's proxies have been behind the newest app records. 0 if they are up to date.",
-    of: ({ now, behindSince }) => one(behindSince === undefined ? 0 : Math.max(0, now - behindSince) / 1_000),
+    of: ({ now, behindSince }) =>
+      optionalSample(behindSince === undefined ? 0 : Math.max(0, now - behindSince) / 1_000),
   },
   {
     name: 'covey_quarantined',
     help: "1 for each part of an app's configuration (record, caddy, haproxy, swarm) that this node has quarantined.",
     labels: ['app', 'part'],
-    of: ({ told }) => told.quarantines.map(({ app, part }): Sample => [1, { app, part }]),
+    of: ({ told: facts }) => facts.quarantines.map(({ app, part }): Sample => [1, { app, part }]),
   },
   {
     name: 'covey_containers',
     help: 'Number of app containers on this node, by Docker state and health. The health is none if the container has no health check.',
     labels: ['app', 'state', 'health'],
-    of: ({ told }) =>
-      summed(told.containers.map(({ app, state, health }) => [1, { app, state, health: health || 'none' }])),
+    of: ({ told: facts }) =>
+      sumByLabels(
+        facts.containers.map(({ app, state, health }) => [1, { app, state, health: health || 'none' }]),
+      ),
   },
   {
     name: 'covey_service_running',
@@ -132,13 +144,15 @@ const definitions: readonly Definition[] = [
     name: 'covey_member_leads',
     help: "1 if this node's member of a quorum service (label covey.quorum) is the leader, or 0 if it is a follower. Absent while the member is not healthy.",
     labels: ['app', 'service'],
-    of: ({ told }) => members(told).map(({ role, labels }): Sample => [Number(role === 'leader'), labels]),
+    of: ({ told: facts }) =>
+      healthyQuorumMembers(facts).map(({ role, labels }): Sample => [Number(role === 'leader'), labels]),
   },
   {
     name: 'covey_member_lag_bytes',
     help: "Replication lag of this node's member of a quorum service behind the leader, rounded down to a multiple of 1 MiB.",
     labels: ['app', 'service'],
-    of: ({ told }) => members(told).map(({ lagBytes, labels }): Sample => [lagBytes, labels]),
+    of: ({ told: facts }) =>
+      healthyQuorumMembers(facts).map(({ lagBytes, labels }): Sample => [lagBytes, labels]),
   },
   {
     name: 'covey_member_healthy',
@@ -151,30 +165,33 @@ const definitions: readonly Definition[] = [
     name: 'covey_container_restarts',
     help: "Number of times that Docker has restarted a service's containers since they were created.",
     labels: ['app', 'service'],
-    of: ({ told }) =>
-      summed(told.containers.map(({ app, service, restarts }) => [restarts, { app, service }])),
+    of: ({ told: facts }) =>
+      sumByLabels(facts.containers.map(({ app, service, restarts }) => [restarts, { app, service }])),
   },
   {
     name: 'covey_replication_lag_seconds',
     help: "Age of a volume's replica on the slave. Reported by the app's master, and absent before the first replication.",
     labels: ['app', 'volume'],
-    of: (picture) =>
-      sent(picture)
+    of: (state) =>
+      replicatedVolumes(state)
         .filter(({ replicatedAt }) => replicatedAt > 0)
-        .map(({ replicatedAt, labels }): Sample => [Math.max(0, picture.now - replicatedAt) / 1_000, labels]),
+        .map(({ replicatedAt, labels }): Sample => [Math.max(0, state.now - replicatedAt) / 1_000, labels]),
   },
   {
     name: 'covey_replication_interval_seconds',
     help: "Configured replication interval of a volume. Reported by the app's master.",
     labels: ['app', 'volume'],
-    of: (picture) => sent(picture).map(({ intervalMs, labels }): Sample => [intervalMs / 1_000, labels]),
+    of: (state) =>
+      replicatedVolumes(state).map(({ intervalMs, labels }): Sample => [intervalMs / 1_000, labels]),
   },
   {
     name: 'covey_replication_failed',
     help: "1 if the last replication of a volume failed, else 0. Reported by the app's master.",
     labels: ['app', 'volume'],
-    of: (picture) =>
-      sent(picture).map(({ replicationError, labels }): Sample => [Number(replicationError !== ''), labels]),
+    of: (state) =>
+      replicatedVolumes(state).map(
+        ({ replicationError, labels }): Sample => [Number(replicationError !== ''), labels],
+      ),
   },
   {
     name: 'covey_slave_lost',
@@ -186,14 +203,15 @@ const definitions: readonly Definition[] = [
     name: 'covey_volume_snapshots',
     help: 'Number of snapshots of a replicated volume on this node.',
     labels: ['app', 'volume'],
-    of: ({ told }) => told.volumes.map(({ app, volume, snapshots }): Sample => [snapshots, { app, volume }]),
+    of: ({ told: facts }) =>
+      facts.volumes.map(({ app, volume, snapshots }): Sample => [snapshots, { app, volume }]),
   },
   {
     name: 'covey_volume_diverged_snapshots',
     help: "Number of a volume's snapshots on this node that contain data which the new master never received.",
     labels: ['app', 'volume'],
-    of: ({ told }) =>
-      told.volumes.map(({ app, volume, diverged }): Sample => [diverged.length, { app, volume }]),
+    of: ({ told: facts }) =>
+      facts.volumes.map(({ app, volume, diverged }): Sample => [diverged.length, { app, volume }]),
   },
   {
     name: 'covey_backup_success_timestamp_seconds',
@@ -219,21 +237,22 @@ const definitions: readonly Definition[] = [
     name: 'covey_backup_proven_timestamp_seconds',
     help: "Unix time of the data in an app's newest backup that passed a test restore. Reported by the app's master.",
     labels: ['app'],
-    of: ({ proofs }) =>
-      proofs.flatMap(({ app, good }): Sample[] => (good ? [[good.at / 1_000, { app }]] : [])),
+    of: ({ proofs: verifications }) =>
+      verifications.flatMap(({ app, good }): Sample[] => (good ? [[good.at / 1_000, { app }]] : [])),
   },
   {
     name: 'covey_backup_proof_seconds',
     help: "Duration of an app's last successful test restore, from the start of the download until the copy responded. Reported by the app's master.",
     labels: ['app'],
-    of: ({ proofs }) =>
-      proofs.flatMap(({ app, good }): Sample[] => (good ? [[good.took / 1_000, { app }]] : [])),
+    of: ({ proofs: verifications }) =>
+      verifications.flatMap(({ app, good }): Sample[] => (good ? [[good.took / 1_000, { app }]] : [])),
   },
   {
     name: 'covey_backup_proof_failed',
     help: "1 if the last test restore of an app's backup failed, else 0. Reported by the app's master.",
     labels: ['app'],
-    of: ({ proofs }) => proofs.map(({ app, isFailing }): Sample => [Number(isFailing), { app }]),
+    of: ({ proofs: verifications }) =>
+      verifications.map(({ app, isFailing }): Sample => [Number(isFailing), { app }]),
   },
   {
     name: 'covey_update_failed',
@@ -261,25 +280,36 @@ const definitions: readonly Definition[] = [
     name: 'covey_peer_reached',
     help: "1 if this node can reach another node's peer by gossip, or 0 after two consecutive failures.",
     labels: ['peer'],
-    of: ({ told }) => told.reach.map(({ node: peer, reached }): Sample => [Number(reached), { peer }]),
+    of: ({ told: facts }) =>
+      facts.reach.map(({ node: peer, reached }): Sample => [Number(reached), { peer }]),
   },
-  ...LOAD.map(([name, help, key]): Definition => ({ name, help, of: ({ told }) => one(told.load?.[key]) })),
+  ...LOAD_GAUGES.map(
+    ([name, help, key]): GaugeDefinition => ({
+      name,
+      help,
+      of: ({ told: facts }) => optionalSample(facts.load?.[key]),
+    }),
+  ),
   {
     name: 'covey_finding',
     help: "1 for each problem that the node's periodic checks have found, by the name of the covey doctor check (such as store, store space, host disk, certificate dates) and state (warning, error).",
     labels: ['check', 'state'],
-    // A check may have a finding for each app. They set the same series.
-    of: ({ told }) => told.findings.map(({ check, state }): Sample => [1, { check, state }]),
+    // A check may have one finding for each app. They all set the same series.
+    of: ({ told: facts }) => facts.findings.map(({ check, state }): Sample => [1, { check, state }]),
   },
   {
     name: 'covey_certificate_end_timestamp_seconds',
     help: "Unix time at which the node's certificate expires.",
-    of: ({ certificateEnds }) => one(certificateEnds === undefined ? undefined : certificateEnds / 1_000),
+    of: ({ certificateEnds: certificateExpiresAt }) =>
+      optionalSample(certificateExpiresAt === undefined ? undefined : certificateExpiresAt / 1_000),
   },
 ];
 
-/** Gauges that are set anew at each scrape, so that what is there no more is told no more. */
-export function showNode(registry: Registry, look: () => Picture): void {
+/**
+ * Registers gauges that are reset on each scrape, so that the series of removed apps, volumes and
+ * nodes disappear.
+ */
+export function showNode(registry: Registry, readState: () => Picture): void {
   for (const { name, help, labels = [], of } of definitions) {
     new Gauge({
       name,
@@ -288,9 +318,9 @@ export function showNode(registry: Registry, look: () => Picture): void {
       registers: [registry],
       collect() {
         this.reset();
-        // A gauge without labels would start from 0, which nobody has measured.
+        // A gauge without labels would otherwise report 0 although nothing was measured.
         if (labels.length === 0) this.remove();
-        for (const [value, its = {}] of of(look())) this.set(its, value);
+        for (const [value, sampleLabels = {}] of of(readState())) this.set(sampleLabels, value);
       },
     });
   }

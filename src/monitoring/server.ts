@@ -11,7 +11,7 @@ import type { Recognise } from '../rpc/handler.ts';
 import { identity, keysOf, type TlsMaterial } from '../rpc/tls.ts';
 
 export interface MonitoringServer {
-  /** Undefined: it does not listen. */
+  /** Undefined if the server is not listening. */
   port: number | undefined;
   close(): Promise<void>;
 }
@@ -19,9 +19,10 @@ export interface MonitoringServer {
 export const isLoopback = (host: string) => host === '::1' || host.startsWith('127.');
 
 /**
- * Plain HTTP on loopback, elsewhere HTTPS for certificates of the cluster, or plain HTTP with
- * `insecure`. Without TLS it stays on loopback. Never fails: the log has what keeps it from
- * listening.
+ * Serves the metrics and health endpoints. Uses plain HTTP on loopback. On other addresses it uses
+ * HTTPS and requires a client certificate of the cluster, or plain HTTP with `insecure`. Without
+ * TLS and without `insecure` it listens only on loopback. Never throws: if it cannot listen, it
+ * logs the cause.
  */
 export async function serveMonitoring(options: {
   config: { metrics: { enabled: boolean; host: string; port: number }; insecure: boolean };
@@ -29,26 +30,26 @@ export async function serveMonitoring(options: {
   registry: Registry;
   checks: () => Checks;
   logger: Logger;
-  /** Who it is that has a certificate. Default: whoever has one may look. */
+  /** Authenticates a client certificate. Without it, any certificate of the cluster has access. */
   recognise?: Recognise | undefined;
 }): Promise<MonitoringServer> {
   const { config, registry, checks, logger, recognise } = options;
   const { enabled, port } = config.metrics;
   if (!enabled) return { port: undefined, close: async () => undefined };
-  const isOpen = options.tls !== undefined || config.insecure;
-  const host = isOpen ? config.metrics.host : '127.0.0.1';
+  const mayListenExternally = options.tls !== undefined || config.insecure;
+  const host = mayListenExternally ? config.metrics.host : '127.0.0.1';
   if (host !== config.metrics.host)
     logger.warn(`Serving metrics on loopback instead of ${config.metrics.host} because TLS is off`);
   const tls = isLoopback(host) ? undefined : options.tls;
-  const admit = (socket: Socket) => {
-    if (tls && recognise) assertMayLook(socket as TLSSocket, recognise);
+  const authorize = (socket: Socket) => {
+    if (tls && recognise) assertMayReadMetrics(socket as TLSSocket, recognise);
   };
-  const answer = (request: IncomingMessage, response: ServerResponse) =>
-    void respond(request, response, { registry, checks, logger, admit });
-  const secure =
-    tls && createTlsServer({ ...keysOf(tls), requestCert: true, rejectUnauthorized: true }, answer);
-  tls?.onChange?.(() => secure?.setSecureContext(keysOf(tls)));
-  const server = secure ?? createServer(answer);
+  const handleRequest = (request: IncomingMessage, response: ServerResponse) =>
+    void respond(request, response, { registry, checks, logger, admit: authorize });
+  const httpsServer =
+    tls && createTlsServer({ ...keysOf(tls), requestCert: true, rejectUnauthorized: true }, handleRequest);
+  tls?.onChange?.(() => httpsServer?.setSecureContext(keysOf(tls)));
+  const server = httpsServer ?? createServer(handleRequest);
   try {
     server.listen(port, host);
     await once(server, 'listening');
@@ -67,26 +68,26 @@ export async function serveMonitoring(options: {
   return { port: (server.address() as AddressInfo).port, close };
 }
 
-/** @throws CoveyError `denied` */
-function assertMayLook(socket: TLSSocket, recognise: Recognise): void {
+/** @throws CoveyError `denied` if the client may not read metrics */
+function assertMayReadMetrics(socket: TLSSocket, recognise: Recognise): void {
   const certificate = identity(socket.getPeerCertificate());
   if (certificate === undefined)
     throw new CoveyError('denied', 'The client certificate contains no name (CN) and role (OU).');
   assertRole(METRICS, recognise({ certificate }));
 }
 
-interface Answering {
+interface RespondDeps {
   registry: Registry;
   checks: () => Checks;
   logger: Logger;
-  /** Throws for who may not look. */
+  /** Throws if the client may not read metrics. */
   admit: (socket: Socket) => void;
 }
 
 async function respond(
   { method = '', url = '', socket }: IncomingMessage,
   response: ServerResponse,
-  { registry, checks, logger, admit }: Answering,
+  { registry, checks, logger, admit: authorize }: RespondDeps,
 ): Promise<void> {
   const send = (status: number, type: string, text: string) => {
     response.writeHead(status, { 'content-type': type, 'cache-control': 'no-store' });
@@ -96,15 +97,15 @@ async function respond(
     send(status, 'application/json', `${JSON.stringify(value, undefined, 2)}\n`);
   const path = url.split('?')[0];
   try {
-    admit(socket);
+    authorize(socket);
     if (method !== 'GET' && method !== 'HEAD')
       json(405, { error: 'Only the methods GET and HEAD are allowed.' });
     else if (path === '/metrics') send(200, registry.contentType, await registry.metrics());
     else if (path === '/healthz') json(200, { healthy: true });
     else if (path === '/readyz') {
-      const all = checks();
-      const ready = isReady(all);
-      json(ready ? 200 : 503, { ready, checks: all });
+      const results = checks();
+      const ready = isReady(results);
+      json(ready ? 200 : 503, { ready, checks: results });
     } else json(404, { error: 'Unknown path. Use /metrics, /healthz or /readyz.' });
   } catch (thrown) {
     const { code, message } = asCoveyError(thrown);
@@ -114,33 +115,39 @@ async function respond(
   }
 }
 
-interface Check {
+interface ReadinessCheck {
   ok: boolean;
   says: string;
 }
 
-/** What a peer has to do to be ready, and Consul, without which it goes on with what it knows. */
-export type Checks = Record<'grpc' | 'records' | 'proxies' | 'consul', Check>;
+/**
+ * The readiness checks. `consul` does not affect readiness, because a peer keeps serving its cached
+ * records without Consul.
+ */
+export type Checks = Record<'grpc' | 'records' | 'proxies' | 'consul', ReadinessCheck>;
 
-/** What is looked at. Times are unix milliseconds. */
+/** The state that the readiness checks evaluate. Times are in unix milliseconds. */
 export interface Condition {
   now: number;
   isServing: boolean;
   hasRecords: boolean;
-  /** Whether the proxies have served any records since the start of the peer. */
+  /** Whether the proxies have applied any records since the peer started. */
   hasApplied: boolean;
-  /** Since when the newest records wait for the proxies; undefined: they do not. */
+  /** When the proxies fell behind the newest records, or undefined if they are up to date. */
   behindSince: number | undefined;
   consulAnswers: boolean;
 }
 
-/** Routes are served within seconds; what takes longer is a proxy that does not answer. */
-const BEHIND = 30_000;
+/** Routes are applied within seconds. A longer delay means that a proxy is not responding. */
+const MAX_ROUTE_LAG_MS = 30_000;
 
-export function checksOf(condition: Condition): Checks {
-  const { now, isServing, hasRecords, hasApplied, behindSince, consulAnswers } = condition;
-  const behind = behindSince === undefined ? 0 : now - behindSince;
-  const check = (ok: boolean, yes: string, no: string): Check => ({ ok, says: ok ? yes : no });
+export function checksOf(input: Condition): Checks {
+  const { now, isServing, hasRecords, hasApplied, behindSince, consulAnswers } = input;
+  const lagMs = behindSince === undefined ? 0 : now - behindSince;
+  const check = (ok: boolean, okMessage: string, failureMessage: string): ReadinessCheck => ({
+    ok,
+    says: ok ? okMessage : failureMessage,
+  });
   return {
     grpc: check(
       isServing,
@@ -153,10 +160,10 @@ export function checksOf(condition: Condition): Checks {
       'The app records are not loaded yet. Run `docker exec covey-consul consul members` to check Consul.',
     ),
     proxies: check(
-      hasApplied && behind < BEHIND,
+      hasApplied && lagMs < MAX_ROUTE_LAG_MS,
       'The proxies serve the current app records.',
       hasApplied
-        ? `The proxies have been behind the app records for ${Math.round(behind / 1_000)} s. Run \`covey doctor\`.`
+        ? `The proxies have been behind the app records for ${Math.round(lagMs / 1_000)} s. Run \`covey doctor\`.`
         : 'The proxies have not applied the app records yet. Run `covey doctor`.',
     ),
     consul: check(

@@ -16,7 +16,7 @@ beforeAll(async () => {
 }, 300_000);
 afterAll(() => rm(directory, { recursive: true }));
 
-/** A series as the example's job scrapes it: all nodes have the same `instance`. */
+/** Returns a series as the example's job scrapes it: all nodes have the same `instance`. */
 const series = (name: string, labels: string, values: string, node = 'node1') => ({
   series: `${name}{job="covey",instance="127.0.0.1:7702",node="${node}",${labels}}`,
   values,
@@ -38,7 +38,7 @@ test.each<Case>([
     [],
   ],
   [
-    'the last member has failed too',
+    'the last healthy member fails too',
     [member('node1', '1x10 0x80'), member('node2', '0x90')],
     [
       'alertname="CoveyMemberMissing",app="db",member="node1"',
@@ -81,7 +81,7 @@ test.each<Case>([
     ],
   ],
   [
-    'they have recovered, and a prune has only just failed',
+    'those failures have recovered, and a prune has only just failed',
     [
       series('covey_backup_unhealthy', 'app="shop"', '1x80 0x10'),
       series('covey_backup_repository_task_failed', 'task="check"', '1x80 0x10'),

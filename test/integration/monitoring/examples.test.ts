@@ -29,19 +29,19 @@ const { panels, templating } = JSON.parse(read('covey-dashboard.json')) as {
   templating: { list: { query: string }[] };
 };
 
-/** Labels that Prometheus itself gives, by the jobs of `prometheus.yml`. */
-const GIVEN = ['job', 'instance', 'node'];
+/** The labels that Prometheus adds, as configured by the jobs in `prometheus.yml`. */
+const TARGET_LABELS = ['job', 'instance', 'node'];
 
-/** Series as a real server tells them: name -> labels. */
+/** The label names of each metric that a real server exports. */
 const scraped = new Map<string, Set<string>>();
 
 beforeAll(async () => {
   const { metrics, url } = await start();
-  // What is counted has labels only once it has happened.
+  // A counter has labels only after its first event.
   metrics.watchCall('/covey.v1.Cluster/Deploy')('OK');
-  const about = { app: 'shop', requestId: 'r1', by: 'alice', kind: OPERATION_KINDS[0] };
-  await metrics.operations.operation({ ...about, phase: 'started' });
-  await metrics.operations.operation({ ...about, phase: 'done', durationMs: 1 });
+  const operation = { app: 'shop', requestId: 'r1', by: 'alice', kind: OPERATION_KINDS[0] };
+  await metrics.operations.operation({ ...operation, phase: 'started' });
+  await metrics.operations.operation({ ...operation, phase: 'done', durationMs: 1 });
   const body = await (await fetch(`${url}/metrics`)).text();
   for (const [, name = '', labels = ''] of body.matchAll(/^([a-z]\w*)(?:\{(.*)\})? \S+$/gm)) {
     const all = scraped.get(name) ?? new Set();
@@ -52,8 +52,8 @@ beforeAll(async () => {
 });
 afterAll(() => cleanup.run());
 
-/** Which metrics an expression asks for, which labels, and whether it can be read at all. */
-function usesOf(expr: string): { metrics: string[]; labels: string[]; isWhole: boolean } {
+/** Returns the metrics and labels that an expression uses, and whether it is valid PromQL. */
+function analyzeExpression(expr: string): { metrics: string[]; labels: string[]; isWhole: boolean } {
   const text = expr.replaceAll('$node', 'x');
   const found = { metrics: [] as string[], labels: [] as string[], isWhole: true };
   parser.parse(text).iterate({
@@ -78,17 +78,20 @@ const expressions = [
   ),
 ];
 
-describe('each expression of the alerts and of the dashboard', () => {
+describe('an alert or dashboard expression uses only exported metrics and labels', () => {
   test.each(expressions)('$of: $expr', ({ expr, texts }) => {
-    const { metrics, labels, isWhole } = usesOf(expr);
-    expect(isWhole, 'it is PromQL').toBe(true);
+    const { metrics, labels, isWhole: isValid } = analyzeExpression(expr);
+    expect(isValid, 'the expression is valid PromQL').toBe(true);
     expect(metrics.length).toBeGreaterThan(0);
     for (const metric of metrics) expect([...scraped.keys()]).toContain(metric);
-    const there = [...GIVEN, ...metrics.flatMap((metric) => [...(scraped.get(metric) ?? [])])];
-    for (const label of labels) expect(there).toContain(label);
+    const availableLabels = [
+      ...TARGET_LABELS,
+      ...metrics.flatMap((metric) => [...(scraped.get(metric) ?? [])]),
+    ];
+    for (const label of labels) expect(availableLabels).toContain(label);
     for (const [, label] of texts.matchAll(/\{\{ ?(?:\$labels\.)?(\w+) ?\}\}/g))
-      expect(there).toContain(label);
-    // What an aggregation leaves out cannot stand in the text.
+      expect(availableLabels).toContain(label);
+    // The text cannot use a label that the aggregation drops.
     const by = /^(?:sum|min|max|count) by \(([^)]*)\)/.exec(expr)?.[1]?.split(', ');
     if (by)
       for (const [, label] of texts.matchAll(/\{\{ ?(?:\$labels\.)?(\w+) ?\}\}/g))
@@ -96,28 +99,28 @@ describe('each expression of the alerts and of the dashboard', () => {
   });
 });
 
-test('an expression with a metric or a label that there is not would be seen', () => {
-  expect(usesOf('sum by (app) (covey_nothing{shape="x"})')).toEqual({
+test('the expression parser of this test finds metrics, labels and syntax errors', () => {
+  expect(analyzeExpression('sum by (app) (covey_nothing{shape="x"})')).toEqual({
     metrics: ['covey_nothing'],
     labels: ['app', 'shape'],
     isWhole: true,
   });
-  expect(usesOf('sum by (app (covey_nothing').isWhole).toBe(false);
+  expect(analyzeExpression('sum by (app (covey_nothing').isWhole).toBe(false);
 });
 
-test('the variable of the dashboard asks for a metric that there is', () => {
+test("the dashboard's variable queries a metric that exists", () => {
   const metric = /label_values\((\w+), node\)/.exec(templating.list.map(({ query }) => query).join())?.[1];
   expect([...scraped.keys()]).toContain(metric);
 });
 
-test('that a service does not run is no alert while a deploy works on it, and is undone', () => {
+test('CoveyServiceDown waits longer than a failed deploy and its undo can take', () => {
   const rule = rules.find(({ alert }) => alert === 'CoveyServiceDown');
   const { timeout } = loadConfig({ env: {}, readFile: () => undefined }).health;
-  // All that the new release may take to come up, and the one before after it.
+  // The new release and then the previous one may each need the full health timeout.
   expect(parseInterval(rule?.for ?? '')).toBeGreaterThan(2 * timeout);
 });
 
-test('each alert says what has happened and what to do', () => {
+test('each alert has a summary and an action', () => {
   for (const { annotations } of rules)
     expect(annotations).toEqual({
       summary: expect.stringMatching(/\.$/),

@@ -8,7 +8,7 @@ import { createCleanup, logger } from '../peer/support.ts';
 const cleanup = createCleanup();
 afterEach(() => cleanup.run());
 
-test('a peer is asked for what it tells by gossip, and for how far its proxies are', async () => {
+test('a peer exports its gossip facts, and is ready once its proxies have applied the records', async () => {
   const monitoring = createMonitoring({
     config: {
       node: 'node1',
@@ -40,12 +40,12 @@ test('a peer is asked for what it tells by gossip, and for how far its proxies a
     server: { isServing: () => true },
   });
   cleanup.add(server.close);
-  const ask = (path: string) => fetch(`http://127.0.0.1:${server.port}${path}`);
+  const get = (path: string) => fetch(`http://127.0.0.1:${server.port}${path}`);
 
-  expect((await ask('/readyz')).status).toBe(503);
+  expect((await get('/readyz')).status).toBe(503);
   hasApplied = true;
-  expect((await ask('/readyz')).status).toBe(200);
-  const body = await (await ask('/metrics')).text();
+  expect((await get('/readyz')).status).toBe(200);
+  const body = await (await get('/metrics')).text();
   for (const line of [
     'covey_served_generation 7',
     'covey_records_generation 6',
@@ -107,9 +107,9 @@ test('a peer exports failed backups and updates, and the members of a dead node'
   });
   cleanup.add(server.close);
 
-  const wanted = /^covey_(member_healthy|slave_lost|backup_unhealthy|backup_repository|update).*/gm;
+  const pattern = /^covey_(member_healthy|slave_lost|backup_unhealthy|backup_repository|update).*/gm;
   const scrape = async () =>
-    (await (await fetch(`http://127.0.0.1:${server.port}/metrics`)).text()).match(wanted);
+    (await (await fetch(`http://127.0.0.1:${server.port}/metrics`)).text()).match(pattern);
   await expect
     .poll(scrape)
     .toEqual([

@@ -13,31 +13,31 @@ import { createCertificates, startServer } from '../peer/support.ts';
 import { cleanup, listen, start } from './servers.ts';
 
 let certificates: Awaited<ReturnType<typeof createCertificates>>;
-let strangers: typeof certificates;
+let otherCa: typeof certificates;
 let node1: TlsMaterial;
 let alice: TlsMaterial;
 let mallory: TlsMaterial;
 
 beforeAll(async () => {
   certificates = await createCertificates();
-  strangers = await createCertificates();
+  otherCa = await createCertificates();
   node1 = await certificates.of('node1');
   alice = await certificates.of('alice', 'operator');
-  mallory = await strangers.of('mallory', 'operator');
+  mallory = await otherCa.of('mallory', 'operator');
 });
 afterEach(() => cleanup.run());
 afterAll(async () => {
   await certificates.remove();
-  await strangers.remove();
+  await otherCa.remove();
 });
 
-/** An address of this machine that is not loopback. */
-const outside = Object.values(networkInterfaces())
+/** A non-loopback address of this machine. */
+const externalAddress = Object.values(networkInterfaces())
   .flatMap((each) => each ?? [])
   .find(({ internal, family }) => !internal && family === 'IPv4')?.address;
 
-describe('on loopback', () => {
-  test('it tells its metrics', async () => {
+describe('the metrics server on loopback', () => {
+  test('serves the metrics in the Prometheus text format', async () => {
     const { url } = await start();
     const response = await fetch(`${url}/metrics`);
     expect(response.status).toBe(200);
@@ -45,20 +45,20 @@ describe('on loopback', () => {
     expect(await response.text()).toContain('\ncovey_served_generation 7\n');
   });
 
-  test('it is healthy while it answers', async () => {
+  test('responds to /healthz with 200', async () => {
     const { url } = await start();
     const response = await fetch(`${url}/healthz`);
     expect([response.status, await response.json()]).toEqual([200, { healthy: true }]);
   });
 
-  test('it is ready without Consul, and says so', async () => {
+  test('is ready without Consul, and reports the failed Consul check', async () => {
     const { url } = await start();
     const response = await fetch(`${url}/readyz`);
     expect([response.status, await response.json()]).toEqual([200, { ready: true, checks: well.checks }]);
     expect(well.checks.consul.ok).toBe(false);
   });
 
-  test('it is not ready while a check fails, and names it', async () => {
+  test('is not ready while a check fails, and names the check', async () => {
     const records = { ok: false, says: 'The app records are not loaded yet.' };
     const { url } = await start({ picture: { ...well, checks: { ...well.checks, records } } });
     const response = await fetch(`${url}/readyz`);
@@ -73,12 +73,12 @@ describe('on loopback', () => {
     ['GET', '/metrics?name=x', 200],
     ['HEAD', '/readyz', 200],
     ['POST', '/metrics', 405],
-  ])('%s %s is answered by %i', async (method, path, status) => {
+  ])('responds to %s %s with %i', async (method, path, status) => {
     const { url } = await start();
     expect((await fetch(`${url}${path}`, { method })).status).toBe(status);
   });
 
-  test('what cannot be told is an error, in the answer and in the log', async () => {
+  test('responds with 500 and logs an error if the metrics cannot be collected', async () => {
     const { said, logger } = listen();
     const broken = { ...well, told: undefined as never };
     const { url } = await start({ picture: broken, logger });
@@ -88,15 +88,21 @@ describe('on loopback', () => {
   });
 });
 
-describe('elsewhere', () => {
+describe('the metrics server on an external address', () => {
   const get = async (port: number | undefined, options: RequestOptions) => {
-    const sent = request({ host: outside, port, path: '/readyz', servername: 'node1', ...options }).end();
+    const sent = request({
+      host: externalAddress,
+      port,
+      path: '/readyz',
+      servername: 'node1',
+      ...options,
+    }).end();
     const [response] = await once(sent, 'response');
     return { status: response.statusCode, body: await text(response) };
   };
 
-  test('it speaks HTTPS to those that have a certificate of the cluster, and to no one else', async () => {
-    const { port } = await start({ metrics: { host: outside ?? '' }, tls: node1 });
+  test('serves HTTPS only to clients with a certificate of the cluster', async () => {
+    const { port } = await start({ metrics: { host: externalAddress ?? '' }, tls: node1 });
     const { ca, cert, key } = alice;
     expect(await get(port, { ca, cert, key })).toMatchObject({
       status: 200,
@@ -106,11 +112,11 @@ describe('elsewhere', () => {
     await expect(get(port, { ca, cert: mallory.cert, key: mallory.key })).rejects.toThrow(
       /alert|ECONNRESET|socket hang up/i,
     );
-    await expect(fetch(`http://${outside}:${port}/metrics`)).rejects.toThrow('fetch failed');
+    await expect(fetch(`http://${externalAddress}:${port}/metrics`)).rejects.toThrow('fetch failed');
   });
 
-  test('it asks who somebody is: a tenant is told nothing of the others, nor who is blocked', async () => {
-    const known = readPeople({
+  test('denies tenants and blocked users, and serves other users', async () => {
+    const accessData = readPeople({
       users: {
         alice: '{"role": "tenant"}',
         prometheus: '{"role": "monitor"}',
@@ -119,17 +125,17 @@ describe('elsewhere', () => {
       tokens: {},
     });
     const { port } = await start({
-      metrics: { host: outside ?? '' },
+      metrics: { host: externalAddress ?? '' },
       tls: node1,
-      recognise: (shown) => recognise(known, shown, Date.now()),
+      recognise: (credentials) => recognise(accessData, credentials, Date.now()),
     });
-    const asks = async (name: string) => {
+    const scrapeAs = async (name: string) => {
       const { ca, cert, key } = await certificates.of(name, 'operator');
       return await get(port, { ca, cert, key, path: '/metrics' });
     };
-    expect(await asks('prometheus')).toMatchObject({ status: 200 });
-    expect(await asks('carl')).toMatchObject({ status: 200 });
-    expect(await asks('bert')).toMatchObject({
+    expect(await scrapeAs('prometheus')).toMatchObject({ status: 200 });
+    expect(await scrapeAs('carl')).toMatchObject({ status: 200 });
+    expect(await scrapeAs('bert')).toMatchObject({
       status: 403,
       body: expect.stringContaining('bert is blocked.'),
     });
@@ -140,21 +146,23 @@ describe('elsewhere', () => {
     });
   });
 
-  test('it is plain with `insecure` alone', async () => {
-    const { port } = await start({ metrics: { host: outside ?? '' }, insecure: true });
-    expect((await fetch(`http://${outside}:${port}/healthz`)).status).toBe(200);
+  test('serves plain HTTP with `insecure`', async () => {
+    const { port } = await start({ metrics: { host: externalAddress ?? '' }, insecure: true });
+    expect((await fetch(`http://${externalAddress}:${port}/healthz`)).status).toBe(200);
   });
 
-  test('without TLS it stays on loopback, and says so', async () => {
+  test('listens only on loopback without TLS, and logs a warning', async () => {
     const { said, logger } = listen();
-    const { port, url } = await start({ metrics: { host: outside ?? '' }, logger });
+    const { port, url } = await start({ metrics: { host: externalAddress ?? '' }, logger });
     expect((await fetch(`${url}/healthz`)).status).toBe(200);
-    await expect(fetch(`http://${outside}:${port}/healthz`)).rejects.toThrow('fetch failed');
-    expect(said).toEqual([['warn', `Serving metrics on loopback instead of ${outside} because TLS is off`]]);
+    await expect(fetch(`http://${externalAddress}:${port}/healthz`)).rejects.toThrow('fetch failed');
+    expect(said).toEqual([
+      ['warn', `Serving metrics on loopback instead of ${externalAddress} because TLS is off`],
+    ]);
   });
 });
 
-test('a port that is taken is an error in the log, and no more', async () => {
+test('the metrics server logs an error instead of throwing if its port is in use', async () => {
   const { port } = await start();
   const { said, logger } = listen();
   const second = await start({ metrics: { port: port ?? 0 }, logger });
@@ -168,11 +176,11 @@ test('a port that is taken is an error in the log, and no more', async () => {
   ]);
 });
 
-test('it does not listen where it is switched off', async () => {
+test('the metrics server does not listen if it is disabled', async () => {
   expect((await start({ metrics: { enabled: false } })).port).toBeUndefined();
 });
 
-test('calls of gRPC are counted and timed, those that are refused too', async () => {
+test('gRPC calls are counted and timed, including failed ones', async () => {
   const { metrics, url } = await start();
   const served = await startServer(
     node1,
@@ -193,12 +201,12 @@ test('calls of gRPC are counted and timed, those that are refused too', async ()
   await connection.call(clusterMethods.Apps, {});
   await expect(connection.call(clusterMethods.Status, {})).rejects.toMatchObject({ code: 'not-found' });
   const scraped = async () => (await fetch(`${url}/metrics`)).text();
-  const of = (method: string) => `service="covey.v1.Cluster",method="${method}"`;
+  const labelsOf = (method: string) => `service="covey.v1.Cluster",method="${method}"`;
   for (const line of [
-    `covey_rpc_calls_total{${of('Apps')},code="OK"} 2`,
-    `covey_rpc_calls_total{${of('Status')},code="NOT_FOUND"} 1`,
-    `covey_rpc_duration_seconds_count{${of('Apps')}} 2`,
-    `covey_rpc_running{${of('Apps')}} 0`,
+    `covey_rpc_calls_total{${labelsOf('Apps')},code="OK"} 2`,
+    `covey_rpc_calls_total{${labelsOf('Status')},code="NOT_FOUND"} 1`,
+    `covey_rpc_duration_seconds_count{${labelsOf('Apps')}} 2`,
+    `covey_rpc_running{${labelsOf('Apps')}} 0`,
   ])
     await expect.poll(scraped).toContain(line);
 });

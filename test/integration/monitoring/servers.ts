@@ -10,7 +10,7 @@ import { createCleanup } from '../peer/support.ts';
 
 export const cleanup = createCleanup();
 
-/** What a peer says while it serves its metrics: level and text. */
+/** Returns a logger that records the level, text and hint of each message in `said`. */
 export function listen() {
   const said: [level: 'warn' | 'error', text: string, hint?: string][] = [];
   const logger = {
@@ -20,9 +20,9 @@ export function listen() {
   return { said, logger };
 }
 
-/** A real server of metrics on a free port, of a node that is well. */
+/** Starts a real metrics server on a free port. By default it reports `populatedState`. */
 export async function start(
-  given: {
+  options: {
     metrics?: Partial<Config['metrics']>;
     insecure?: boolean;
     tls?: TlsMaterial;
@@ -31,13 +31,13 @@ export async function start(
     recognise?: Recognise;
   } = {},
 ) {
-  const { insecure = false, tls, picture = well, logger = listen().logger, recognise } = given;
-  const metrics = createMetrics('1.2.3', () => picture);
+  const { insecure = false, tls, picture: state = well, logger = listen().logger, recognise } = options;
+  const metrics = createMetrics('1.2.3', () => state);
   const server = await serveMonitoring({
-    config: { metrics: { enabled: true, host: '127.0.0.1', port: 0, ...given.metrics }, insecure },
+    config: { metrics: { enabled: true, host: '127.0.0.1', port: 0, ...options.metrics }, insecure },
     tls,
     registry: metrics.registry,
-    checks: () => picture.checks,
+    checks: () => state.checks,
     logger,
     recognise,
   });

@@ -3,15 +3,15 @@ import { createMetrics } from '../../../src/monitoring/metrics.ts';
 import type { Picture } from '../../../src/monitoring/node.ts';
 import { empty, well } from './pictures.ts';
 
-/** The samples whose names begin so, as Prometheus reads them. */
+/** Returns the samples whose names have this prefix, in the Prometheus text format. */
 async function scrape(metrics: ReturnType<typeof createMetrics>, prefix: string): Promise<string[]> {
   const text = await metrics.registry.metrics();
   return text.split('\n').filter((line) => line.startsWith(prefix));
 }
 
-const metricsAt = (look: () => Picture) => createMetrics('1.2.3', look);
+const metricsFor = (readState: () => Picture) => createMetrics('1.2.3', readState);
 
-describe("a node's state", () => {
+describe('the node gauges', () => {
   it.each([
     [
       'covey_check_ok',
@@ -53,35 +53,35 @@ describe("a node's state", () => {
     ['covey_store_free_bytes', [' 60000']],
     ['covey_certificate_end_timestamp_seconds', [' 1700000001']],
     ['covey_build_info', ['{version="1.2.3"} 1']],
-  ])('is told by %s', async (name, values) => {
+  ])('export %s', async (name, values) => {
     expect(
       await scrape(
-        metricsAt(() => well),
+        metricsFor(() => well),
         name,
       ),
     ).toEqual(values.map((value) => `${name}${value}`));
   });
 
-  it('is not there while nothing has been told, and no longer once it has gone', async () => {
-    let picture = empty;
-    const metrics = metricsAt(() => picture);
+  it('are absent before the node has published any facts, and after the facts are gone', async () => {
+    let state = empty;
+    const metrics = metricsFor(() => state);
     const names = ['covey_served', 'covey_load1', 'covey_quarantined', 'covey_certificate', 'covey_records'];
     const all = async () => (await Promise.all(names.map((name) => scrape(metrics, name)))).flat();
     expect(await all()).toEqual([]);
-    picture = well;
+    state = well;
     expect(await all()).toHaveLength(5);
-    picture = empty;
+    state = empty;
     expect(await all()).toEqual([]);
   });
 
-  it('has no lag for a volume that was never replicated, nor for one that is not sent', async () => {
+  it('report no replication lag for a volume that was never replicated or is not replicated', async () => {
     const [volume] = well.told.volumes;
     if (!volume) return expect.unreachable();
-    for (const more of [{ replicatedAt: 0 }, { replicatedTo: '' }, { intervalMs: 0 }]) {
-      const picture = { ...well, told: { ...well.told, volumes: [{ ...volume, ...more }] } };
+    for (const overrides of [{ replicatedAt: 0 }, { replicatedTo: '' }, { intervalMs: 0 }]) {
+      const state = { ...well, told: { ...well.told, volumes: [{ ...volume, ...overrides }] } };
       expect(
         await scrape(
-          metricsAt(() => picture),
+          metricsFor(() => state),
           'covey_replication_lag_seconds',
         ),
       ).toEqual([]);
@@ -90,14 +90,14 @@ describe("a node's state", () => {
 });
 
 it('operations are counted and timed by kind and outcome', async () => {
-  const metrics = metricsAt(() => empty);
-  const about = { app: 'shop', requestId: 'r1', by: 'alice' };
+  const metrics = metricsFor(() => empty);
+  const operation = { app: 'shop', requestId: 'r1', by: 'alice' };
   expect(await scrape(metrics, 'covey_operations_total{kind="move",outcome="failed"}')).toEqual([
     'covey_operations_total{kind="move",outcome="failed"} 0',
   ]);
-  await metrics.operations.operation({ ...about, kind: 'deploy', phase: 'started' });
+  await metrics.operations.operation({ ...operation, kind: 'deploy', phase: 'started' });
   expect(await scrape(metrics, 'covey_operations_running')).toEqual(['covey_operations_running 1']);
-  await metrics.operations.operation({ ...about, kind: 'move', phase: 'failed', durationMs: 2_000 });
+  await metrics.operations.operation({ ...operation, kind: 'move', phase: 'failed', durationMs: 2_000 });
   expect(await scrape(metrics, 'covey_operations_running')).toEqual(['covey_operations_running 0']);
   expect(await scrape(metrics, 'covey_operations_total{kind="move",outcome="failed"}')).toEqual([
     'covey_operations_total{kind="move",outcome="failed"} 1',
@@ -107,8 +107,8 @@ it('operations are counted and timed by kind and outcome', async () => {
   ]);
 });
 
-it('gossip is counted', async () => {
-  const { gossip, ...metrics } = metricsAt(() => empty);
+it('gossip rounds, exchanges and messages are counted', async () => {
+  const { gossip, ...metrics } = metricsFor(() => empty);
   gossip.conversations([]);
   gossip.conversations([{ node: 'node2' }, { node: 'node3', error: new Error('refused') }]);
   gossip.heard({ kind: 'news' });
@@ -122,10 +122,10 @@ it('gossip is counted', async () => {
   ]);
 });
 
-it("Node's own metrics are there, the event loop's lag too", async () => {
+it('the Node.js process metrics are exported, including the event loop lag', async () => {
   expect(
     await scrape(
-      metricsAt(() => empty),
+      metricsFor(() => empty),
       'nodejs_eventloop_lag_p99_seconds',
     ),
   ).toHaveLength(1);

@@ -16,7 +16,7 @@ const web = {
   oneOff: false,
 };
 
-/** A node that is well, with one of everything. */
+/** The state of a running node, with a sample for each gauge. */
 export const well: Picture = {
   now: NOW,
   told: {
@@ -102,7 +102,7 @@ export const well: Picture = {
   }),
 };
 
-/** One that has just started. */
+/** The state of a node that has just started. */
 export const empty: Picture = {
   now: NOW,
   told: toldBy({ stamp: unknown('n1'), entries: [] }),

@@ -12,21 +12,21 @@ const good: Condition = {
 };
 
 it.each<[string, Partial<Condition>, boolean, string | undefined]>([
-  ['all is well', {}, true, undefined],
-  ['it takes no calls', { isServing: false }, false, 'grpc'],
-  ['no records were read', { hasRecords: false }, false, 'records'],
-  ['the proxies have served nothing yet', { hasApplied: false }, false, 'proxies'],
-  ['the newest records wait for a moment', { behindSince: NOW - 29_999 }, true, undefined],
-  ['the newest records wait for long', { behindSince: NOW - 30_000 }, false, 'proxies'],
-  ['Consul does not answer', { consulAnswers: false }, true, 'consul'],
-])('%s', (_name, more, ready, failing) => {
-  const checks = checksOf({ ...good, ...more });
+  ['is ready if all checks pass', {}, true, undefined],
+  ['is not ready if the gRPC server is not serving', { isServing: false }, false, 'grpc'],
+  ['is not ready before the records are loaded', { hasRecords: false }, false, 'records'],
+  ['is not ready before the proxies have applied any records', { hasApplied: false }, false, 'proxies'],
+  ['is ready if the proxies are less than 30 s behind', { behindSince: NOW - 29_999 }, true, undefined],
+  ['is not ready if the proxies are 30 s behind', { behindSince: NOW - 30_000 }, false, 'proxies'],
+  ['is ready if Consul is unreachable', { consulAnswers: false }, true, 'consul'],
+])('a peer %s', (_name, overrides, ready, failing) => {
+  const checks = checksOf({ ...good, ...overrides });
   expect(isReady(checks)).toBe(ready);
-  const not = Object.entries(checks).filter(([, { ok }]) => !ok);
-  expect(not.map(([name]) => name)).toEqual(failing === undefined ? [] : [failing]);
+  const failed = Object.entries(checks).filter(([, { ok }]) => !ok);
+  expect(failed.map(([name]) => name)).toEqual(failing === undefined ? [] : [failing]);
 });
 
-it('says how long the proxies have been behind', () => {
+it('the proxies check reports how long the proxies have been behind', () => {
   const { proxies } = checksOf({ ...good, behindSince: NOW - 61_000 });
   expect(proxies).toEqual({
     ok: false,
