@@ -15,35 +15,38 @@ import type { Logger } from '../lib/logger.ts';
 import { sleep } from '../lib/sleep.ts';
 import { mayBeLost, openStateFile, written } from '../lib/state-file.ts';
 
-/** Who may do what, as a peer asks it for each call. */
+/** Authenticates callers against the current users and tokens. The peer uses it on each call. */
 export interface NodeAccess {
-  recognise(shown: Shown): Recognised;
-  /** Whom a provider of logins has named; see there for the errors. */
-  named(person: Parameters<typeof recogniseNamed>[1]): Recognised;
-  /** Whether there is any token. */
+  recognise(credentials: Shown): Recognised;
+  /**
+   * Authenticates a user who has signed in with the identity provider.
+   * @throws CoveyError the errors of `authenticateSignedIn`
+   */
+  named(user: Parameters<typeof recogniseNamed>[1]): Recognised;
+  /** Returns whether any token exists. */
   takesTokens(): boolean;
-  /** `again` is called after each change of who may do what, and when a token ends. */
-  onRightsChanged(again: () => void): void;
-  /** Ends with the signal. */
+  /** Calls `listener` after each change to the users or tokens, and when a token expires. */
+  onRightsChanged(listener: () => void): void;
+  /** Resolves once the signal has aborted and the watches have stopped. */
   done: Promise<void>;
 }
 
-const values = z.record(z.string(), z.string());
-const stored = z.object({
+const valuesSchema = z.record(z.string(), z.string());
+const accessFileSchema = z.object({
   /** Missing until Consul has returned the users. An empty list makes every operator an admin. */
-  users: values.optional(),
-  tokens: values,
+  users: valuesSchema.optional(),
+  tokens: valuesSchema,
 });
 
-/** So long a peer that starts waits for what has changed while it was off, in milliseconds. */
-const PATIENCE = 3_000;
-/** Timers can't be longer. */
-const LONGEST = 2 ** 31 - 1;
+/** How long a starting peer waits for the changes that were made while it was down. */
+const INITIAL_LOAD_TIMEOUT_MS = 3_000;
+/** The longest delay that `setTimeout` accepts. */
+const MAX_TIMER_DELAY_MS = 2 ** 31 - 1;
 
 /**
- * Follows the users and tokens in Consul, and keeps on disk what was last known of them: whoever is
- * blocked stays so on a node that starts without Consul. If no users are stored, only node
- * certificates are accepted until Consul responds.
+ * Watches the users and tokens in Consul and caches them on disk, so that a blocked user stays
+ * blocked on a node that starts without Consul. If no users are cached, only node certificates are
+ * accepted until Consul responds.
  */
 export async function startAccess(deps: {
   state: string;
@@ -52,57 +55,58 @@ export async function startAccess(deps: {
   signal: AbortSignal;
   patience?: number;
 }): Promise<NodeAccess> {
-  const { kv, logger, signal, patience = PATIENCE } = deps;
+  const { kv, logger, signal, patience: initialLoadTimeoutMs = INITIAL_LOAD_TIMEOUT_MS } = deps;
   const file = await openStateFile(join(deps.state, 'access.json'), {
-    schema: stored,
+    schema: accessFileSchema,
     empty: { tokens: {} },
     loss: mayBeLost(logger, 'only node certificates are accepted until Consul responds'),
     sync: true,
   });
-  const storedPeople = () => {
+  const parseStored = () => {
     const { users = {}, tokens } = file.value();
     return readPeople({ users, tokens });
   };
-  let people = storedPeople();
-  const peopleIfLoaded = () => (file.value().users === undefined ? undefined : people);
+  let accessData = parseStored();
+  const accessDataIfLoaded = () => (file.value().users === undefined ? undefined : accessData);
   const listeners: (() => void)[] = [];
   let timer: NodeJS.Timeout | undefined;
   signal.addEventListener('abort', () => clearTimeout(timer));
 
-  function tell(): void {
-    for (const again of listeners) again();
+  function notifyListeners(): void {
+    for (const listener of listeners) listener();
     clearTimeout(timer);
     const now = Date.now();
-    const end = nextEnd(people, now);
-    if (end !== undefined && !signal.aborted) timer = setTimeout(tell, Math.min(end - now, LONGEST));
+    const expiresAt = nextEnd(accessData, now);
+    if (expiresAt !== undefined && !signal.aborted)
+      timer = setTimeout(notifyListeners, Math.min(expiresAt - now, MAX_TIMER_DELAY_MS));
   }
 
-  const heard = { users: Promise.withResolvers<void>(), tokens: Promise.withResolvers<void>() };
+  const loaded = { users: Promise.withResolvers<void>(), tokens: Promise.withResolvers<void>() };
 
-  async function follow(part: 'users' | 'tokens', prefix: string): Promise<void> {
+  async function watch(part: 'users' | 'tokens', prefix: string): Promise<void> {
     for await (const { entries } of kv.watch(prefix, signal)) {
-      const now = valuesOf(prefix, entries);
-      // One who is removed leaves his key, so that there is none at all is no work of covey's.
+      const current = valuesOf(prefix, entries);
+      // A removed user's key stays in Consul, so covey itself never empties the list.
       const lost = part === 'users' && entries.length === 0 ? Object.keys(file.value().users ?? {}) : [];
       if (lost.length > 0) {
         logger.error(
           `Consul has lost all users. This node uses its cached users (${lost.join(', ')}) until a user is added again.`,
         );
       } else {
-        const writing = file.set({ ...file.value(), [part]: now });
-        people = storedPeople();
-        tell();
+        const writing = file.set({ ...file.value(), [part]: current });
+        accessData = parseStored();
+        notifyListeners();
         await written(logger, writing);
       }
-      heard[part].resolve();
+      loaded[part].resolve();
     }
   }
 
-  /** Whatever fails, what is taken back later has to be heard of. */
-  async function keepFollowing(part: 'users' | 'tokens', prefix: string): Promise<void> {
+  /** Restarts the watch after any error, so that later revocations still take effect. */
+  async function watchWithRetry(part: 'users' | 'tokens', prefix: string): Promise<void> {
     while (!signal.aborted) {
       try {
-        await follow(part, prefix);
+        await watch(part, prefix);
       } catch (thrown) {
         logger.error(`Cannot watch the ${part} in Consul, will retry: ${asCoveyError(thrown).message}`);
         await sleep(1_000, signal);
@@ -110,20 +114,21 @@ export async function startAccess(deps: {
     }
   }
 
-  const done = Promise.all([keepFollowing('users', USER_PREFIX), keepFollowing('tokens', TOKEN_PREFIX)]).then(
-    () => undefined,
-  );
+  const done = Promise.all([
+    watchWithRetry('users', USER_PREFIX),
+    watchWithRetry('tokens', TOKEN_PREFIX),
+  ]).then(() => undefined);
   const waiting = new AbortController();
-  const late = sleep(patience, AbortSignal.any([signal, waiting.signal]));
-  await Promise.race([Promise.all([heard.users.promise, heard.tokens.promise]), late, done]);
+  const timeout = sleep(initialLoadTimeoutMs, AbortSignal.any([signal, waiting.signal]));
+  await Promise.race([Promise.all([loaded.users.promise, loaded.tokens.promise]), timeout, done]);
   waiting.abort();
-  tell();
+  notifyListeners();
 
   return {
-    recognise: (shown) => recognise(peopleIfLoaded(), shown, Date.now()),
-    named: (person) => recogniseNamed(peopleIfLoaded(), person),
-    takesTokens: () => people.tokens.size > 0,
-    onRightsChanged: (again) => listeners.push(again),
+    recognise: (credentials) => recognise(accessDataIfLoaded(), credentials, Date.now()),
+    named: (user) => recogniseNamed(accessDataIfLoaded(), user),
+    takesTokens: () => accessData.tokens.size > 0,
+    onRightsChanged: (listener) => listeners.push(listener),
     done,
   };
 }

@@ -2,7 +2,10 @@ import type { Members } from '../consul/members.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 
-/** The node's address is the one that Consul advertises: another in the settings is a mistake. */
+/**
+ * Throws if the configured address differs from the one that Consul advertises, which is
+ * authoritative.
+ */
 export function assertSameAddress(advertised: string, configured: string): void {
   if (advertised === configured) return;
   throw new CoveyError(
@@ -14,12 +17,18 @@ export function assertSameAddress(advertised: string, configured: string): void 
   );
 }
 
-/** IP of a member by name, asked anew each time: a node may come back with another address. */
+/**
+ * Returns a function that resolves a member's name to its IP address. The result is never cached,
+ * because a node may come back with another address.
+ */
 export function addressBook(members: Pick<Members, 'list'>): (node: string) => Promise<string | undefined> {
   return async (node) => (await members.list()).find((member) => member.name === node)?.address;
 }
 
-/** Where the settings name an address; without an answer of Consul it is not checked. */
+/**
+ * Compares the configured address, if any, with Consul's. Only logs a warning if Consul does not
+ * respond.
+ */
 export async function checkAddress(
   members: Pick<Members, 'self'>,
   configured: string | undefined,

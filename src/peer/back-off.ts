@@ -1,43 +1,48 @@
 import { type BackoffRange, backoffDelay } from '../lib/retry.ts';
 
-const BOUNDS: BackoffRange = { first: 5_000, longest: 10 * 60_000 };
+const DEFAULT_RANGE: BackoffRange = { first: 5_000, longest: 10 * 60_000 };
 
 /**
- * When what has failed is tried again: after twice as long each time, since most of what is in the
- * way is gone in a moment. What has changed since is tried at once.
+ * Tracks when failed work may be retried. The delay starts short, because most causes are
+ * transient, and doubles with each failure. Work whose version has changed is due immediately.
  */
 export interface BackOff {
-  /** @param version of what is tried: what failed before counts only as long as that stays */
+  /** @param version the version of the work's input. Failures of other versions are ignored. */
   isDue(key: string, version: number): boolean;
   wait(key: string, version: number): number;
-  /** Gives how long it is let be, in milliseconds. */
-  failed(key: string, version: number, bounds?: Partial<BackoffRange>): number;
-  /** @param rest in milliseconds: where it is needed again before, it does not help */
-  succeeded(key: string, version: number, rest?: number): void;
+  /** Records a failure and returns the delay until the next attempt, in milliseconds. */
+  failed(key: string, version: number, range?: Partial<BackoffRange>): number;
+  /**
+   * Records a success.
+   * @param cooldownMs how long the work is not due. If it is needed again that soon, it did not
+   * help, and repeating it would not either.
+   */
+  succeeded(key: string, version: number, cooldownMs?: number): void;
 }
 
-/** @param now a clock in milliseconds that is never set back; changed by tests */
+/** @param now a monotonic clock in milliseconds, which tests replace */
 export function createBackOff(now: () => number = () => performance.now()): BackOff {
-  /** `last` is how long it was let be after the last failure; 0: it succeeded. */
-  const tries = new Map<string, { version: number; last: number; until: number }>();
-  const of = (key: string, version: number) => {
-    const one = tries.get(key);
-    return one?.version === version ? one : undefined;
+  /** `last` is the delay after the last failure, or 0 after a success. */
+  const attempts = new Map<string, { version: number; last: number; until: number }>();
+  const attemptOf = (key: string, version: number) => {
+    const attempt = attempts.get(key);
+    return attempt?.version === version ? attempt : undefined;
   };
-  const wait: BackOff['wait'] = (key, version) => Math.max(0, (of(key, version)?.until ?? 0) - now());
+  const remainingMs: BackOff['wait'] = (key, version) =>
+    Math.max(0, (attemptOf(key, version)?.until ?? 0) - now());
   return {
-    wait,
-    isDue: (key, version) => wait(key, version) === 0,
-    failed: (key, version, { first = BOUNDS.first, longest = BOUNDS.longest } = {}) => {
+    wait: remainingMs,
+    isDue: (key, version) => remainingMs(key, version) === 0,
+    failed: (key, version, { first = DEFAULT_RANGE.first, longest = DEFAULT_RANGE.longest } = {}) => {
       // The range may differ between calls, so the backoff continues from the previous delay.
-      const last = of(key, version)?.last;
+      const last = attemptOf(key, version)?.last;
       const next = backoffDelay(last ? 2 : 1, { first: last || first, longest });
-      tries.set(key, { version, last: next, until: now() + next });
+      attempts.set(key, { version, last: next, until: now() + next });
       return next;
     },
-    succeeded: (key, version, rest = 0) => {
-      if (rest === 0) tries.delete(key);
-      else tries.set(key, { version, last: 0, until: now() + rest });
+    succeeded: (key, version, cooldownMs = 0) => {
+      if (cooldownMs === 0) attempts.delete(key);
+      else attempts.set(key, { version, last: 0, until: now() + cooldownMs });
     },
   };
 }

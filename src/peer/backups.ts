@@ -14,20 +14,20 @@ import type { Deps } from '../handlers/deps.ts';
 import { createWatched, type Watched } from '../lib/watched.ts';
 import type { Vault } from '../secrets/vault.ts';
 
-/** In memory on every Linux, and in a container its own. */
-const MEMORY = '/dev/shm';
+/** A tmpfs on every Linux system. Each container has its own. */
+const TMPFS_DIR = '/dev/shm';
 
 export interface NodeBackups {
-  /** What this node sends and brings back. */
+  /** Backs up and restores the data on this node. */
   here: Contents;
-  /** What any node can do. */
+  /** The backup operations that any node can run. */
   cluster: Deps['backups'];
-  /** What both work with. */
+  /** The restic client that `here` and `cluster` share. */
   restic: Restic;
   where: Pick<BackupStore, 'open'>;
   /** Checks or prunes the repository. */
   upkeep: RunUpkeep;
-  /** Undefined before Consul has told. */
+  /** The backup state in Consul. Undefined until it has been read. */
   known: Watched<KnownBackups | undefined>;
   run(signal: AbortSignal): Promise<void>;
 }
@@ -41,30 +41,30 @@ export function createNodeBackups({
   vault: Vault;
 }): NodeBackups {
   const { node, deploy: deployRoot, git } = config;
-  const place = join(deps.store.root, 'backups');
+  const workDir = join(deps.store.root, 'backups');
   const restic = createRestic({
-    place,
+    place: workDir,
     ssh: () => sshCommand(git.ssh),
     isClockWrong: () => deps.doubt([]) !== null,
   });
-  const where = createBackupStore({ ...deps, node, restic, place });
-  const known = createWatched<KnownBackups | undefined>(undefined);
+  const backupStore = createBackupStore({ ...deps, node, restic, place: workDir });
+  const state = createWatched<KnownBackups | undefined>(undefined);
   return {
     restic,
-    where,
-    here: createContents({ ...deps, node, deployRoot, restic, where, memory: MEMORY }),
+    where: backupStore,
+    here: createContents({ ...deps, node, deployRoot, restic, where: backupStore, memory: TMPFS_DIR }),
     cluster: {
-      find: where.find,
-      set: where.set,
-      own: createClusterBackups({ ...deps, node, restic, where, memory: MEMORY }),
+      find: backupStore.find,
+      set: backupStore.set,
+      own: createClusterBackups({ ...deps, node, restic, where: backupStore, memory: TMPFS_DIR }),
       list: async (app, signal) => {
-        const { settings, repository } = await where.open(signal);
+        const { settings, repository } = await backupStore.open(signal);
         const tag = clusterTag(settings);
-        const kept = await restic.list(repository, signal, app === '' ? tag : `${app},${tag}`);
-        return backupsOf(kept, settings);
+        const snapshots = await restic.list(repository, signal, app === '' ? tag : `${app},${tag}`);
+        return backupsOf(snapshots, settings);
       },
       async *look(id, path, signal) {
-        const { repository } = await where.open(signal);
+        const { repository } = await backupStore.open(signal);
         yield* restic.look(repository, { id, path: `/volumes/${path}` }, signal);
       },
     },
@@ -72,12 +72,12 @@ export function createNodeBackups({
       node,
       kv: deps.kv,
       restic,
-      where,
-      retention: createRetention({ ...deps, restic, where }),
+      where: backupStore,
+      retention: createRetention({ ...deps, restic, where: backupStore }),
     }),
-    known,
+    known: state,
     run: async (signal) => {
-      for await (const { entries } of deps.kv.watch(BACKUPS, signal)) known.set(knownBackups(entries));
+      for await (const { entries } of deps.kv.watch(BACKUPS, signal)) state.set(knownBackups(entries));
     },
   };
 }

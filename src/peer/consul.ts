@@ -11,13 +11,16 @@ import { destroySessions } from '../consul/session.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 
-/** What a peer works with of Consul, all by one client. */
+/** Creates the peer's Consul adapters, which share one client. */
 export function createNodeConsul({ consul, node }: Pick<Config, 'consul' | 'node'>) {
   const client = createConsulClient(consul);
   return {
     client,
     kv: createKv(client),
-    /** Before all who can wait: a lease that is renewed late is lost. */
+    /**
+     * A KV store whose requests go ahead of all others, because a lease that is renewed late is
+     * lost.
+     */
     urgentKv: createKv({ ...client, call: (run, options) => client.call(run, { ...options, urgent: true }) }),
     locks: createLocks(client),
     members: createMembers(client),
@@ -28,7 +31,10 @@ export function createNodeConsul({ consul, node }: Pick<Config, 'consul' | 'node
   };
 }
 
-/** What a peer that was killed on this node held is free at once, not after its TTL. */
+/**
+ * Destroys the sessions of a previous peer on this node, so that its locks and claims are released
+ * now and not after their TTL.
+ */
 export async function freeSessions(
   client: ConsulClient,
   node: string,

@@ -3,27 +3,30 @@ import type { Config } from '../config/schema.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { sleep } from '../lib/sleep.ts';
 
-const AGAIN = 2_000;
+const POLL_INTERVAL_MS = 2_000;
 
-/** What others make anew on the host meanwhile, as Docker its socket with `live-restore`. */
+/**
+ * Returns the mounted paths that the host may recreate while the peer runs. For example, Docker
+ * recreates its socket when it restarts with `live-restore`.
+ */
 export const sharedPaths = ({ docker, driver, run }: Pick<Config, 'docker' | 'driver' | 'run'>): string[] => {
   return [docker.socket, driver.pluginDir, run];
 };
 
 /**
- * Waits until one of these is deleted though it is mounted here: a mount stays with the old file
- * for ever, and only a new start of the container mounts the new one. Undefined: the signal came
- * first.
+ * Waits until one of these mounted paths is deleted on the host, and returns the error to report. A
+ * mount keeps pointing to the old file, and only a restart of the container mounts the new one.
+ * Returns undefined if the signal aborts first.
  */
 export async function untilCutOff(
   paths: readonly string[],
   signal: AbortSignal,
-  again = AGAIN,
+  intervalMs = POLL_INTERVAL_MS,
 ): Promise<CoveyError | undefined> {
-  // Where a filesystem counts no names that tells nothing.
-  const known = paths.filter((path) => !isDeleted(path));
+  // Skip paths whose link count is already 0: some file systems do not count links.
+  const watched = paths.filter((path) => !isDeleted(path));
   while (!signal.aborted) {
-    const path = known.find(isDeleted);
+    const path = watched.find(isDeleted);
     if (path !== undefined) {
       const hint =
         'The peer exits so that Docker restarts it with the new mount. If it does not restart, ' +
@@ -31,24 +34,27 @@ export async function untilCutOff(
       const message = `${path} was recreated on the host, but the peer's container still mounts the old one.`;
       return new CoveyError('unavailable', message, { hint });
     }
-    await sleep(again, signal);
+    await sleep(intervalMs, signal);
   }
   return undefined;
 }
 
 /**
- * Ends this process after so many milliseconds, if it has not ended by then: Docker kills one that
- * it stops, nobody one that ends by itself and hangs.
+ * Exits the process after `ms` if it is still running. Docker kills a container that it is
+ * stopping, but nothing kills a peer that hangs after deciding to stop.
  */
 export function endWithin(ms: number): void {
   setTimeout(() => process.exit(), ms).unref();
 }
 
-/** What is not there may come; what is there without a name can't come back. */
+/**
+ * A missing path is not treated as deleted, because it may still appear. A path with a link count
+ * of 0 never recovers.
+ */
 function isDeleted(path: string): boolean {
   try {
     return statSync(path).nlink === 0;
   } catch {
-    return false; // whoever uses it says what is wrong with it
+    return false; // The code that uses the path reports the error.
   }
 }

@@ -8,12 +8,15 @@ import { lastOf } from '../volumes/snapshot-name.ts';
 import type { Store } from '../volumes/store.ts';
 import type { NodeGossip } from './gossip/gossip.ts';
 
-interface Guarded {
+interface CreateCheckDeps {
   store: Pick<Store, 'list' | 'snapshots'>;
   mounts: Pick<MountGuard, 'ownerHere'>;
-  /** Whether an operation runs a script of the app here, which may begin on nothing. */
+  /**
+   * Returns whether an operation is running, or has run, one of the app's scripts here. A script
+   * may remove a volume in order to start with an empty one.
+   */
   remakes(app: string): boolean;
-  /** Another node that has a replica of the volume, as far as this one knows. */
+  /** Returns another node that, according to gossip, has a replica of the volume. */
   replicaOn(volume: string): string | undefined;
 }
 
@@ -25,7 +28,7 @@ export function startDriver(
     remakes,
     gossip,
     logger,
-  }: Pick<Guarded, 'remakes'> & {
+  }: Pick<CreateCheckDeps, 'remakes'> & {
     store: Store;
     mounts: MountGuard;
     gossip: Pick<NodeGossip, 'states'>;
@@ -35,7 +38,7 @@ export function startDriver(
   const replicaOn = (volume: string) =>
     [...gossip.states()].find(
       ([name, state]) =>
-        name !== node && toldBy(state).volumes.some((one) => one.volume === volume && one.newest),
+        name !== node && toldBy(state).volumes.some((each) => each.volume === volume && each.newest),
     )?.[0];
   const mayMount = mountsAsGuarded(store, mounts);
   const mayCreate = createsAsGuarded({ store, mounts, remakes, replicaOn }, driver.name);
@@ -44,15 +47,17 @@ export function startDriver(
   });
 }
 
-/** Refuses what the guard refuses, and a provisional volume to all but the step that made it. */
+/**
+ * Returns the driver's check for a mount. It rejects the volumes that the mount guard rejects, and
+ * a provisional volume unless the step that created it has allowed the mount.
+ */
 export function mountsAsGuarded(
   store: Pick<Store, 'provisional'>,
   mounts: Pick<MountGuard, 'refusal' | 'allows'>,
 ) {
   return async (volume: string): Promise<void> => {
     const reason = mounts.refusal(volume);
-    // Why a volume is not mounted here: its app's master is another node, or it is just being
-    // moved.
+    // The app's master is another node, or the volume is being moved.
     if (reason !== undefined) throw new CoveyError('refused', reason);
     if (mounts.allows(volume) || !(await store.provisional()).includes(volume)) return;
     throw new CoveyError(
@@ -66,13 +71,14 @@ export function mountsAsGuarded(
 }
 
 /**
- * Refuses to make a volume in which an app has its data by the records, and which is gone: the app
- * would begin on nothing, and no deploy would notice. One without any snapshot was never made.
+ * Returns the driver's check for creating a volume. It refuses to recreate a missing volume that
+ * the records list for an app, because the app would start with empty data and no deploy would
+ * notice. A volume that has neither a snapshot nor a replica never existed, so it may be created.
  */
-export function createsAsGuarded({ store, mounts, remakes, replicaOn }: Guarded, driver: string) {
+export function createsAsGuarded({ store, mounts, remakes, replicaOn }: CreateCheckDeps, driver: string) {
   return async (volume: string): Promise<void> => {
     const app = mounts.ownerHere(volume);
-    const empty =
+    const emptyHint =
       'To start without the data instead, ' +
       `run \`docker volume create --driver ${driver} --opt empty=true ${volume}\`.`;
     if (app === null) {
@@ -85,19 +91,21 @@ export function createsAsGuarded({ store, mounts, remakes, replicaOn }: Guarded,
     }
     if (app === undefined || remakes(app.name)) return;
     const snapshots = await store.snapshots();
-    const last = (of: string) =>
-      lastOf(snapshots.filter((one) => one.volume === of && one.subvolume.readonly))?.name;
+    const latestSnapshot = (name: string) =>
+      lastOf(snapshots.filter((each) => each.volume === name && each.subvolume.readonly))?.name;
     const replica = replicaOn(volume);
-    if (last(volume) === undefined && replica === undefined) return;
-    const there = await store.list();
-    const lost = app.volumes.filter((each) => !there.includes(each)).flatMap((each) => last(each) ?? []);
-    const back =
-      last(volume) === undefined
+    if (latestSnapshot(volume) === undefined && replica === undefined) return;
+    const existing = await store.list();
+    const lost = app.volumes
+      .filter((each) => !existing.includes(each))
+      .flatMap((each) => latestSnapshot(each) ?? []);
+    const restoreHint =
+      latestSnapshot(volume) === undefined
         ? `Fail over to ${replica}, which has a replica. See docs/guides/failures.md, "When a volume is lost".`
         : 'To restore it and start the app, ' +
           `run \`covey restore ${app.name} ${lost.map((name) => `--snapshot ${name}`).join(' ')}\`.`;
     throw new CoveyError('refused', `Volume ${volume} of ${app.name} is missing from this node.`, {
-      hint: `${back} ${empty}`,
+      hint: `${restoreHint} ${emptyHint}`,
     });
   };
 }

@@ -13,14 +13,14 @@ export interface BridgeDeps {
   claims: Claims;
   cluster: Pick<Handlers['Cluster'], 'Deploy' | 'Destroy' | 'Migrate'>;
   logger: Logger;
-  /** Between two tries with an event that failed by what may pass, in milliseconds. */
+  /** The delay before an event is retried after a transient error, in milliseconds. */
   retry: number;
   signal: AbortSignal;
 }
 
 /**
- * Turns Consul events into operations. Every peer puts down the valid events it sees; who claims
- * one first acts on it, with its ID as request ID.
+ * Turns Consul events into operations. Every peer enqueues the valid events that it receives. The
+ * first peer to claim an event runs it, with the event's ID as the request ID.
  */
 export async function bridgeEvents(deps: BridgeDeps): Promise<void> {
   const { events, claims, logger, signal } = deps;
@@ -33,28 +33,34 @@ export async function bridgeEvents(deps: BridgeDeps): Promise<void> {
   await Promise.all([
     (async () => {
       for await (const event of events.watch(signal, { ...callbacks, onGap })) {
-        if (requestOf(event, logger)) await claims.enqueue(event, signal);
+        if (parseRequest(event, logger)) await claims.enqueue(event, signal);
       }
     })(),
     (async () => {
-      const begin = actor(deps);
-      for await (const records of claims.watch(signal, callbacks)) begin(records);
+      const dispatch = createDispatcher(deps);
+      for await (const records of claims.watch(signal, callbacks)) dispatch(records);
     })(),
   ]);
 }
 
-/** Acts on the first unsettled event of each app, given all records after each change. */
-function actor(deps: BridgeDeps): (records: readonly ClaimRecord[]) => void {
+/**
+ * Returns a function that receives all claim records after each change and processes the first
+ * unfinished event of each app.
+ */
+function createDispatcher(deps: BridgeDeps): (records: readonly ClaimRecord[]) => void {
   const { logger, signal } = deps;
   const running = new Set<string>();
-  /** Those that changed meanwhile: this peer may have lost them, and be the only one there. */
+  /**
+   * The events that were being processed when the records changed. They are checked again
+   * afterwards, because this peer may have lost the claim and be the only peer left.
+   */
   const changed = new Set<string>();
-  let known: readonly ClaimRecord[] = [];
-  const begin = () => {
-    for (const record of firstOfEachApp(known)) {
+  let latest: readonly ClaimRecord[] = [];
+  const dispatch = () => {
+    for (const record of firstOfEachApp(latest)) {
       if (running.has(record.id)) continue;
       running.add(record.id);
-      act(deps, record)
+      processEvent(deps, record)
         .catch((thrown) =>
           logger.error(
             { event: record.id },
@@ -63,19 +69,22 @@ function actor(deps: BridgeDeps): (records: readonly ClaimRecord[]) => void {
         )
         .finally(() => {
           running.delete(record.id);
-          if (changed.delete(record.id) && !signal.aborted) begin();
+          if (changed.delete(record.id) && !signal.aborted) dispatch();
         });
     }
   };
   return (records) => {
-    known = records;
+    latest = records;
     for (const id of running) changed.add(id);
-    begin();
+    dispatch();
   };
 }
 
-/** The event as a request; undefined where it is of others, or, said in the log, none. */
-function requestOf(event: ConsulEvent, logger: Logger): EventRequest | undefined {
+/**
+ * Parses an event. Returns undefined if it is not meant for covey, or if it is invalid, which is
+ * logged.
+ */
+function parseRequest(event: ConsulEvent, logger: Logger): EventRequest | undefined {
   try {
     return readEvent(event);
   } catch (thrown) {
@@ -86,8 +95,8 @@ function requestOf(event: ConsulEvent, logger: Logger): EventRequest | undefined
 }
 
 /**
- * The first unsettled event of each app: those of one app queue in order. One that was begun goes
- * before one that was fired at the same time and became known later.
+ * Returns the first unfinished event of each app, so that an app's events run in order. An event
+ * that has already started takes precedence over a concurrent one that arrived later.
  */
 function firstOfEachApp(records: readonly ClaimRecord[]): ClaimRecord[] {
   const seen = new Set<string>();
@@ -102,18 +111,18 @@ function firstOfEachApp(records: readonly ClaimRecord[]): ClaimRecord[] {
     });
 }
 
-/** An event whose apps cannot be told stands alone. */
+/** Returns the event's apps. If they cannot be determined, its ID gives it a queue of its own. */
 function appsIn({ id, event }: ClaimRecord): string[] {
   const apps = event ? appsOfEvent(event) : [];
   return apps.length === 0 ? [id] : apps;
 }
 
-async function act(
-  { claims, cluster, logger, retry, signal }: BridgeDeps,
+async function processEvent(
+  { claims, cluster, logger, retry: retryDelayMs, signal }: BridgeDeps,
   record: ClaimRecord,
 ): Promise<void> {
   if (!record.event) return;
-  const request = requestOf(record.event, logger);
+  const request = parseRequest(record.event, logger);
   const claim = await claims.claim(record.id, signal);
   if (claim.state !== 'mine') return;
   if (!request) return claims.finish(record.id, 'failed', signal);
@@ -124,34 +133,34 @@ async function act(
   for (let tries = 1; ; tries++) {
     let hasStopped = false;
     try {
-      for await (const progress of operation(cluster, request, record.id, call)) {
-        hasStopped ||= TOUCHES.test(progress.step?.id ?? '');
+      for await (const progress of startOperation(cluster, request, record.id, call)) {
+        hasStopped ||= DISRUPTIVE_STEP.test(progress.step?.id ?? '');
         if (progress.warning) logger.warn({ event: record.id }, progress.warning);
       }
       return await claims.finish(record.id, 'done', signal);
     } catch (thrown) {
-      // A peer that stops leaves its event to the others; what failed by itself is settled.
+      // A peer that is stopping or has lost the claim leaves the event to the others.
       if (call.signal.aborted) throw thrown;
       const { code, message } = asCoveyError(thrown);
       logger.error({ event: record.id, tries }, `The ${request.name} event failed: ${message}`);
-      if (!PASSING.has(code) || (hasStopped && code === 'timeout') || tries === TRIES)
+      if (!TRANSIENT_CODES.has(code) || (hasStopped && code === 'timeout') || tries === MAX_ATTEMPTS)
         return claims.finish(record.id, 'failed', signal, { code, message });
-      await sleepOrThrow(retry, call.signal);
+      await sleepOrThrow(retryDelayMs, call.signal);
     }
   }
 }
 
-/** What may pass by itself: nobody waits at a terminal to fire the event again. */
-const PASSING: ReadonlySet<ErrorCode> = new Set(['unavailable', 'timeout']);
+/** Transient errors. They are retried, because no user is waiting to fire the event again. */
+const TRANSIENT_CODES: ReadonlySet<ErrorCode> = new Set(['unavailable', 'timeout']);
 /**
- * Ids of the steps that stop an app, or take the time that it needs: what was not enough would not
- * be the next time, and the app would be stopped for it again.
+ * Matches the IDs of the steps that stop an app or wait for it. A timeout after one of them is not
+ * retried: it would happen again, and the app would be stopped a second time.
  */
-const TOUCHES = /^(stop|script|start|beside)[@-]/;
-/** Longer than a machine takes to boot. */
-const TRIES = 15;
+const DISRUPTIVE_STEP = /^(stop|script|start|beside)[@-]/;
+/** Together, the attempts last longer than a machine needs to boot. */
+const MAX_ATTEMPTS = 15;
 
-function operation(
+function startOperation(
   cluster: BridgeDeps['cluster'],
   request: EventRequest,
   requestId: string,
@@ -164,8 +173,8 @@ function operation(
     const { target, update } = request.payload;
     const app = { name: '', repo: target.repo ?? '', branch: target.branch ?? '' };
     const source = { name: '', repo, branch };
-    const how = { noUpdate: !update, wait: true, planOnly: false, requestId };
-    return cluster.Migrate({ source, target: app, ...how }, call);
+    const options = { noUpdate: !update, wait: true, planOnly: false, requestId };
+    return cluster.Migrate({ source, target: app, ...options }, call);
   }
   const { master, slave, update } = request.payload;
   return cluster.Deploy(

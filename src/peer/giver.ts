@@ -5,24 +5,30 @@ import type { Caller } from '../rpc/handler.ts';
 import { createLink, type Link } from '../volumes/transfer/link.ts';
 
 /**
- * The side G of `volumes/transfer/messages.ts`: gives peers what they ask for, `what` in a word.
- * The stream is its own. Errors have been told to the other side: `denied`, and those of `give`.
- * @param give what was given, in bytes
+ * Returns a stream handler for the source side (S) of the image and release protocols in
+ * `volumes/transfer/messages.ts`. The handler owns the stream and serves only peers. It sends an
+ * error to the receiver before it throws it. Errors: `denied`, and those of `send`.
+ * @param subject names the data in the error message, such as "images"
+ * @param send runs the protocol and returns the number of bytes sent
  */
 export function createGiver(
-  what: string,
+  subject: string,
   options: Pick<Parameters<typeof createLink>[1], 'times' | 'pace'>,
-  give: (link: Link) => Promise<number>,
+  send: (link: Link) => Promise<number>,
 ) {
   return async (socket: TLSSocket, caller: Caller, signal: AbortSignal): Promise<{ bytes: number }> => {
     const link = createLink(socket, { other: caller.name, signal, ...options });
     try {
       if (caller.role !== 'peer') {
-        throw new CoveyError('denied', `${caller.name} (${caller.role}) is not allowed to fetch ${what}.`, {
-          hint: 'Use a certificate with the role `peer`.',
-        });
+        throw new CoveyError(
+          'denied',
+          `${caller.name} (${caller.role}) is not allowed to fetch ${subject}.`,
+          {
+            hint: 'Use a certificate with the role `peer`.',
+          },
+        );
       }
-      const bytes = await give(link);
+      const bytes = await send(link);
       await link.close();
       return { bytes };
     } catch (thrown) {
@@ -34,8 +40,8 @@ export function createGiver(
 }
 
 /**
- * Sends all of `source` to who has asked for it, says how much that was, and waits until it is
- * taken. How many bytes. Errors: as `sendAll`.
+ * Sends all of `source`, then its size, and waits for the receiver to confirm. Returns the number
+ * of bytes. Errors: those of `sendAll`.
  */
 export async function giveAll(link: Link, source: Readable, unpacks: boolean | undefined): Promise<number> {
   let bytes = 0;
@@ -44,7 +50,8 @@ export async function giveAll(link: Link, source: Readable, unpacks: boolean | u
   };
   await link.sendAll(source, onBytes, unpacks);
   link.send({ kind: 'end', bytes });
-  // Only then may the connection end.
-  await link.receive('settled').catch(() => undefined); // whoever has all may be gone at once
+  // The connection must stay open until the receiver has confirmed.
+  // A receiver that has all the data may disconnect immediately.
+  await link.receive('settled').catch(() => undefined);
   return bytes;
 }

@@ -7,31 +7,31 @@ import { endWithin, sharedPaths, untilCutOff } from './cut-off.ts';
 import { startPeer } from './peer.ts';
 import { clearStartFailure, recordStartFailure } from './start-failure.ts';
 
-/** sysexits.h: the configuration is wrong. A supervisor need not try again. */
+/** The exit status for an invalid configuration (sysexits.h). A supervisor need not retry. */
 const EX_CONFIG = 78;
 
-/** As Docker gives it by docker-compose.yml (`stop_grace_period`), in milliseconds. */
-const LONGEST_STOP = 30_000;
+/** Matches `stop_grace_period` in docker-compose.yml. */
+const STOP_TIMEOUT_MS = 30_000;
 
-/** The daemon: settings, start, and a clean stop on SIGTERM or SIGINT. */
+/** Runs the daemon: loads the settings, starts the peer, and stops it on SIGTERM or SIGINT. */
 async function main(): Promise<void> {
   const config = await configOrExit();
   const logger = createLogger({ level: config.log.level, name: config.node });
   const stopping = Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')]);
-  const over = new AbortController();
-  // From the beginning: Docker may start anew while the peer still starts.
-  const cutOff = untilCutOff(sharedPaths(config), over.signal);
+  const finished = new AbortController();
+  // Watch from the start, because Docker may restart while the peer is still starting.
+  const staleMount = untilCutOff(sharedPaths(config), finished.signal);
   try {
     const peer = await startPeer(config, logger).catch(async (thrown: unknown) => {
       await recordStartFailure(config.state, asCoveyError(thrown));
       throw thrown;
     });
     await clearStartFailure(config.state);
-    const reason = await Promise.race([stopping.then(() => undefined), cutOff]);
+    const reason = await Promise.race([stopping.then(() => undefined), staleMount]);
     if (reason) {
       logger.error({ hint: reason.hint }, reason.message);
       process.exitCode = 1;
-      endWithin(LONGEST_STOP);
+      endWithin(STOP_TIMEOUT_MS);
     }
     logger.info('Stopping the peer');
     await peer.stop();
@@ -40,7 +40,7 @@ async function main(): Promise<void> {
     logger.fatal({ err: error, hint: error.hint }, error.message);
     process.exitCode = 1;
   } finally {
-    over.abort();
+    finished.abort();
   }
 }
 

@@ -9,8 +9,9 @@ import type { Pins } from '../volumes/transfer/pins.ts';
 import type { NodeGossip } from './gossip/gossip.ts';
 
 /**
- * How a node goes. Docker would start a Consul that has left, and that would come back: so its
- * container is told to stay stopped, and goes afterwards. Its volume stays.
+ * Implements leaving the cluster and removing other nodes. Docker would restart a Consul agent that
+ * has left, and it would join again. So `leave` first disables the container's restart policy, and
+ * removes the container afterwards. Its volume is retained.
  */
 export function createMembership(deps: {
   members: Pick<Members, 'leave' | 'expel'>;
@@ -23,7 +24,7 @@ export function createMembership(deps: {
 
   return {
     leave: async (signal) => {
-      // Where Consul does not run in Docker, whoever starts it there sees that it ended well.
+      // If Consul does not run in Docker, its own supervisor sees a clean exit.
       const consul = await engine.container(container, { signal });
       if (consul) await engine.setRestartPolicy(consul.id, 'no', { signal });
       try {
@@ -48,33 +49,36 @@ export interface ForgetLeft {
   replicas: Pick<Replicas, 'peers' | 'forget'>;
   logger: Logger;
   every?: number;
-  /** How long a node has to be gone: one that joins again soon goes on with what both have. */
+  /**
+   * How long a node must be gone, in milliseconds. A node that joins again sooner can continue from
+   * the common snapshots.
+   */
   after?: number;
-  /** A clock in milliseconds that is never set; changed by tests. */
+  /** A monotonic clock in milliseconds, which tests replace. */
   now?: () => number;
 }
 
 /**
- * Lets go of the snapshots that are kept since a node has them too, when that has left for good: a
- * purge then takes them as any other. Ends by the signal.
+ * Unpins the snapshots shared with nodes that have left the cluster permanently, so that a purge
+ * treats them like any other. Runs until the signal aborts.
  */
 export async function forgetLeft(
   { members, pins, replicas, logger, ...times }: ForgetLeft,
   signal: AbortSignal,
 ): Promise<void> {
-  const { every = 60_000, after = 3_600_000, now = () => performance.now() } = times;
-  /** Since when each is not among the members, as far as this peer has seen. */
-  const missing = new Map<string, number>();
+  const { every: intervalMs = 60_000, after: graceMs = 3_600_000, now = () => performance.now() } = times;
+  /** When this peer first noticed that each node is no longer a member. */
+  const missingSince = new Map<string, number>();
 
-  async function look(): Promise<void> {
+  async function cleanUp(): Promise<void> {
     const peers = new Set([...pins.peers(), ...replicas.peers()]);
     if (peers.size === 0) return;
     const present = (await members()).filter(({ state }) => state !== 'left').map(({ name }) => name);
-    for (const name of present) missing.delete(name);
+    for (const name of present) missingSince.delete(name);
     for (const node of [...peers].filter((name) => !present.includes(name))) {
-      const since = missing.get(node) ?? now();
-      missing.set(node, since);
-      if (now() < since + after) continue;
+      const since = missingSince.get(node) ?? now();
+      missingSince.set(node, since);
+      if (now() < since + graceMs) continue;
       logger.info({ node }, 'No longer retaining the snapshots shared with a node that has left the cluster');
       await written(logger, pins.forget({ peer: node }));
       await written(logger, replicas.forget(node));
@@ -82,9 +86,9 @@ export async function forgetLeft(
   }
 
   await poll(
-    look,
+    cleanUp,
     {
-      intervalMs: every,
+      intervalMs,
       reportRepeats: true,
       onError: ({ message }) => logger.debug(`Cannot check which nodes have left: ${message}`),
     },

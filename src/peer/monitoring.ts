@@ -24,8 +24,11 @@ import type { NodeGossip } from './gossip/gossip.ts';
 import type { Proxies } from './proxies/proxies.ts';
 import { pathsOf } from './proxies/settings.ts';
 
-/** What is looked at of a peer. It comes after what counts, so it is given later. */
-interface Parts {
+/**
+ * The components whose state is exported. They are created after the counters that they use, so
+ * they are passed to `serve`.
+ */
+interface MonitoredComponents {
   gossip: Pick<NodeGossip, 'states' | 'consulAnswers' | 'tell'>;
   proxies: Pick<Proxies, 'view' | 'progress'>;
   server: Pick<Served, 'isServing'>;
@@ -36,10 +39,10 @@ interface Parts {
 
 export interface Monitoring extends Omit<Metrics, 'registry'> {
   /** Also starts the periodic checks of site certificates and updates, which `close` stops. */
-  serve(parts: Parts): Promise<MonitoringServer>;
+  serve(components: MonitoredComponents): Promise<MonitoringServer>;
 }
 
-const NOTHING: NodeState = { stamp: unknown(''), entries: [] };
+const EMPTY_NODE_STATE: NodeState = { stamp: unknown(''), entries: [] };
 
 const SCAN_INTERVAL_MS = 60_000;
 
@@ -50,7 +53,7 @@ export function createMonitoring(deps: {
   logger: Logger;
 }): Monitoring {
   const { config, tls, version, logger } = deps;
-  let parts: Parts | undefined;
+  let components: MonitoredComponents | undefined;
   let siteCertificates: Picture['siteCertificates'] = [];
   let updates: Picture['updates'] = [];
   const sockets = { directory: config.run, link: pathsOf(config).haproxy.caddyHttps };
@@ -62,7 +65,7 @@ export function createMonitoring(deps: {
   const ownApps = (view: View | undefined) =>
     view ? recordedIn(view).filter(({ record }) => record.master === config.node) : [];
 
-  async function scan({ gossip, proxies, kv }: Parts, signal: AbortSignal): Promise<void> {
+  async function scan({ gossip, proxies, kv }: MonitoredComponents, signal: AbortSignal): Promise<void> {
     const view = proxies.view();
     // Until the proxies have their configuration, Caddy serves no certificate.
     if (view && proxies.progress().hasApplied) {
@@ -79,9 +82,9 @@ export function createMonitoring(deps: {
     );
   }
 
-  async function keepScanning(given: Parts, signal: AbortSignal): Promise<void> {
+  async function keepScanning(provided: MonitoredComponents, signal: AbortSignal): Promise<void> {
     await poll(
-      () => scan(given, signal),
+      () => scan(provided, signal),
       {
         intervalMs: SCAN_INTERVAL_MS,
         reportRepeats: true,
@@ -91,37 +94,37 @@ export function createMonitoring(deps: {
     );
   }
 
-  function look(): Picture {
+  function readState(): Picture {
     const now = Date.now();
-    const state = parts?.gossip.states().get(config.node);
-    const view = parts?.proxies.view();
-    const progress = parts?.proxies.progress();
+    const state = components?.gossip.states().get(config.node);
+    const view = components?.proxies.view();
+    const progress = components?.proxies.progress();
     const behindSince = progress?.behindSince;
-    const told = toldBy(state ?? NOTHING);
-    const backups = parts?.memory.backups();
+    const facts = toldBy(state ?? EMPTY_NODE_STATE);
+    const backups = components?.memory.backups();
     return {
       now,
-      told,
+      told: facts,
       siteCertificates,
       updates,
-      consulHasLeader: parts?.memory.consulHasLeader(),
+      consulHasLeader: components?.memory.consulHasLeader(),
       repositoryTasks: Object.entries(backups?.upkeep ?? {}).map(([task, { failed }]) => ({
         task,
         hasFailed: Boolean(failed),
       })),
-      // These are getters because each gauge of a scrape builds a picture and reads one field.
+      // These are getters because each gauge of a scrape builds this object and reads one field.
       get backups() {
         return backupHealth(backups, ownApps(view), now);
       },
       get quorumMembers() {
-        const nodes = ifHeard(() => parts?.memory.nodes());
+        const nodes = ifHeard(() => components?.memory.nodes());
         return view && nodes ? memberHealth(recordedIn(view), nodes) : [];
       },
       get appsWithLostSlave() {
         return ownApps(view).flatMap(({ name, record }) => (hasLostSlave(record) ? [name] : []));
       },
-      // Before that its containers are not known.
-      services: told.serving && view ? servicesHere(config.node, view.apps, told.containers) : [],
+      // The node's containers are unknown until it has published the generation that it serves.
+      services: facts.serving && view ? servicesHere(config.node, view.apps, facts.containers) : [],
       proofs: [...(backups?.proofs ?? [])].flatMap(([app, { good, failed }]) =>
         recordOf(view, app)?.master === config.node ? [{ app, good, isFailing: Boolean(failed) }] : [],
       ),
@@ -130,25 +133,25 @@ export function createMonitoring(deps: {
       certificateEnds: tls?.notAfter.getTime(),
       checks: checksOf({
         now,
-        isServing: parts?.server.isServing() ?? false,
+        isServing: components?.server.isServing() ?? false,
         hasRecords: view !== undefined,
         hasApplied: progress?.hasApplied ?? false,
         behindSince,
-        consulAnswers: parts?.gossip.consulAnswers() ?? false,
+        consulAnswers: components?.gossip.consulAnswers() ?? false,
       }),
     };
   }
 
-  const { registry, ...counters } = createMetrics(version, look);
+  const { registry, ...counters } = createMetrics(version, readState);
   return {
     ...counters,
-    serve: async (given) => {
-      parts = given;
-      const { recognise } = given;
-      const checks = () => look().checks;
+    serve: async (provided) => {
+      components = provided;
+      const { recognise } = provided;
+      const checks = () => readState().checks;
       const server = await serveMonitoring({ config, tls, registry, checks, logger, recognise });
       const closing = new AbortController();
-      const scanning = keepScanning(given, closing.signal);
+      const scanning = keepScanning(provided, closing.signal);
       const close = async () => {
         closing.abort();
         await Promise.all([scanning, server.close()]);

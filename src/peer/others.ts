@@ -2,29 +2,32 @@ import type { Member } from '../consul/members.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { joinSentences, singleLine } from '../lib/output-block.ts';
 
-/** What only peers have, a key say, is asked of the others. */
+/** The input for querying other nodes for data that only peers have, such as a key. */
 export interface Asking {
   node: string;
   members: () => Promise<Member[]>;
 }
 
-/** The other live nodes. */
+/** Returns the names of the other live nodes. */
 export async function liveOthers({ node, members }: Asking): Promise<string[]> {
   return (await members()).flatMap(({ name, state }) => (state === 'alive' && name !== node ? [name] : []));
 }
 
-/** Asks the other live nodes until one gives it, `first` before all; else `why` none does. */
+/**
+ * Calls `fetchFrom` for one live node after another, starting with `first`. Returns the first
+ * result as `given`, or the reasons why every node failed as `why`.
+ */
 export async function askOthers<T>(
-  asking: Asking,
+  deps: Asking,
   first: string,
-  ask: (node: string) => Promise<T>,
+  fetchFrom: (node: string) => Promise<T>,
   signal: AbortSignal,
 ): Promise<{ given: T } | { why: string }> {
-  const others = await liveOthers(asking);
+  const others = await liveOthers(deps);
   const problems: string[] = [];
   for (const name of others.toSorted((a, b) => Number(b === first) - Number(a === first))) {
     try {
-      return { given: await ask(name) };
+      return { given: await fetchFrom(name) };
     } catch (thrown) {
       if (signal.aborted) throw thrown;
       problems.push(`${name}: ${singleLine(asCoveyError(thrown).message)}`);

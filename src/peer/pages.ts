@@ -15,46 +15,48 @@ import { createDesk, type Desk } from '../ui/desk.ts';
 import type { AnswerHook } from './follow/hooks.ts';
 import { addressOf, createAttempts } from './login/attempts.ts';
 
-const FOLDER = new URL('../../dist/web/', import.meta.url);
+const ASSETS_DIR = new URL('../../dist/web/', import.meta.url);
 
-/** So long a desk that nobody uses is kept, in milliseconds: a page that comes back finds it. */
-const IDLE = 60 * 60_000;
+/** How long an unused session is retained, so that a page that reconnects finds it. */
+const SESSION_IDLE_TIMEOUT_MS = 60 * 60_000;
 
-/** Longest wait for pages at the end, in milliseconds. */
-const LAST_WORDS = 1_000;
+/** How long `close` waits for responses in progress. */
+const CLOSE_TIMEOUT_MS = 1_000;
 
-/** What browsers get at the port of gRPC. */
+/** Serves the web UI to browsers on the peer's gRPC port. */
 export interface NodePages {
-  /** Takes a connection over. */
+  /** Takes ownership of a browser's connection. */
   take(socket: TLSSocket): void;
   close(): Promise<void>;
 }
 
-/** What goes on for who has a token, however many pages he has open. */
-interface Place {
+/** The session of one token, shared by all pages that are open with it. */
+interface TokenSession {
   desk: Desk;
   connection: Connection;
-  /** Aborts once he may not go on. */
+  /** Aborts when the token's access is revoked. */
   expelled: AbortController;
-  /** Requests that need it now. */
+  /** The number of requests that are using the session. */
   visits: number;
+  /** The timer that closes the session once it is idle. */
   leaving?: NodeJS.Timeout;
 }
 
 /**
- * Who signs in by a token may do there what he may do by the command: the peer calls itself as him.
- * Nothing is read or kept before the first browser comes.
+ * Creates the web UI server. A user who signs in with a token has the same permissions as in the
+ * CLI, because the peer calls its own API with that token. Nothing is loaded until the first
+ * browser connects.
  */
 export function createNodePages(deps: {
   node: string;
   ca: () => string;
-  /** Where this peer takes calls, once it does. */
+  /** Returns the address of this peer's gRPC server, once that is listening. */
   listens: () => { host: string; port: number };
   access: Required<Pick<Admission, 'recognise' | 'onRightsChanged'>>;
   guests?: Guests;
-  /** Whether an address is that of a node of the cluster. */
+  /** Returns whether an address belongs to a node of the cluster. */
   isOwn?: (address: string) => boolean;
-  /** Ends the session of a token, by its id. */
+  /** Ends the session of the token with this ID. */
   signOut?: (id: string, signal: AbortSignal) => Promise<void>;
   logger: Logger;
   answerHook: AnswerHook;
@@ -62,102 +64,102 @@ export function createNodePages(deps: {
   patience?: typeof strangersPatience;
 }): NodePages {
   const { node, ca, listens, access, logger, answerHook } = deps;
-  const { folder = FOLDER, patience = strangersPatience } = deps;
-  const { guests = {}, isOwn = () => false, signOut = async () => undefined } = deps;
+  const { folder: assetsDir = ASSETS_DIR, patience: limits = strangersPatience } = deps;
+  const { guests = {}, isOwn: isNodeAddress = () => false, signOut = async () => undefined } = deps;
   const attempts = createAttempts();
   const warn = warnSeldom(logger);
   const closing = new AbortController();
-  const places = new Map<string, Place>();
+  const sessions = new Map<string, TokenSession>();
   const sockets = new Set<Socket>();
-  const answering = new Set<Socket>();
-  // Browsers open some that they never use.
-  const strangers = createStrangers<Socket>(patience, (socket) => socket.destroy());
-  let pages: Promise<Pages> | undefined;
+  const responding = new Set<Socket>();
+  // Browsers open connections that they never use.
+  const unauthenticated = createStrangers<Socket>(limits, (socket) => socket.destroy());
+  let assets: Promise<Pages> | undefined;
 
-  function open(token: string): Place {
+  function openSession(token: string): TokenSession {
     const tls = { ca: ca(), cert: '', key: '', token };
     const connection = connect({ ...listens(), name: node }, { tls });
     const desk = createDesk({ connection: async () => connection, leave: () => undefined });
     return { desk, connection, expelled: new AbortController(), visits: 0 };
   }
 
-  function end(token: string, { connection, leaving }: Place): void {
-    clearTimeout(leaving);
-    places.delete(token);
+  function closeSession(token: string, { connection, leaving: idleTimer }: TokenSession): void {
+    clearTimeout(idleTimer);
+    sessions.delete(token);
     connection.close();
   }
 
-  /** Once nobody has needed it for a while; what is under way goes on without a page. */
-  function leaveLater(token: string, place: Place): void {
-    const leave = () => {
-      const isBusy = place.desk.operations.all.get().some(({ ended }) => ended === undefined);
-      if (isBusy) leaveLater(token, place);
-      else end(token, place);
+  /** Closes the session after the idle timeout, but not while one of its operations is running. */
+  function closeWhenIdle(token: string, session: TokenSession): void {
+    const closeIfIdle = () => {
+      const isBusy = session.desk.operations.all.get().some(({ ended }) => ended === undefined);
+      if (isBusy) closeWhenIdle(token, session);
+      else closeSession(token, session);
     };
-    place.leaving = setTimeout(leave, IDLE).unref();
+    session.leaving = setTimeout(closeIfIdle, SESSION_IDLE_TIMEOUT_MS).unref();
   }
 
-  // His calls the gate ends; what the pages hear beside them ends here.
+  // The gate cancels a revoked user's gRPC calls. Close that user's UI streams here.
   access.onRightsChanged(() => {
-    for (const [token, place] of places) {
+    for (const [token, session] of sessions) {
       try {
         access.recognise({ token });
       } catch (thrown) {
         if (asCoveyError(thrown).code === 'unavailable') continue;
-        place.expelled.abort();
-        end(token, place);
+        session.expelled.abort();
+        closeSession(token, session);
       }
     }
   });
 
-  const answers = createAnswers({
+  const handleUiRequest = createAnswers({
     pages: () => {
-      pages ??= readPages(folder);
-      pages.catch(() => {
-        pages = undefined;
+      assets ??= readPages(assetsDir);
+      assets.catch(() => {
+        assets = undefined;
       });
-      return pages;
+      return assets;
     },
     enter: (token, request) => {
       const { socket } = request;
-      const from = addressOf(request, isOwn);
+      const clientAddress = addressOf(request, isNodeAddress);
       try {
-        // Who is in stays so, whatever others try from where he is.
-        if (!places.has(token)) attempts.assertLeft(from);
+        // An existing session is not locked out by failed attempts from the same address.
+        if (!sessions.has(token)) attempts.assertLeft(clientAddress);
         access.recognise({ token });
       } catch (thrown) {
         const { code, message } = asCoveyError(thrown);
-        if (code === 'denied' || code === 'invalid') attempts.failed(from, token);
-        warn('Rejected a web UI request', { why: message }, from);
+        if (code === 'denied' || code === 'invalid') attempts.failed(clientAddress, token);
+        warn('Rejected a web UI request', { why: message }, clientAddress);
         throw thrown;
       }
-      strangers.welcome(socket);
-      const place = places.get(token) ?? open(token);
-      places.set(token, place);
-      place.visits += 1;
-      clearTimeout(place.leaving);
+      unauthenticated.welcome(socket);
+      const session = sessions.get(token) ?? openSession(token);
+      sessions.set(token, session);
+      session.visits += 1;
+      clearTimeout(session.leaving);
       return {
-        ...place.desk,
-        signal: AbortSignal.any([closing.signal, place.expelled.signal]),
+        ...session.desk,
+        signal: AbortSignal.any([closing.signal, session.expelled.signal]),
         signOut: (signal) => signOut(readToken(token).id, signal),
         [Symbol.dispose]: () => {
-          place.visits -= 1;
-          if (place.visits === 0 && places.get(token) === place) leaveLater(token, place);
+          session.visits -= 1;
+          if (session.visits === 0 && sessions.get(token) === session) closeWhenIdle(token, session);
         },
       };
     },
     refusal: 401,
-    // Who signs in is not cut off while his provider is asked.
+    // Exempt the connection from the idle timeout while the identity provider is being queried.
     guests: ({ socket }) =>
       Object.fromEntries(
-        Object.entries(guests).map(([path, answer]) => [
+        Object.entries(guests).map(([path, endpoint]) => [
           path,
           async (request, signal) => {
-            strangers.welcome(socket);
+            unauthenticated.welcome(socket);
             try {
-              return await answer(request, signal);
+              return await endpoint(request, signal);
             } finally {
-              if (!socket.destroyed) strangers.greet(socket);
+              if (!socket.destroyed) unauthenticated.greet(socket);
             }
           },
         ]),
@@ -165,33 +167,33 @@ export function createNodePages(deps: {
   });
   const server = createServer((request, response) => {
     const { socket } = request;
-    answering.add(socket);
+    responding.add(socket);
     response.once('close', () => {
-      answering.delete(socket);
+      responding.delete(socket);
       if (closing.signal.aborted) socket.end();
     });
-    if (request.url?.startsWith(HOOKS)) answerHook(request, response, () => strangers.welcome(socket));
-    else answers(request, response);
+    if (request.url?.startsWith(HOOKS)) answerHook(request, response, () => unauthenticated.welcome(socket));
+    else handleUiRequest(request, response);
   });
 
   return {
     take: (socket) => {
       sockets.add(socket);
-      strangers.greet(socket);
+      unauthenticated.greet(socket);
       socket.once('close', () => {
         sockets.delete(socket);
-        strangers.welcome(socket);
+        unauthenticated.welcome(socket);
       });
       server.emit('connection', socket);
     },
     close: async () => {
       closing.abort();
-      for (const socket of sockets) if (!answering.has(socket)) socket.destroy();
-      const limit = AbortSignal.timeout(LAST_WORDS);
-      // Who reads no more is not waited for.
-      await Promise.allSettled([...answering].map((socket) => once(socket, 'close', { signal: limit })));
+      for (const socket of sockets) if (!responding.has(socket)) socket.destroy();
+      const timeout = AbortSignal.timeout(CLOSE_TIMEOUT_MS);
+      // The timeout covers clients that have stopped reading.
+      await Promise.allSettled([...responding].map((socket) => once(socket, 'close', { signal: timeout })));
       for (const socket of sockets) socket.destroy();
-      for (const [token, place] of places) end(token, place);
+      for (const [token, session] of sessions) closeSession(token, session);
     },
   };
 }

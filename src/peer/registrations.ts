@@ -8,11 +8,12 @@ import { asCoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { sleep } from '../lib/sleep.ts';
 
-const AGAIN = 60_000;
+const POLL_INTERVAL_MS = 60_000;
 
 /**
- * Registers own apps anew whose checks were registered by another token than that of now, or by
- * none: since the cluster was closed, the agent can't tell the others of these. Ends by the signal.
+ * Registers the Consul checks of this node's apps again if they were registered with another token
+ * or without one. Once the cluster requires tokens, the agent cannot sync such checks to the
+ * servers. Runs until the signal aborts.
  */
 export async function tendRegistrations(
   deps: {
@@ -26,12 +27,12 @@ export async function tendRegistrations(
   },
   signal: AbortSignal,
 ): Promise<void> {
-  const { node, registration, locks, view, logger, every = AGAIN } = deps;
+  const { node, registration, locks, view, logger, every: intervalMs = POLL_INTERVAL_MS } = deps;
   while (!signal.aborted) {
     const services = await registration.registered(signal);
     for (const { app, isCurrent } of services) {
       if (app === undefined || isCurrent) continue;
-      // An operation registers and clears by itself.
+      // A running operation registers and deregisters the checks itself.
       if ((await locks.holder(lockKey(app), signal)) !== undefined) continue;
       const record = recordOf(view(), app);
       if (record?.master !== node) continue;
@@ -40,13 +41,13 @@ export async function tendRegistrations(
         logger.info({ app }, "Registered the app's checks in Consul again with the current token");
       } catch (thrown) {
         if (signal.aborted) return;
-        // It is tried again with the next round, and the others have theirs now.
+        // Continue with the other apps. This one is retried in the next round.
         logger.warn(
           { app },
           `Cannot register the app's checks in Consul again: ${asCoveyError(thrown).message}`,
         );
       }
     }
-    await sleep(every, signal);
+    await sleep(intervalMs, signal);
   }
 }

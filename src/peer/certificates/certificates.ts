@@ -15,20 +15,24 @@ import { createCertificateTaker, createGivers } from './givers.ts';
 import { createReissuer } from './reissue.ts';
 import { followRoot, rootsOf } from './root.ts';
 
-/** What this peer and other nodes do with the certificates that this node's Caddy keeps. */
+/**
+ * Manages the site certificates in this node's Caddy storage and exchanges them with other nodes.
+ */
 export interface Certificates {
   here: CertificateDeps & { storage: CaddyStorage };
   take: TakeCertificates;
-  /** Of this node, and of the cluster; undefined without TLS. */
+  /** Returns the root CA fingerprints of this node and of the cluster. Undefined without TLS. */
   roots: ((signal: AbortSignal) => Promise<Roots>) | undefined;
-  /** Keeps copies of what this node is the slave of; none without TLS. */
+  /**
+   * The jobs that copy the certificates of the apps whose slave this node is. Empty without TLS.
+   */
   kinds: Kind[];
   run(signal: AbortSignal): Promise<void>;
 }
 
-interface CertificatesDeps extends PeerDirectory {
+interface SiteCertificatesDeps extends PeerDirectory {
   config: Pick<Config, 'node' | 'caddyStorage'>;
-  /** False without TLS: then no key leaves this node, and none is asked for. */
+  /** False without TLS, in which case this node neither sends nor requests private keys. */
   encrypted: boolean;
   kv: Kv;
   members: Members;
@@ -36,13 +40,13 @@ interface CertificatesDeps extends PeerDirectory {
   logger: Logger;
 }
 
-export function createCertificates(deps: CertificatesDeps): Certificates {
+export function createCertificates(deps: SiteCertificatesDeps): Certificates {
   const { config, encrypted, kv, members, proxies, logger } = deps;
   const { node } = config;
   const { reload, detour } = proxies;
   const storage = openCaddyStorage(config.caddyStorage);
-  const givers = createGivers(deps);
-  const take = createCertificateTaker({ storage, givers });
+  const client = createGivers(deps);
+  const take = createCertificateTaker({ storage, givers: client });
   return {
     here: { storage, encrypted },
     take,
@@ -54,10 +58,13 @@ export function createCertificates(deps: CertificatesDeps): Certificates {
         .catch((thrown) => logger.warn(`Cannot clean up Caddy's storage: ${asCoveyError(thrown).message}`));
       if (!encrypted) return;
       await proxies.known(signal);
-      const list = () => members.list();
+      const listMembers = () => members.list();
       const live = async () => (await proxies.show(undefined)).live.Caddyfile;
       const reissue = createReissuer({ storage, detour, reload, logger });
-      await followRoot({ node, kv, members: list, storage, givers, live, reload, reissue, logger }, signal);
+      await followRoot(
+        { node, kv, members: listMembers, storage, givers: client, live, reload, reissue, logger },
+        signal,
+      );
     },
   };
 }

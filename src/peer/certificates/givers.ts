@@ -6,36 +6,44 @@ import { checkedRoot, type Root } from '../../proxy/certificates/x509.ts';
 import { connectionTo, type PeerDirectory } from '../../rpc/peer-client.ts';
 import { peerMethods } from '../../rpc/proto.ts';
 
-/** Longest silence of who gives, in milliseconds: it reads small files of its own disk. */
-const IDLE = 15_000;
-/** For the root of a node, in milliseconds. */
-const DEADLINE = 5_000;
+/** The idle timeout of a certificate stream. The sender only reads small local files. */
+const IDLE_TIMEOUT_MS = 15_000;
+const ROOT_TIMEOUT_MS = 5_000;
 
-/** What other nodes give, checked; errors hold no word of it. */
+/** Fetches and validates certificates from other nodes. Errors never quote the received data. */
 export interface Givers {
-  /** What the node's Caddy keeps of these hosts. Errors: `invalid`, and as of a call. */
+  /**
+   * Yields the certificates that the node's Caddy stores for these hosts. Errors: `invalid`, and
+   * those of a gRPC call.
+   */
   certificates(node: string, hosts: readonly string[], signal: AbortSignal): AsyncIterable<SiteCertificate>;
-  /** The cluster's internal root. Errors: `not-found`, `invalid`, and as of a call. */
+  /**
+   * Returns the cluster's internal root CA with its key. Errors: `not-found`, `invalid`, and those
+   * of a gRPC call.
+   */
   root(node: string, fingerprint: string, signal: AbortSignal): Promise<Root>;
 }
 
-export function createGivers(others: PeerDirectory): Givers {
+export function createGivers(peers: PeerDirectory): Givers {
   return {
     certificates: async function* (node, hosts, signal) {
-      const peer = await connectionTo(others, node);
+      const peer = await connectionTo(peers, node);
       const request = { hosts: [...hosts] };
-      for await (const given of peer.stream(peerMethods.Certificates, request, { signal, idle: IDLE }))
-        yield checkedNames(given, hosts);
+      for await (const received of peer.stream(peerMethods.Certificates, request, {
+        signal,
+        idle: IDLE_TIMEOUT_MS,
+      }))
+        yield checkedNames(received, hosts);
     },
     root: async (node, fingerprint, signal) => {
-      const peer = await connectionTo(others, node);
-      const options = { signal, deadline: DEADLINE };
+      const peer = await connectionTo(peers, node);
+      const options = { signal, deadline: ROOT_TIMEOUT_MS };
       return checkedRoot(await peer.call(peerMethods.InternalRoot, { fingerprint }, options), fingerprint);
     },
   };
 }
 
-/** Errors: `failed` where the peer has not the volume that Caddy has. */
+/** @throws CoveyError `failed` if Caddy's storage volume is not mounted in the peer's container */
 export async function assertSeen(storage: Pick<CaddyStorage, 'isThere'>): Promise<void> {
   if (await storage.isThere()) return;
   throw new CoveyError('failed', "The peer cannot access Caddy's certificate directory.", {
@@ -45,21 +53,24 @@ export async function assertSeen(storage: Pick<CaddyStorage, 'isThere'>): Promis
   });
 }
 
-/** Takes certificates of hosts from another node, and keeps for Caddy those that are worth it. */
+/**
+ * Returns a function that fetches the certificates of hosts from another node and stores the useful
+ * ones for Caddy.
+ */
 export function createCertificateTaker({
   storage,
-  givers,
+  givers: client,
 }: {
   storage: Pick<CaddyStorage, 'isThere' | 'keep'>;
   givers: Pick<Givers, 'certificates'>;
 }): TakeCertificates {
   return async (node, hosts, signal) => {
     await assertSeen(storage);
-    const taken: Awaited<ReturnType<TakeCertificates>> = [];
-    for await (const given of givers.certificates(node, hosts, signal)) {
-      const { host, issuer } = given;
-      taken.push({ host, issuer, outcome: await storage.keep(given) });
+    const results: Awaited<ReturnType<TakeCertificates>> = [];
+    for await (const received of client.certificates(node, hosts, signal)) {
+      const { host, issuer } = received;
+      results.push({ host, issuer, outcome: await storage.keep(received) });
     }
-    return taken;
+    return results;
   };
 }

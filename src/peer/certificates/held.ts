@@ -5,7 +5,9 @@ import { nameOf } from '../../proxy/certificates/names.ts';
 import type { CaddyStorage } from '../../proxy/certificates/storage.ts';
 import { leafOf } from '../../proxy/certificates/x509.ts';
 
-/** Tells which certificates this node's Caddy has for an app's sites. */
+/**
+ * Returns a function that lists the certificates that this node's Caddy stores for an app's sites.
+ */
 export function heldCertificates(deps: {
   view: () => View | undefined;
   storage: Pick<CaddyStorage, 'certificates'>;

@@ -9,75 +9,81 @@ import { endsIn, type Root } from '../../proxy/certificates/x509.ts';
 export interface ReissueDeps {
   storage: Pick<CaddyStorage, 'ofOtherRoots' | 'certificates' | 'remove' | 'keep'>;
   detour: CaddyDetour['detour'];
-  /** Has Caddy load what it is to have. */
+  /** Makes Caddy reload its regular configuration. */
   reload: () => void;
   logger: Logger;
-  times?: typeof TIMES;
+  times?: typeof TIMES_MS;
 }
 
-/** In milliseconds: between looks for new ones, for all, and from a failure to the next try. */
-const TIMES = { every: 50, longest: 20_000, retry: 10 * 60_000 };
+/**
+ * The polling interval and the timeout for new certificates, and the delay before a retry after a
+ * failure.
+ */
+const TIMES_MS = { every: 50, longest: 20_000, retry: 10 * 60_000 };
 
-/** So many at once, which takes Caddy some seconds: what else is to be loaded waits for it. */
-const AT_ONCE = 200;
+/** Caddy needs a few seconds for a batch of this size, and other reloads wait meanwhile. */
+const BATCH_SIZE = 200;
 
 /**
- * Has Caddy issue anew the internal certificates of its sites that end in another root. It does so
- * once it has none in memory nor on disk; meanwhile sites show the old ones by another way.
- * @returns whether nothing more is to be done now; false also where Caddy has no sites yet
+ * Returns a function that makes Caddy reissue the internal certificates that chain to another root
+ * CA. Caddy only issues a certificate that it has neither in memory nor on disk, so a temporary
+ * configuration serves the old ones meanwhile.
+ *
+ * The function returns whether there is nothing left to do for now. It also returns false if Caddy
+ * has not loaded any sites yet.
  */
-export function createReissuer({ storage, detour, reload, logger, times = TIMES }: ReissueDeps) {
+export function createReissuer({ storage, detour, reload, logger, times = TIMES_MS }: ReissueDeps) {
   let notBefore = 0;
 
   return async (root: Root, signal: AbortSignal): Promise<boolean> => {
     if (Date.now() < notBefore) return true;
-    const others = await storage.ofOtherRoots(root);
-    if (others.length === 0) return true;
-    let isLast = true;
+    const foreign = await storage.ofOtherRoots(root);
+    if (foreign.length === 0) return true;
+    let isLastBatch = true;
     try {
-      const isDone = await detour(async (live, go) => {
+      const isDone = await detour(async (live, load) => {
         const isInternal = internalIn(live);
-        const all = others.filter(({ name }) => isInternal(name));
-        const held = all.slice(0, AT_ONCE);
-        isLast = held.length === all.length;
-        if (held.length === 0) return;
+        const all = foreign.filter(({ name }) => isInternal(name));
+        const batch = all.slice(0, BATCH_SIZE);
+        isLastBatch = batch.length === all.length;
+        if (batch.length === 0) return;
         signal.throwIfAborted();
-        await go(withInterim(live, held, root.certificate));
+        await load(withInterim(live, batch, root.certificate));
         try {
-          for (const each of held) await storage.remove(each);
-          await go(withBoth(live, held, root.certificate));
-          await issued(held, root, signal);
+          for (const each of batch) await storage.remove(each);
+          await load(withBoth(live, batch, root.certificate));
+          await waitUntilIssued(batch, root, signal);
         } catch (thrown) {
-          // Caddy goes on with these, and could renew none without its file.
-          for (const each of held) await storage.keep(each);
+          // Caddy keeps serving the old certificates, and cannot renew one without its file.
+          for (const each of batch) await storage.keep(each);
           throw thrown;
         }
         logger.info(
-          { hosts: held.map(({ name }) => name) },
+          { hosts: batch.map(({ name }) => name) },
           "Reissued internal certificates with the cluster's root CA",
         );
       });
-      return isDone && isLast;
+      return isDone && isLastBatch;
     } catch (thrown) {
-      // Each try is three loads of Caddy's.
+      // Back off, because each attempt reloads Caddy three times.
       notBefore = Date.now() + times.retry;
-      // It may not have come back from where it was led.
+      // Caddy may still be running a temporary configuration.
       reload();
       throw thrown;
     }
   };
 
-  async function issued(
-    held: readonly { issuer: string; host: string; name: string }[],
+  async function waitUntilIssued(
+    batch: readonly { issuer: string; host: string; name: string }[],
     { certificate: root }: Root,
     signal: AbortSignal,
   ): Promise<void> {
-    const until = Date.now() + times.longest;
-    for (let missing = held; ; await sleepOrThrow(times.every, signal)) {
-      const issued = await Promise.all(missing.map((each) => isIssued(each, root)));
-      missing = missing.filter((_, index) => !issued[index]);
+    const deadline = Date.now() + times.longest;
+    for (let missing = batch; ; await sleepOrThrow(times.every, signal)) {
+      const isPresent = await Promise.all(missing.map((each) => isIssued(each, root)));
+      missing = missing.filter((_, index) => !isPresent[index]);
       if (missing.length === 0) return;
-      if (Date.now() > until)
+      if (Date.now() > deadline)
         throw new CoveyError(
           'failed',
           `Caddy did not reissue the certificates of ${missing.map(({ name }) => name).join(', ')}.`,

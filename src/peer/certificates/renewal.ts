@@ -10,7 +10,7 @@ import { poll } from '../../lib/retry.ts';
 import type { Renewer } from '../../rpc/ca.ts';
 import { type LiveTls, renewalOf, type TlsPaths } from '../../rpc/tls.ts';
 
-const AGAIN = 60_000;
+const POLL_INTERVAL_MS = 60_000;
 
 export interface RenewalDeps {
   node: string;
@@ -27,52 +27,58 @@ export function tlsPathsOf({ tls, state }: Pick<Config, 'tls' | 'state'>): Renew
 }
 
 /**
- * Keeps this peer's certificate from ending: shows it in Consul, and takes from there the same one
- * with a later end, as whoever has the authority's key puts it there, a peer (`ca.key` beside its
- * `ca.pem`) or an operator (`covey ca renew`). Consul answers also when no peer trusts another one
- * any more. Ends by the signal.
+ * Keeps this peer's certificate from expiring, until the signal aborts. The peer publishes the
+ * certificate in Consul and installs the renewal that it finds there. A renewal is written by a
+ * peer that has `ca.key` next to its `ca.pem`, or by an operator with `covey ca renew`. This goes
+ * through Consul because Consul still works when the peers no longer trust each other.
  */
 export async function followCertificate(deps: RenewalDeps, signal: AbortSignal): Promise<void> {
   await poll(
     () => lookAtCertificates(deps, signal),
     {
-      intervalMs: AGAIN,
+      intervalMs: POLL_INTERVAL_MS,
       onError: ({ message }) => deps.logger.warn(`Cannot renew node certificates: ${message}`),
     },
     signal,
   );
 }
 
-/** Looks at the files and Consul's for this node, and with the authority's key at those of all. */
+/**
+ * Publishes this node's certificate or installs its renewal. If this node has the CA key, it also
+ * renews the certificates of all nodes.
+ */
 export async function lookAtCertificates(deps: RenewalDeps, signal: AbortSignal): Promise<void> {
   const { node, paths, tls, kv, logger } = deps;
   await tls.refresh();
   if (tls.cert === '') return;
   const key = `${CERTIFICATE_PREFIX}${node}`;
-  const there = await kv.get(key, { signal });
+  const published = await kv.get(key, { signal });
   const own = new X509Certificate(tls.cert);
-  const renewed = there && renewalOf(own, there.value, new X509Certificate(tls.ca));
-  if (there && renewed) {
-    await writeIfChanged(paths.renewed, there.value, { sync: true });
+  const renewed = published && renewalOf(own, published.value, new X509Certificate(tls.ca));
+  if (published && renewed) {
+    await writeIfChanged(paths.renewed, published.value, { sync: true });
     await tls.refresh();
     logger.info(`Installed this node's renewed certificate, valid until ${renewed.validTo}`);
-  } else if (there?.value !== tls.cert) {
-    await kv.cas(key, tls.cert, there?.modifyIndex ?? 0, signal);
+  } else if (published?.value !== tls.cert) {
+    await kv.cas(key, tls.cert, published?.modifyIndex ?? 0, signal);
   }
-  await tendAll(deps, signal);
+  await renewPublished(deps, signal);
 }
 
 /**
- * Renews what ends soon, where this node has the authority's key, and forgets that of nodes that
- * have left. Of several peers the first one wins.
+ * Renews the certificates that expire soon, if this node has the CA key, and deletes those of nodes
+ * that have left. If several peers renew one, the first write wins.
  */
-async function tendAll({ paths, kv, members, logger }: RenewalDeps, signal: AbortSignal): Promise<void> {
-  const renewer = await renewerIn(dirname(paths.ca));
+async function renewPublished(
+  { paths, kv, members, logger }: RenewalDeps,
+  signal: AbortSignal,
+): Promise<void> {
+  const renewer = await loadRenewer(dirname(paths.ca));
   const present = (await members()).filter(({ state }) => state !== 'left').map(({ name }) => name);
   for (const { key, value, modifyIndex } of await kv.list(CERTIFICATE_PREFIX, { signal })) {
     const name = key.slice(CERTIFICATE_PREFIX.length);
     if (!present.includes(name)) {
-      // One that joins again shows it again.
+      // A node that joins again publishes its certificate again.
       await kv.remove(key, modifyIndex, signal);
       continue;
     }
@@ -82,10 +88,10 @@ async function tendAll({ paths, kv, members, logger }: RenewalDeps, signal: Abor
   }
 }
 
-/** Undefined where the authority's key is not there. */
-async function renewerIn(folder: string): Promise<Renewer | undefined> {
-  if ((await readIfThere(join(folder, 'ca.key'))) === undefined) return undefined;
-  // Loaded when needed: X.509 takes as long to load as all the rest.
+/** Returns undefined if the directory does not contain the CA key. */
+async function loadRenewer(directory: string): Promise<Renewer | undefined> {
+  if ((await readIfThere(join(directory, 'ca.key'))) === undefined) return undefined;
+  // Imported lazily, because the X.509 library takes as long to load as everything else together.
   const { openRenewer } = await import('../../rpc/ca.ts');
-  return await openRenewer(folder);
+  return await openRenewer(directory);
 }

@@ -19,49 +19,56 @@ export interface RootDeps {
   storage: Pick<CaddyStorage, 'isThere' | 'root' | 'isConsistent' | 'placeRoot' | 'dropOfOtherRoots'>;
   givers: Pick<Givers, 'root'>;
   live: () => Promise<string>;
-  /** Has Caddy load its configuration anew, and with it what it signs by. */
+  /** Makes Caddy reload its configuration, which also reloads its root CA. */
   reload: () => void;
-  /** Has Caddy issue anew what ends in another root; whether nothing more is to be done now. */
+  /**
+   * Makes Caddy reissue the certificates that chain to another root CA. Returns whether there is
+   * nothing left to do for now.
+   */
   reissue: (root: Root, signal: AbortSignal) => Promise<boolean>;
   logger: Logger;
   times?: typeof LOOKS;
 }
 
 /**
- * Keeps this node's internal root that of the cluster: Consul has its certificate, and its key
- * comes from a peer. The first node to look makes its own the cluster's. Until a key is had Caddy
- * goes on with what it has. Ends by the signal.
+ * Keeps this node's internal root CA equal to the cluster's, until the signal aborts. Consul stores
+ * the root's certificate, and its key is fetched from a peer. The first node to check publishes its
+ * own root as the cluster's. Caddy keeps using its current root until the key has been fetched.
  */
 export async function followRoot(deps: RootDeps, signal: AbortSignal): Promise<void> {
   const { logger, times = LOOKS } = deps;
-  const tell = ({ message, hint = '' }: CoveyError) =>
+  const logFailure = ({ message, hint = '' }: CoveyError) =>
     logger.warn(
       `Internal certificates may not chain to the cluster's root CA: ${joinSentences([message, hint])}`,
     );
   await poll(
-    () => look(deps, signal),
-    { intervalMs: times.again, retryMs: times.first, onError: tell },
+    () => syncRoot(deps, signal),
+    { intervalMs: times.again, retryMs: times.first, onError: logFailure },
     signal,
   );
 }
 
-/** Whether this node has the cluster's root, and its sites show nothing else. */
-async function look(deps: RootDeps, signal: AbortSignal): Promise<boolean> {
+/**
+ * Returns whether this node has the cluster's root CA and no certificate is left to reissue for
+ * now.
+ */
+async function syncRoot(deps: RootDeps, signal: AbortSignal): Promise<boolean> {
   const { kv, storage, reload, reissue, logger } = deps;
   await assertSeen(storage);
   const own = await storage.root();
   const entry = await kv.get(INTERNAL_ROOT_KEY, { signal, consistent: true });
   if (entry === undefined) {
-    if (own !== undefined) await claim(deps, own, signal);
+    if (own !== undefined) await publishRoot(deps, own, signal);
     return false;
   }
-  const agreed = parseInternalRoot(entry.value);
-  const isOwn = own?.fingerprint === agreed.fingerprint;
+  const clusterRoot = parseInternalRoot(entry.value);
+  const isOwn = own?.fingerprint === clusterRoot.fingerprint;
   if (isOwn && (await storage.isConsistent())) return reissue(own, signal);
-  const root = isOwn ? own : await fetchRoot(deps, agreed, signal);
-  // Caddy would load it when an app comes here.
+  const root = isOwn ? own : await fetchRoot(deps, clusterRoot, signal);
+  // Caddy would load these stale certificates when their app moves to this node.
   await storage.dropOfOtherRoots(root, await deps.live());
-  // The last that can fail: with the root in its place this would not be done again.
+  // This must be the last step that can fail: once the root is installed, this code does not run
+  // again.
   await storage.placeRoot(root);
   reload();
   logger.info(
@@ -71,7 +78,7 @@ async function look(deps: RootDeps, signal: AbortSignal): Promise<boolean> {
   return reissue(root, signal);
 }
 
-/** Which root this node has, and which it should have. */
+/** Returns the fingerprints of this node's root CA and of the cluster's. */
 export async function rootsOf(
   { kv, storage }: { kv: Pick<Kv, 'get'>; storage: Pick<CaddyStorage, 'isThere' | 'root'> },
   signal: AbortSignal,
@@ -82,26 +89,28 @@ export async function rootsOf(
   return { isSeen, own: own?.fingerprint, agreed };
 }
 
-/** Whoever writes it first has the cluster's root; the others see it the next time. */
-async function claim({ node, kv, logger }: RootDeps, own: Root, signal: AbortSignal): Promise<void> {
+/**
+ * The first root that is written becomes the cluster's. The other nodes find it on their next poll.
+ */
+async function publishRoot({ node, kv, logger }: RootDeps, own: Root, signal: AbortSignal): Promise<void> {
   const { fingerprint, certificate } = own;
   const value = formatInternalRoot({ fingerprint, certificate, node, since: new Date().toISOString() });
   if ((await kv.cas(INTERNAL_ROOT_KEY, value, 0, signal)) === undefined) return;
   logger.info({ fingerprint }, "Published this node's internal root CA as the cluster's root CA");
 }
 
-/** Asks who had it first, then all others that are alive. */
+/** Queries the node that published the root first, and then all other live nodes. */
 async function fetchRoot(
-  { node, members, givers }: RootDeps,
-  { fingerprint, node: first }: InternalRoot,
+  { node, members, givers: client }: RootDeps,
+  { fingerprint, node: publisher }: InternalRoot,
   signal: AbortSignal,
 ): Promise<Root> {
-  const ask = (name: string) => givers.root(name, fingerprint, signal);
-  const found = await askOthers({ node, members }, first, ask, signal);
-  if ('given' in found) return found.given;
-  throw new CoveyError('unavailable', `Cannot fetch the cluster's root CA from another node. ${found.why}`, {
+  const fetchFrom = (name: string) => client.root(name, fingerprint, signal);
+  const result = await askOthers({ node, members }, publisher, fetchFrom, signal);
+  if ('given' in result) return result.given;
+  throw new CoveyError('unavailable', `Cannot fetch the cluster's root CA from another node. ${result.why}`, {
     hint:
-      `Start ${first} or another node that has the root CA. Until then, ` +
+      `Start ${publisher} or another node that has the root CA. Until then, ` +
       'this node issues internal certificates with its own.',
   });
 }

@@ -4,13 +4,13 @@ import { basename, join } from 'node:path';
 import { connect } from 'node:tls';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 
-/** The validity of a certificate, in unix milliseconds. */
+/** The validity period of a certificate, in unix milliseconds. */
 export interface Validity {
   issuedAt: number;
   expiresAt: number;
 }
 
-/** Each configuration of Caddy listens on a socket of its own. */
+/** Each Caddy configuration listens on its own socket. */
 interface CaddyTlsSockets {
   directory: string;
   /** The symbolic link by which HAProxy finds the current socket. */

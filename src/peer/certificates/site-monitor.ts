@@ -129,7 +129,7 @@ function tlsHostsOf(caddyfile: string): TlsHost[] {
   }
   const all = sites.flatMap(({ directives }, index) => {
     const options = directives.flatMap(({ name, block = [] }) => (name.text === 'tls' ? block : []));
-    const option = (wanted: string) => options.find(({ name }) => name.text === wanted);
+    const option = (optionName: string) => options.find(({ name }) => name.text === optionName);
     if (option('on_demand')) return [];
     const ratio = option('renewal_window_ratio');
     const renewalRatio = (ratio && Number(argTexts(ratio)[0])) || DEFAULT_RENEWAL_RATIO;

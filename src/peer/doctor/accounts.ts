@@ -3,8 +3,8 @@ import type { AccountSource, Place, StoreMount } from '../../doctor/accounts.ts'
 import { hasCode, readIfThere } from '../../lib/files.ts';
 import type { ExaminerDeps } from './deps.ts';
 
-/** Where `install.sh` puts the settings. */
-const SETTINGS = '/etc/covey/covey.yml';
+/** The settings file that `install.sh` writes. */
+const SETTINGS_FILE = '/etc/covey/covey.yml';
 
 export function accounts({
   config: { deploy, state },
@@ -15,18 +15,18 @@ export function accounts({
 }): AccountSource {
   return {
     folders: async () => {
-      const places = await Promise.all([deploy, state, root].map(placeOf));
-      return places.filter((place) => place !== undefined);
+      const all = await Promise.all([deploy, state, root].map(readPermissions));
+      return all.filter((permissions) => permissions !== undefined);
     },
     settings: async () => {
-      const place = await placeOf(SETTINGS);
-      return place && { ...place, text: (await readIfThere(SETTINGS)) ?? '' };
+      const permissions = await readPermissions(SETTINGS_FILE);
+      return permissions && { ...permissions, text: (await readIfThere(SETTINGS_FILE)) ?? '' };
     },
     mount: () => readStoreMount(root),
   };
 }
 
-/** Returns undefined if the store is only a part of a filesystem. */
+/** Returns undefined if the store is only part of a file system. */
 export async function readStoreMount(root: string): Promise<StoreMount | undefined> {
   const found = storeMount(root, await readFile('/proc/self/mountinfo', 'utf8'));
   if (found === undefined) return undefined;
@@ -36,7 +36,7 @@ export async function readStoreMount(root: string): Promise<StoreMount | undefin
   return { root, options, file: file || undefined };
 }
 
-async function placeOf(path: string): Promise<Place | undefined> {
+async function readPermissions(path: string): Promise<Place | undefined> {
   try {
     return { path, mode: (await stat(path)).mode & 0o777 };
   } catch (thrown) {
@@ -46,16 +46,16 @@ async function placeOf(path: string): Promise<Place | undefined> {
 }
 
 /**
- * How a folder is mounted, by `/proc/self/mountinfo`; undefined where only a part of a filesystem
- * is there, as of a store that shares the host's disk: its options are those of the host's
- * programs.
+ * Returns the mount options and the device of a directory from the text of `/proc/self/mountinfo`.
+ * Returns undefined if only part of a file system is mounted there, as with a store that shares the
+ * host's disk, because the host's programs then determine the options.
  */
 export function storeMount(
   root: string,
   mountinfo: string,
 ): (Pick<StoreMount, 'options'> & { device: string }) | undefined {
   const lines = mountinfo.split('\n').map((line) => line.split(' '));
-  const last = lines.findLast(([, , , , place]) => place === root);
+  const last = lines.findLast(([, , , , mountPoint]) => mountPoint === root);
   if (last === undefined || last[3] !== '/') return undefined;
   return { options: last[5]?.split(',') ?? [], device: last[last.indexOf('-') + 2] ?? '' };
 }

@@ -8,10 +8,10 @@ import type { TlsMaterial } from '../../rpc/tls.ts';
 import type { Store } from '../../volumes/store.ts';
 import type { Certificates } from '../certificates/certificates.ts';
 
-/** The parts of a node that its doctor looks at. */
+/** The components of a node that the doctor checks inspect. */
 export interface ExaminerDeps {
   config: Config;
-  /** With what the peer runs; undefined: plaintext. */
+  /** The TLS material that the peer is running with. Undefined without TLS. */
   tls: TlsMaterial | undefined;
   engine: Engine;
   compose: Pick<Compose, 'version'>;

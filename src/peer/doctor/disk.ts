@@ -11,8 +11,8 @@ import { tlsPathsOf } from '../certificates/renewal.ts';
 import { readStoreMount } from './accounts.ts';
 import type { ExaminerDeps } from './deps.ts';
 
-/** What has been in a transfer's folder for longer, in milliseconds, was cut off. */
-const CUT_OFF = 24 * 60 * 60_000;
+/** A staging directory that is older than this belongs to an interrupted transfer. */
+const STALE_STAGING_AGE_MS = 24 * 60 * 60_000;
 
 export function store({ store: { root, snapshots, troubles } }: Pick<ExaminerDeps, 'store'>): StoreSource {
   return {
@@ -37,13 +37,15 @@ export function store({ store: { root, snapshots, troubles } }: Pick<ExaminerDep
     troubles,
     leftovers: async () => {
       const staged = await stagingFolders({ root });
-      const times = await Promise.all(staged.map((folder) => ifThere(stat(folder))));
-      const old = staged.filter((_, index) => (times[index]?.mtimeMs ?? Number.NaN) < Date.now() - CUT_OFF);
-      // Buttervolume received in the place of the snapshot: what is not frozen yet never was whole.
-      const open = (await snapshots()).filter(
+      const times = await Promise.all(staged.map((directory) => ifThere(stat(directory))));
+      const old = staged.filter(
+        (_, index) => (times[index]?.mtimeMs ?? Number.NaN) < Date.now() - STALE_STAGING_AGE_MS,
+      );
+      // Buttervolume received snapshots in place, so one that is still writable is incomplete.
+      const incomplete = (await snapshots()).filter(
         ({ kind, subvolume }) => kind === 'plain' && !subvolume.readonly,
       );
-      return [...old, ...open.map(({ subvolume }) => subvolume.path)];
+      return [...old, ...incomplete.map(({ subvolume }) => subvolume.path)];
     },
   };
 }
@@ -62,20 +64,20 @@ export async function readBackingFile(root: string, hostRoot = HOST_ROOT): Promi
   return found && { path, size: found.size, allocated: found.blocks * BLOCK_BYTES };
 }
 
-/** Docker's images lie here; the peer sees it for other nodes to take them. */
-const DOCKER = '/var/lib/docker';
+/** Docker's data directory. The peer mounts it in order to send images to other nodes. */
+const DOCKER_DATA_DIR = '/var/lib/docker';
 
-/** Each disk of the host once, by the first folder on it. */
+/** Returns each disk of the host once, named after the first of the directories that is on it. */
 export async function hostDisks({
   config: { state, deploy },
 }: Pick<ExaminerDeps, 'config'>): Promise<Disk[]> {
   const disks = new Map<number, Disk>();
-  for (const folder of [state, deploy, DOCKER]) {
-    const found = await ifThere(stat(folder));
+  for (const directory of [state, deploy, DOCKER_DATA_DIR]) {
+    const found = await ifThere(stat(directory));
     if (found === undefined || disks.has(found.dev)) continue;
-    const { bsize, blocks, bavail, files, ffree } = await statfs(folder);
+    const { bsize, blocks, bavail, files, ffree } = await statfs(directory);
     disks.set(found.dev, {
-      folder,
+      folder: directory,
       size: bsize * blocks,
       free: bsize * bavail,
       files,
@@ -110,37 +112,37 @@ export function certificates({
 }
 
 export function git({ config }: Pick<ExaminerDeps, 'config'>): GitSource {
-  const folder = config.git.ssh;
+  const directory = config.git.ssh;
   return {
-    folder,
+    folder: directory,
     keyMode: async () => {
-      const found = await ifThere(stat(join(folder, 'id')));
+      const found = await ifThere(stat(join(directory, 'id')));
       return found === undefined ? undefined : found.mode & 0o777;
     },
-    knownHosts: () => readIfThere(join(folder, 'known_hosts')),
+    knownHosts: () => readIfThere(join(directory, 'known_hosts')),
   };
 }
 
-/** The disk on which Docker keeps images and containers; sizes in bytes. */
+/** The disk on which Docker stores images and containers. Sizes are in bytes. */
 export interface DockerDisk {
   root: string;
   size: number;
-  /** For programs of anybody. */
+  /** The free space for unprivileged programs. */
   available: number;
-  /** For Docker, which is root's. */
+  /** The free space for root, and therefore for Docker. */
   free: number;
-  /** How many files there may still be; undefined where the filesystem has no limit. */
+  /** The number of free inodes, or undefined if the file system has no limit. */
   files: number | undefined;
 }
 
 export async function dockerDisk(engine: Pick<Engine, 'storage'>, signal?: AbortSignal): Promise<DockerDisk> {
   const { root } = await engine.storage({ signal });
-  // Else the peer runs in a container, whose own files are on Docker's disk.
-  const isHere = await access(root).then(
+  // If the directory is not visible, the peer runs in a container, whose root is on Docker's disk.
+  const isVisible = await access(root).then(
     () => true,
     () => false,
   );
-  const { blocks, bavail, bfree, bsize, files, ffree } = await statfs(isHere ? root : '/');
+  const { blocks, bavail, bfree, bsize, files, ffree } = await statfs(isVisible ? root : '/');
   return {
     root,
     size: blocks * bsize,

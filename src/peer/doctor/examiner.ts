@@ -13,10 +13,10 @@ import { ports } from './ports.ts';
 import { caddy, consul, docker, haproxy, peers, serviceNames } from './programs.ts';
 
 /**
- * All checks of this node, in the order in which they are shown.
- * @param further of parts that look at themselves
+ * Returns a function that runs all checks of this node, in display order.
+ * @param extraChecks the checks that other components provide
  */
-export function examiner(deps: ExaminerDeps, further: readonly Check[] = []): Examine {
+export function examiner(deps: ExaminerDeps, extraChecks: readonly Check[] = []): Examine {
   const checks = [
     ...storeChecks(store(deps)),
     ...hostDiskChecks(() => hostDisks(deps)),
@@ -31,22 +31,25 @@ export function examiner(deps: ExaminerDeps, further: readonly Check[] = []): Ex
     ...internalRootChecks(deps.certificates.roots),
     ...portChecks(ports(deps)),
     ...gitChecks(git(deps)),
-    ...further,
+    ...extraChecks,
   ];
   return (signal) => examine(checks, signal);
 }
 
-/** Checks that a peer makes all the time, and tells the others of. */
-const TENDED = ['store', 'store space', 'host disk', 'certificate dates', 'service names'];
+/** The checks that a peer runs periodically and whose findings it publishes by gossip. */
+const PERIODIC_CHECK_NAMES = ['store', 'store space', 'host disk', 'certificate dates', 'service names'];
 
 export function tended(
   deps: Pick<ExaminerDeps, 'config' | 'tls' | 'store'> & {
     engine: Parameters<typeof serviceNames>[0]['engine'];
   },
 ): Check[] {
-  const { config, tls, store: its } = deps;
-  const encrypted = tls === undefined ? [] : certificateChecks(certificates({ config, tls }));
-  const disks = [...storeChecks(store({ store: its })), ...hostDiskChecks(() => hostDisks({ config }))];
+  const { config, tls, store: volumeStore } = deps;
+  const tlsChecks = tls === undefined ? [] : certificateChecks(certificates({ config, tls }));
+  const disks = [
+    ...storeChecks(store({ store: volumeStore })),
+    ...hostDiskChecks(() => hostDisks({ config })),
+  ];
   const names = serviceNameChecks(serviceNames(deps));
-  return [...disks, ...names, ...encrypted].filter(({ name }) => TENDED.includes(name));
+  return [...disks, ...names, ...tlsChecks].filter(({ name }) => PERIODIC_CHECK_NAMES.includes(name));
 }

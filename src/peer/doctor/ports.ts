@@ -7,17 +7,26 @@ import { withOutput } from '../../lib/output-block.ts';
 import { haproxyDefaults } from '../../render/haproxy/settings.ts';
 import type { ExaminerDeps } from './deps.ts';
 
-/** HAProxy's processes are in another container, whose own tools have to look at them. */
-const SOCKETS = ['find', '/proc', '-maxdepth', '4', '-path', '/proc/[0-9]*/fd/*', '-lname', 'socket:*'];
+/** HAProxy's processes are in another container, so this command has to run in that container. */
+const FIND_SOCKETS_COMMAND = [
+  'find',
+  '/proc',
+  '-maxdepth',
+  '4',
+  '-path',
+  '/proc/[0-9]*/fd/*',
+  '-lname',
+  'socket:*',
+];
 
 export function ports({ config, engine }: Pick<ExaminerDeps, 'config' | 'engine'>): PortSource {
   const { haproxyContainer } = config;
   const socketsOf: Record<Owner, (signal: AbortSignal) => Promise<ReadonlySet<string>>> = {
     peer: ownSockets,
     haproxy: async (signal) => {
-      const argv = [...SOCKETS, '-printf', '%l\n'];
+      const argv = [...FIND_SOCKETS_COMMAND, '-printf', '%l\n'];
       const { stdout, stderr } = await engine.exec(haproxyContainer, argv, { signal });
-      // Its exit status tells of processes that went while it looked.
+      // Ignore the exit status: `find` also fails if a process exits during the scan.
       if (stdout === '')
         throw new CoveyError('failed', withOutput(`Cannot list the sockets of ${haproxyContainer}.`, stderr));
       return parseSockets(stdout);
@@ -35,30 +44,32 @@ export function ports({ config, engine }: Pick<ExaminerDeps, 'config' | 'engine'
   };
 }
 
-const TABLES = [
+const SOCKET_TABLES = [
   ['tcp', 'tcp'],
   ['tcp6', 'tcp'],
   ['udp', 'udp'],
   ['udp6', 'udp'],
 ] as const;
 
-/** All sockets of the host that listen: the peer is in the host's network. */
+/** Returns all listening sockets of the host. The peer runs in the host's network namespace. */
 export async function allListeners(): Promise<Listener[]> {
-  const found = TABLES.map(async ([name, protocol]) =>
-    // There is no table for IPv6 where the kernel has none.
+  const found = SOCKET_TABLES.map(async ([name, protocol]) =>
+    // The IPv6 tables are missing if the kernel has no IPv6 support.
     parseListeners((await readIfThere(`/proc/net/${name}`)) ?? '', protocol),
   );
   return (await Promise.all(found)).flat();
 }
 
 async function ownSockets(): Promise<ReadonlySet<string>> {
-  const folder = '/proc/self/fd';
-  const links = await Promise.all((await readdir(folder)).map((name) => target(`${folder}/${name}`)));
+  const directory = '/proc/self/fd';
+  const links = await Promise.all(
+    (await readdir(directory)).map((name) => descriptorTarget(`${directory}/${name}`)),
+  );
   return parseSockets(links.join('\n'));
 }
 
-/** What a descriptor is; one that was closed meanwhile is nothing. */
-async function target(link: string): Promise<string> {
+/** Returns the target of a file descriptor's link, or '' if the descriptor has been closed. */
+async function descriptorTarget(link: string): Promise<string> {
   try {
     return await readlink(link);
   } catch (thrown) {

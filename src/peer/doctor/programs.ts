@@ -25,9 +25,9 @@ import { dockerDisk } from './disk.ts';
 
 type Deps = Pick<ExaminerDeps, 'config' | 'engine'>;
 
-const activation = z.object({ Implements: z.array(z.string()).default([]) });
+const activationSchema = z.object({ Implements: z.array(z.string()).default([]) });
 
-const networkList = z.array(
+const networkListSchema = z.array(
   z.object({
     Name: z.string(),
     Driver: z.string(),
@@ -56,7 +56,7 @@ export function docker({ config, engine, compose }: Deps & Pick<ExaminerDeps, 'c
     networkMtus: async (signal) => {
       const response = await askSocket(config.docker.socket, { method: 'GET', path: '/networks' }, signal);
       // The check of address pools creates a network named covey-try-… at the same time.
-      const bridges = networkList
+      const bridges = networkListSchema
         .parse(JSON.parse(response))
         .filter(
           ({ Name, Driver, Internal }) => Driver === 'bridge' && !Internal && !Name.startsWith('covey-try-'),
@@ -71,27 +71,30 @@ export function docker({ config, engine, compose }: Deps & Pick<ExaminerDeps, 'c
     haproxyOnHost: async (signal) => (await engine.container(haproxyContainer, { signal }))?.hostNetwork,
     driverKinds: async (signal) => {
       const call = { method: 'POST', path: '/Plugin.Activate' } as const;
-      const answer = await askSocket(driverSocketPath(driver, pluginDir), call, signal);
-      return activation.parse(JSON.parse(answer)).Implements;
+      const response = await askSocket(driverSocketPath(driver, pluginDir), call, signal);
+      return activationSchema.parse(JSON.parse(response)).Implements;
     },
   };
 }
 
-interface NameDeps {
+interface ServiceNameDeps {
   config: Pick<Config, 'deploy'>;
   engine: { containers(options: { signal: AbortSignal }): Promise<readonly Container[]> };
 }
 
-/** For `serviceNameChecks`: of the apps whose folders are below that of deployments. */
+/**
+ * Returns the source for `serviceNameChecks`. It covers only the compose projects in the deploy
+ * directory.
+ */
 export const serviceNames =
-  ({ config, engine }: NameDeps) =>
+  ({ config, engine }: ServiceNameDeps) =>
   async (signal: AbortSignal) =>
     mistakableNames(await engine.containers({ signal }))
       .filter(({ workingDir }) => workingDir.startsWith(`${config.deploy}/`))
       .map(({ workingDir, ...each }) => {
-        const folder = basename(workingDir);
-        // What follows the digits at the end of an app's name is that of the deployment.
-        return { ...each, app: /^.+\.[0-9a-f]{5}(?=[-@])/.exec(folder)?.[0] ?? folder };
+        const directory = basename(workingDir);
+        // An app's name ends with five hex digits. The rest of the name identifies the deployment.
+        return { ...each, app: /^.+\.[0-9a-f]{5}(?=[-@])/.exec(directory)?.[0] ?? directory };
       });
 
 export function haproxy({ config, engine }: Deps): HaproxySource {
@@ -104,19 +107,19 @@ export function haproxy({ config, engine }: Deps): HaproxySource {
     container,
     state: async (signal) => (await engine.container(container, { signal }))?.state,
     live: async (signal) => {
-      // The master does not hang up by itself, other than the worker.
-      const proof = master('show proc; quit', signal);
-      const [live] = await Promise.all([liveConfig(runtime, signal), proof]);
+      // Unlike the worker, the master process does not close the connection without `quit`.
+      const masterProbe = master('show proc; quit', signal);
+      const [live] = await Promise.all([liveConfig(runtime, signal), masterProbe]);
       return live;
     },
-    disk: async () => configOnDisk((await readIfThere(paths.config)) ?? ''),
+    disk: async () => configDigests((await readIfThere(paths.config)) ?? ''),
   };
 }
 
 export function caddy({ config, engine }: Deps): CaddySource {
   const { caddyContainer: container } = config;
   const { admin } = pathsOf(config).caddy;
-  const said = async (argv: readonly string[], signal: AbortSignal): Promise<string> => {
+  const execInCaddy = async (argv: readonly string[], signal: AbortSignal): Promise<string> => {
     const { exitCode, stdout, stderr } = await engine.exec(container, argv, { signal });
     if (exitCode === 0) return stdout.trim();
     throw new CoveyError(
@@ -130,27 +133,33 @@ export function caddy({ config, engine }: Deps): CaddySource {
     admin: async (signal) => {
       await askSocket(admin, { method: 'GET', path: '/config/admin' }, signal);
     },
-    version: async (signal) => (await said(['caddy', 'version'], signal)).split(' ')[0] ?? '',
-    modules: async (signal) => (await said(['caddy', 'list-modules'], signal)).split(/\s+/),
+    version: async (signal) => (await execInCaddy(['caddy', 'version'], signal)).split(' ')[0] ?? '',
+    modules: async (signal) => (await execInCaddy(['caddy', 'list-modules'], signal)).split(/\s+/),
   };
 }
 
-/** The digest that a haproxy.cfg says, and its own; undefined where the peer did not write it. */
-function configOnDisk(text: string): { said: string; is: string } | undefined {
-  const [line, said] = new RegExp(`^ +description ${MARK}(\\w+)\n`, 'm').exec(text) ?? [];
-  if (line === undefined || said === undefined) return undefined;
-  return { said, is: digest(text.replace(line, '')) };
+/**
+ * Returns the digest that a haproxy.cfg declares (`said`) and its actual digest (`is`), or
+ * undefined if the peer did not write the file.
+ */
+function configDigests(text: string): { said: string; is: string } | undefined {
+  const [line, declared] = new RegExp(`^ +description ${MARK}(\\w+)\n`, 'm').exec(text) ?? [];
+  if (line === undefined || declared === undefined) return undefined;
+  return { said: declared, is: digest(text.replace(line, '')) };
 }
 
-/** The body of the answer over a unix socket. Errors: `unavailable`, `failed` by its status. */
+/**
+ * Sends an HTTP request over a unix socket and returns the response body. Errors: `unavailable`, or
+ * `failed` for a status of 300 or above.
+ */
 export async function askSocket(
   socketPath: string,
   { method, path }: { method: 'GET' | 'POST'; path: string },
   signal: AbortSignal,
 ): Promise<string> {
-  // Caddy expects no host over a unix socket.
+  // Caddy expects an empty Host header on a unix socket.
   const call = request({ socketPath, agent: false, method, path, headers: { host: '' }, signal });
-  call.on('error', () => undefined); // `once` throws what comes before the answer
+  call.on('error', () => undefined); // `once` below throws any error that precedes the response.
   call.end();
   try {
     const [response] = (await once(call, 'response')) as [IncomingMessage];

@@ -17,7 +17,7 @@ import { dockerDisk } from '../doctor/disk.ts';
 import { createGiver, giveAll } from '../giver.ts';
 import { createImageTaker } from './take.ts';
 
-/** Images that come from other nodes and go to them. */
+/** Sets up sending images to other nodes and fetching images from them. */
 export function startImageTransfers(deps: {
   engine: Engine;
   port: number;
@@ -27,7 +27,7 @@ export function startImageTransfers(deps: {
   logger: Logger;
 }) {
   const { engine, port, address, tls, pace, logger } = deps;
-  const taker = createImageTaker({
+  const fetcher = createImageTaker({
     engine,
     free: async () => (await dockerDisk(engine)).available,
     async open(name, signal) {
@@ -35,29 +35,29 @@ export function startImageTransfers(deps: {
       return openStream({ host, port, name }, { tls, protocol: imageProtocol, signal });
     },
   });
-  const give = createImageGiver({
+  const send = createImageSender({
     engine,
     pace,
     read: async (image) => readStoredImage(await engine.storage(), image),
   });
-  const acceptor = acceptStreams({ name: imageProtocol, take: give, logger });
+  const acceptor = acceptStreams({ name: imageProtocol, take: send, logger });
   return {
-    take: taker.take,
+    take: fetcher.take,
     protocols: { [imageProtocol]: acceptor.protocol },
     close: async () => {
-      await Promise.all([acceptor.close(), taker.close()]);
+      await Promise.all([acceptor.close(), fetcher.close()]);
     },
   };
 }
 
 /**
- * Takes an image that is gone from here from the first live node that gives it, mostly the app's
- * slave. Errors: `refused` where there is no room for it here.
+ * Returns a function that fetches a missing image from the first live node that has it, usually the
+ * app's slave. Errors: `refused` if this node does not have enough disk space.
  */
 export function imageRegainer(deps: {
   node: string;
   members: Pick<Members, 'list'>;
-  /** Undefined: without certificates no node gives any. */
+  /** Undefined without TLS, in which case no node sends images. */
   take: TakeImages | undefined;
   logger: Logger;
 }): RegainImage {
@@ -81,21 +81,24 @@ export function imageRegainer(deps: {
   };
 }
 
-interface GiverDeps {
+interface ImageSenderDeps {
   engine: Pick<Engine, 'image'>;
   read(image: ImageLayers): Promise<StoredImage>;
   times?: Partial<LinkTimes> | undefined;
   pace?: RateLimiter | undefined;
 }
 
-/** Gives peers the layers that they lack of this node's images. Errors: `invalid`, `not-found`. */
-function createImageGiver({ engine, read, times, pace }: GiverDeps) {
+/**
+ * Returns a stream handler that sends a peer the layers it is missing of this node's images.
+ * Errors: `invalid`, `not-found`.
+ */
+function createImageSender({ engine, read, times, pace }: ImageSenderDeps) {
   return createGiver('images', { times, pace }, async (link) => {
     const { names } = await link.receive('images');
     const images: StoredImage[] = [];
     for (const name of names) {
       assertKeptName(name);
-      // Its name may be gone while a container keeps the image.
+      // The tag may have been removed while a container still uses the image, so also try its ID.
       const { signal } = link;
       const image =
         (await engine.image(name, { signal })) ?? (await engine.image(keptId(name) ?? name, { signal }));
@@ -123,17 +126,17 @@ function createImageGiver({ engine, read, times, pace }: GiverDeps) {
     link.send({ kind: 'sizes', bytes: archives.map(({ bytes }) => bytes) });
 
     const { from, unpacks } = await link.receive('send');
-    const content = Readable.from(inOrder(archives, from, link.signal), { objectMode: false });
+    const content = Readable.from(concatenate(archives, from, link.signal), { objectMode: false });
     return giveAll(link, content, unpacks);
   });
 }
 
-async function* inOrder(
+async function* concatenate(
   archives: readonly LayerArchive[],
-  from: number,
+  offset: number,
   signal: AbortSignal,
 ): AsyncGenerator<Buffer> {
-  let skip = from;
+  let skip = offset;
   for (const archive of archives) {
     if (skip < archive.bytes) yield* archive.read(skip, signal);
     skip = Math.max(0, skip - archive.bytes);

@@ -8,97 +8,106 @@ import {
 import { CoveyError } from '../../lib/errors.ts';
 import { lowerImage, type Place } from './content.ts';
 
-/** Layers that Docker gets at once, as an image of them and all below. */
+/** Layers that Docker loads together, as an image that consists of them and all lower layers. */
 export interface Part {
   image: LoadedImage;
   files: LayerFile[];
 }
 
-/** Layers are put together up to so many bytes, since each part costs Docker time. */
-const PART = 64 * 1024 * 1024;
+/** Layers are grouped until a batch reaches this size, because each load has an overhead. */
+const BATCH_BYTES = 64 * 1024 * 1024;
 
-const total = (files: readonly LayerFile[]) => files.reduce((sum, { bytes }) => sum + bytes, 0);
+const totalBytes = (files: readonly LayerFile[]) => files.reduce((sum, { bytes }) => sum + bytes, 0);
 
 export function partsOf(images: readonly LoadedImage[], missing: readonly Place[]): Part[] {
   const groups: { image: number; top: number; files: LayerFile[] }[] = [];
   for (const { image, layer } of missing) {
     const file = images[image]?.layers[layer] as LayerFile;
     const last = groups.at(-1);
-    if (last?.image === image && total(last.files) < PART) {
+    if (last?.image === image && totalBytes(last.files) < BATCH_BYTES) {
       last.files.push(file);
       last.top = layer;
     } else groups.push({ image, top: layer, files: [file] });
   }
   return groups.map(({ image, top, files }) => {
-    const whole = images[image] as LoadedImage;
-    return { files, image: top === whole.layers.length - 1 ? whole : lowerImage(whole, top) };
+    const fullImage = images[image] as LoadedImage;
+    return { files, image: top === fullImage.layers.length - 1 ? fullImage : lowerImage(fullImage, top) };
   });
 }
 
-/** Takes the bytes of all parts in turn; Docker works on one while the next comes. */
+/**
+ * Receives the bytes of all batches in order, starting at `offset`. Docker loads one batch while
+ * the next one arrives.
+ */
 export interface Landing {
   from: number;
   write(bytes: Buffer): Promise<void>;
   finish(): Promise<void>;
-  /** After a break: resolves when Docker is at rest, with the part that waits for bytes. */
-  rest(): Promise<Begun | undefined>;
+  /**
+   * Call this after an interrupted transfer. Resolves once Docker is idle, with the load that is
+   * still waiting for bytes, if any.
+   */
+  rest(): Promise<PendingLoad | undefined>;
 }
 
-interface Begun {
+interface PendingLoad {
   key: string;
   loading: Loading;
 }
 
-/** @param begun of an earlier transfer: goes on if it is the first of these parts, else ends */
+/**
+ * @param pending the unfinished load of an earlier transfer. It is resumed if it matches the first
+ * batch, and aborted otherwise.
+ */
 export function land(
-  parts: readonly Part[],
+  batches: readonly Part[],
   load: (archive: Readable, signal: AbortSignal) => Promise<void>,
-  begun: Begun | undefined,
+  pending: PendingLoad | undefined,
 ): Landing {
-  const queue = [...parts];
+  const queue = [...batches];
   const keyOf = ({ image, files }: Part) => JSON.stringify([image.layers, files]);
-  let before: Promise<void> = Promise.resolve();
-  let current: Begun | undefined;
+  let previous: Promise<void> = Promise.resolve();
+  let current: PendingLoad | undefined;
   let writing: Promise<void> = Promise.resolve();
-  if (queue[0] !== undefined && begun?.key === keyOf(queue[0])) {
-    current = begun;
+  if (queue[0] !== undefined && pending?.key === keyOf(queue[0])) {
+    current = pending;
     queue.shift();
-  } else begun?.loading.abort();
+  } else pending?.loading.abort();
 
   async function write(bytes: Buffer): Promise<void> {
-    let rest = bytes;
-    while (rest.length > 0) {
+    let remaining = bytes;
+    while (remaining.length > 0) {
       if (current === undefined) {
-        const part = queue.shift();
-        if (part === undefined)
+        const batch = queue.shift();
+        if (batch === undefined)
           throw new CoveyError('invalid', 'The sending node sent more image data than was requested.');
-        current = { key: keyOf(part), loading: startLoading([part.image], part.files, load) };
+        current = { key: keyOf(batch), loading: startLoading([batch.image], batch.files, load) };
       }
       const { loading } = current;
-      const bit = rest.subarray(0, loading.missing());
-      rest = rest.subarray(bit.length);
-      await loading.write(bit);
+      const chunk = remaining.subarray(0, loading.missing());
+      remaining = remaining.subarray(chunk.length);
+      await loading.write(chunk);
       if (loading.missing() > 0) continue;
-      // Its layers lie on those of the part before.
-      await before;
-      before = loading.finish();
-      before.catch(() => undefined); // thrown to who waits for it
+      // The layers of this batch build on those of the previous one.
+      await previous;
+      previous = loading.finish();
+      previous.catch(() => undefined); // The error is thrown when `previous` is awaited.
       current = undefined;
     }
   }
 
   return {
-    from: current === undefined ? 0 : total(parts[0]?.files ?? []) - current.loading.missing(),
+    from: current === undefined ? 0 : totalBytes(batches[0]?.files ?? []) - current.loading.missing(),
 
     write: (bytes) => {
       writing = write(bytes);
       return writing;
     },
 
-    finish: () => before,
+    finish: () => previous,
 
     async rest() {
-      const [written] = await Promise.allSettled([writing, before]);
+      const [written] = await Promise.allSettled([writing, previous]);
       if (written.status === 'fulfilled') return current;
       current?.loading.abort();
       return undefined;

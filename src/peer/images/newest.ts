@@ -7,37 +7,44 @@ import type { Logger } from '../../lib/logger.ts';
 import { keyedLock } from '../../volumes/keyed-lock.ts';
 import { createImageComparison } from './same-image.ts';
 
-/** What a registry has said of an image, or why it has not. */
-interface Answer {
+/** The digest that a registry returned for an image, or the error. */
+interface DigestResult {
   digest: string;
   error: string;
-  /** Unix milliseconds. */
+  /** The time of the query, in unix milliseconds. */
   at: number;
 }
 
-/** How long an answer counts, and a failure, in milliseconds: registries count who asks often. */
-const TIMES = { answer: 4 * 60 * 60_000, failure: 15 * 60_000 };
+/** How long a result and a failure are cached. Registries limit the rate of requests. */
+const CACHE_TTL_MS = { answer: 4 * 60 * 60_000, failure: 15 * 60_000 };
 
-/** `now`: an answer from before does not do. */
-export type Newest = (image: string, about: { tenant: string | undefined; now: boolean }) => Promise<Answer>;
+/** Returns the newest digest of an image. `now` bypasses the cache. */
+export type Newest = (
+  image: string,
+  options: { tenant: string | undefined; now: boolean },
+) => Promise<DigestResult>;
 
 /**
- * Remembers what registries have said. Each is asked for one image after the other, and for who
- * does not wait for the answer too, until the signal.
+ * Caches the digests that registries return. Each registry is queried for one image at a time. A
+ * query continues when its caller stops waiting, until the signal aborts.
  */
-export function createNewest(digestOf: Registry['digest'], signal: AbortSignal, times = TIMES): Newest {
-  const answers = new Map<string, Answer>();
-  const asking = new Map<string, Promise<Answer>>();
-  const inTurn = keyedLock();
-  const isGood = ({ at, error }: Answer) => {
+export function createNewest(
+  digestOf: Registry['digest'],
+  signal: AbortSignal,
+  ttlMs = CACHE_TTL_MS,
+): Newest {
+  const cache = new Map<string, DigestResult>();
+  const inFlight = new Map<string, Promise<DigestResult>>();
+  const withLock = keyedLock();
+  const isFresh = ({ at, error }: DigestResult) => {
     const age = Date.now() - at;
-    // A clock that was set back must not put it off.
-    return age >= 0 && age < (error === '' ? times.answer : times.failure);
+    // Setting the clock back must not extend the life of an entry.
+    return age >= 0 && age < (error === '' ? ttlMs.answer : ttlMs.failure);
   };
 
-  async function look(image: string, tenant: string | undefined): Promise<Answer> {
+  async function query(image: string, tenant: string | undefined): Promise<DigestResult> {
     try {
-      const digest = await inTurn(registryOf(image), () => digestOf(image, tenant, { signal }), signal);
+      const digest = await withLock(registryOf(image), () => digestOf(image, tenant, { signal }), signal);
       return { digest, error: '', at: Date.now() };
     } catch (thrown) {
       return { digest: '', error: asCoveyError(thrown).message, at: Date.now() };
@@ -46,21 +53,21 @@ export function createNewest(digestOf: Registry['digest'], signal: AbortSignal, 
 
   return async (image, { tenant, now }) => {
     const key = `${tenant ?? ''} ${image}`;
-    const known = answers.get(key);
-    if (known && !now && isGood(known)) return known;
-    const begun = asking.get(key);
-    if (begun) return begun;
-    const answer = look(image, tenant);
-    asking.set(key, answer);
-    const found = await answer;
-    asking.delete(key);
-    for (const [other, each] of answers) if (!isGood(each)) answers.delete(other);
-    answers.set(key, found);
-    return found;
+    const cached = cache.get(key);
+    if (cached && !now && isFresh(cached)) return cached;
+    const running = inFlight.get(key);
+    if (running) return running;
+    const pending = query(image, tenant);
+    inFlight.set(key, pending);
+    const result = await pending;
+    inFlight.delete(key);
+    for (const [other, each] of cache) if (!isFresh(each)) cache.delete(other);
+    cache.set(key, result);
+    return result;
   };
 }
 
-/** Returns the cached registry queries that `outdatedOn` needs. */
+/** Returns the cached registry queries that `createOutdatedCheck` needs. */
 export function createImageChecks(
   registry: Pick<Registry, 'digest'>,
   settings: ComposeSettings,
@@ -73,7 +80,7 @@ export function createImageChecks(
   };
 }
 
-/** Docker takes what stands before the first slash for a host where it looks like one. */
+/** Like Docker, treats the text before the first slash as the registry if it resembles a host. */
 function registryOf(image: string): string {
   const [first = '', ...rest] = shortName(image).split('/');
   return rest.length > 0 && /[.:]|^localhost$/.test(first) ? first : 'docker.io';

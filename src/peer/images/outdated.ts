@@ -22,12 +22,12 @@ interface OutdatedDeps {
   engine: Pick<Engine, 'image'>;
   deployRoot: string;
   newest: Newest;
-  /** Without it, any other digest is a newer image. */
+  /** If omitted, any different digest is treated as a newer image. */
   isSameImage?: IsSameImage | undefined;
 }
 
-/** An image of a service or one that it is built upon, and the digests that it may have here. */
-interface Used {
+/** A service's image or base image, and the digests under which this node may have it. */
+interface UsedImage {
   service: string;
   image: string;
   base: boolean;
@@ -36,28 +36,37 @@ interface Used {
   architectures: readonly string[];
 }
 
-const UNTOLD = 'the running version is not recorded until the next deploy';
-const LATE = 'the registry has not responded yet';
+const NOT_RECORDED_MESSAGE = 'the running version is not recorded until the next deploy';
+const NO_RESPONSE_MESSAGE = 'the registry has not responded yet';
 
-/** What the apps of this master run, against what registries have. */
+/**
+ * Returns a function that compares the images of an app whose master this node is with the newest
+ * ones in their registries.
+ */
 export function outdatedOn(deps: OutdatedDeps): OutdatedHere {
   const { node, view, kv, engine, deployRoot, newest, isSameImage } = deps;
 
-  /** By what the release was made of, since a registry's name may have another image by now. */
-  async function usedBy(app: string, signal: AbortSignal): Promise<{ used: Used[]; tenant?: string }> {
+  /**
+   * Lists the images by the digests that the release recorded, because a tag may refer to another
+   * image by now.
+   */
+  async function listUsedImages(
+    app: string,
+    signal: AbortSignal,
+  ): Promise<{ used: UsedImage[]; tenant?: string }> {
     const record = recordOf(view(), app);
     if (record?.master !== node) return { used: [] };
-    const read = await readSealed(deployFolder(deployRoot, app, record));
-    const releases = read ? await loadReleases(kv, app, signal) : [];
-    const present = releases.find((each) => each.record.deploy_id === record.deploy_id);
-    const origins: Origins = present?.images.origins ?? {};
-    const used: Used[] = [];
+    const model = await readSealed(deployFolder(deployRoot, app, record));
+    const releases = model ? await loadReleases(kv, app, signal) : [];
+    const current = releases.find((each) => each.record.deploy_id === record.deploy_id);
+    const origins: Origins = current?.images.origins ?? {};
+    const used: UsedImage[] = [];
     for (const [service, { name, isBuilt, sealed }] of Object.entries(
-      read ? imagesIn(read, projectOf(app)) : {},
+      model ? imagesIn(model, projectOf(app)) : {},
     )) {
       const id = keptId(sealed ?? '');
-      if (id === undefined) continue; // it is behind a profile, or one that nobody pulls
-      const from = Object.entries(origins[id] ?? {}).filter(([, digest]) => digest !== '');
+      if (id === undefined) continue; // The service is in an inactive profile, or its image is never pulled.
+      const recorded = Object.entries(origins[id] ?? {}).filter(([, digest]) => digest !== '');
       const local = await engine.image(id, { signal });
       const architectures = [local?.architecture ?? NODE_ARCHITECTURE];
       if (isBuilt) {
@@ -74,12 +83,12 @@ export function outdatedOn(deps: OutdatedDeps): OutdatedHere {
           })),
         );
       } else {
-        const here = digestsIn(name, local?.digests);
+        const localDigests = digestsIn(name, local?.digests);
         used.push({
           service,
           image: name,
           base: false,
-          digests: [...from.map(([, digest]) => digest), ...here],
+          digests: [...recorded.map(([, digest]) => digest), ...localDigests],
           architectures,
         });
       }
@@ -88,37 +97,37 @@ export function outdatedOn(deps: OutdatedDeps): OutdatedHere {
   }
 
   return async ({ app, now, withinMs }, signal) => {
-    const { used, tenant } = await usedBy(app, signal);
-    const over = new AbortController();
-    const late = sleep(withinMs, AbortSignal.any([signal, over.signal])).then(() => undefined);
-    const look = async ({ digests, architectures, ...about }: Used): Promise<AppImage> => {
-      const { image } = about;
-      const row = { app, ...about, running: digests[0] ?? '', newest: '' };
-      if (image === '') return { ...row, error: UNTOLD };
+    const { used, tenant } = await listUsedImages(app, signal);
+    const finished = new AbortController();
+    const timeout = sleep(withinMs, AbortSignal.any([signal, finished.signal])).then(() => undefined);
+    const compare = async ({ digests, architectures, ...fields }: UsedImage): Promise<AppImage> => {
+      const { image } = fields;
+      const row = { app, ...fields, running: digests[0] ?? '', newest: '' };
+      if (image === '') return { ...row, error: NOT_RECORDED_MESSAGE };
       if (isPinned(image)) {
         const digest = image.slice(image.indexOf('@') + 1);
         return { ...row, running: digest, newest: digest, pinned: true };
       }
-      const answer = await Promise.race([newest(image, { tenant, now }), late]);
-      if (answer === undefined) return { ...row, error: LATE };
-      const { digest, error, at: askedAt } = answer;
+      const result = await Promise.race([newest(image, { tenant, now }), timeout]);
+      if (result === undefined) return { ...row, error: NO_RESPONSE_MESSAGE };
+      const { digest, error, at: askedAt } = result;
       const isSame = digests.includes(digest);
       const hasChanged = digest !== '' && digests.length > 0 && !isSame;
       const comparison = { image, digests: [row.running, digest], architectures, tenant } as const;
-      const isSameHere = hasChanged && (await Promise.race([isSameImage?.(comparison), late]));
+      const isSameOnPlatform = hasChanged && (await Promise.race([isSameImage?.(comparison), timeout]));
       return {
         ...row,
         newest: digest,
         askedAt,
         running: isSame ? digest : row.running,
-        outdated: hasChanged && !isSameHere,
-        error: error || (digests.length === 0 ? UNTOLD : ''),
+        outdated: hasChanged && !isSameOnPlatform,
+        error: error || (digests.length === 0 ? NOT_RECORDED_MESSAGE : ''),
       };
     };
     try {
-      return await Promise.all(used.map(look));
+      return await Promise.all(used.map(compare));
     } finally {
-      over.abort();
+      finished.abort();
     }
   };
 }

@@ -17,59 +17,63 @@ import { type Landing, land, partsOf } from './landing.ts';
 export interface TakerDeps {
   engine: Pick<Images, 'image' | 'images' | 'imageNames' | 'loadImages' | 'storage' | 'untagImage'>;
   free(): Promise<number>;
-  /** Opens a stream to a node; it is the transfer's from then on. */
+  /** Opens a stream to a node. The transfer owns the stream from then on. */
   open(node: string, signal: AbortSignal): Promise<Duplex>;
   times?: Partial<LinkTimes> | undefined;
 }
 
-/** So long Docker waits for the rest of a layer after a transfer broke, in milliseconds. */
-const PATIENCE = 15 * 60_000;
-
-/** The room that a layer takes, in lengths of its archive, which Docker has beside the files. */
-const PLAIN = 2;
-const PACKED = 4;
+/** How long Docker keeps waiting for the rest of a layer after an interrupted transfer. */
+const RESUME_TIMEOUT_MS = 15 * 60_000;
 
 /**
- * Takes images from peers: the side T of `volumes/transfer/messages.ts`. Docker gets the layers
- * while they come, and keeps for a while what it has of one that was cut, so that the next try goes
- * on there.
+ * The disk space that a layer needs, as a multiple of its archive's size. Docker stores the archive
+ * in addition to the extracted files.
+ */
+const UNCOMPRESSED_SPACE_FACTOR = 2;
+const COMPRESSED_SPACE_FACTOR = 4;
+
+/**
+ * Fetches images from peers, as the receiver (R) in `volumes/transfer/messages.ts`. Layers are
+ * streamed to Docker as they arrive. After an interruption, the unfinished load stays open for a
+ * while so that the next attempt can resume it.
  */
 export function createImageTaker({ engine, free, open, times }: TakerDeps): {
   take: TakeImages;
-  /** Ends what broken transfers have left. */
+  /** Aborts the loads that interrupted transfers have left open. */
   close(): Promise<void>;
 } {
-  const inTurn = keyedLock();
-  const broken = new Map<string, { landing: Landing; limit: NodeJS.Timeout }>();
+  const withLock = keyedLock();
+  const interrupted = new Map<string, { landing: Landing; limit: NodeJS.Timeout }>();
 
-  async function leftOf(key: string) {
-    const left = broken.get(key);
-    clearTimeout(left?.limit);
-    broken.delete(key);
-    return left?.landing.rest();
+  async function takePendingLoad(key: string) {
+    const entry = interrupted.get(key);
+    clearTimeout(entry?.limit);
+    interrupted.delete(key);
+    return entry?.landing.rest();
   }
-  const abandon = async (key: string) => (await leftOf(key))?.loading.abort();
+  const abandon = async (key: string) => (await takePendingLoad(key))?.loading.abort();
 
   return {
     close: async () => {
-      await Promise.all([...broken.keys()].map(abandon));
+      await Promise.all([...interrupted.keys()].map(abandon));
     },
 
     async take(node, names, { signal, report }) {
       for (const name of names) assertKeptName(name);
-      const wanted = [...new Set(names)].sort();
-      // The second of two that want the same finds it here.
-      return inTurn(wanted.join(), async () => {
+      const requested = [...new Set(names)].sort();
+      // A concurrent request for the same images waits, and then finds them present.
+      return withLock(requested.join(), async () => {
         signal.throwIfAborted();
-        if (await areBuilt(wanted, signal)) return { bytes: 0 };
+        if (await areAllPresent(requested, signal)) return { bytes: 0 };
         const link = createLink(await open(node, signal), { other: node, signal, times });
         const meter = createMeter((progress) => {
-          // Docker unpacks meanwhile: only the speed of the whole says how long it takes.
+          // Docker extracts layers during the transfer, so only the average rate predicts the
+          // duration.
           const rate = (progress.bytes * 1000) / Math.max(1, progress.elapsedMs);
           report(percent(progress), `Images: ${describe({ ...progress, rate })}`);
         });
         try {
-          const images = await receive(link, wanted, meter);
+          const images = await receive(link, requested, meter);
           link.send({ kind: 'settled' });
           await link.close();
           await complete(engine, images, signal);
@@ -85,8 +89,10 @@ export function createImageTaker({ engine, free, open, times }: TakerDeps): {
     },
   };
 
-  /** Whether all are here as they were built: then nobody has to be asked. */
-  async function areBuilt(names: readonly string[], signal: AbortSignal): Promise<boolean> {
+  /**
+   * Returns whether every image is present with the ID in its tag, so that no transfer is needed.
+   */
+  async function areAllPresent(names: readonly string[], signal: AbortSignal): Promise<boolean> {
     for (const name of names) {
       const image = await engine.image(name, { signal });
       if (image?.id !== `sha256:${name.slice(name.indexOf(':') + 1)}`) return false;
@@ -94,46 +100,52 @@ export function createImageTaker({ engine, free, open, times }: TakerDeps): {
     return true;
   }
 
-  /** Has Docker take what it lacks, and gives the images that are still to be made of it. */
+  /**
+   * Loads the missing layers into Docker, and returns the images that still have to be created from
+   * them.
+   */
   async function receive(link: Link, names: string[], meter: Meter): Promise<LoadedImage[]> {
     const { signal } = link;
     link.send({ kind: 'images', version: 1, names });
     const offered = readOffer((await link.receive('offer')).images, names);
-    const begun = await unlessAborted(leftOf(names.join()), signal);
-    const wanted: Offered[] = [];
-    for (const image of offered) if (!(await isHere(engine, image, signal))) wanted.push(image);
-    const known = await knownLayers(engine, { signal });
-    const missing = missingLayers(wanted, known);
-    const place = (image: number) => offered.indexOf(wanted[image] as Offered);
-    link.send({ kind: 'lack', layers: missing.map(({ image, layer }) => [place(image), layer]) });
+    const pending = await unlessAborted(takePendingLoad(names.join()), signal);
+    const needed: Offered[] = [];
+    for (const image of offered) if (!(await isHere(engine, image, signal))) needed.push(image);
+    const localLayers = await knownLayers(engine, { signal });
+    const missing = missingLayers(needed, localLayers);
+    const indexInOffer = (image: number) => offered.indexOf(needed[image] as Offered);
+    link.send({ kind: 'lack', layers: missing.map(({ image, layer }) => [indexInOffer(image), layer]) });
     const { bytes: sizes } = await link.receive('sizes');
 
-    const images = withFiles(wanted, known, missing, sizes);
+    const images = withFiles(needed, localLayers, missing, sizes);
     const load = (archive: Readable, stop: AbortSignal) => engine.loadImages(archive, { signal: stop });
-    const parts = partsOf(images, missing);
-    const landing = land(parts, load, begun);
+    const batches = partsOf(images, missing);
+    const loader = land(batches, load, pending);
     try {
-      const total = sizes.reduce((sum, bytes) => sum + bytes, 0) - landing.from;
+      const total = sizes.reduce((sum, bytes) => sum + bytes, 0) - loader.from;
       meter.expect(total);
-      const isPacked = parts.some(({ files }) => files.some(({ type }) => type !== PLAIN_LAYER));
-      await assertRoom(total * (isPacked ? PACKED : PLAIN));
-      await feed(link, landing, total, meter);
+      const isCompressed = batches.some(({ files }) => files.some(({ type }) => type !== PLAIN_LAYER));
+      await assertFreeSpace(total * (isCompressed ? COMPRESSED_SPACE_FACTOR : UNCOMPRESSED_SPACE_FACTOR));
+      await streamLayers(link, loader, total, meter);
     } catch (thrown) {
       const key = names.join();
-      broken.set(key, { landing, limit: setTimeout(() => void abandon(key), PATIENCE).unref() });
+      interrupted.set(key, {
+        landing: loader,
+        limit: setTimeout(() => void abandon(key), RESUME_TIMEOUT_MS).unref(),
+      });
       throw thrown;
     }
     return images;
   }
 
-  async function assertRoom(bytes: number): Promise<void> {
-    const room = await free();
-    if (bytes <= room) return;
+  async function assertFreeSpace(bytes: number): Promise<void> {
+    const freeBytes = await free();
+    if (bytes <= freeBytes) return;
     const inMegabytes = (count: number) => Math.ceil(count / 1_000_000);
     throw new CoveyError(
       'refused',
       `Not enough space for the images: they need ${inMegabytes(bytes)} MB, ` +
-        `and Docker's disk has ${inMegabytes(room)} MB free.`,
+        `and Docker's disk has ${inMegabytes(freeBytes)} MB free.`,
       {
         hint: 'Free up space on the receiving node. For example, `docker image prune` deletes dangling images.',
       },
@@ -141,18 +153,18 @@ export function createImageTaker({ engine, free, open, times }: TakerDeps): {
   }
 }
 
-async function feed(link: Link, landing: Landing, total: number, meter: Meter): Promise<void> {
+async function streamLayers(link: Link, loader: Landing, total: number, meter: Meter): Promise<void> {
   const { promise: failed, reject } = Promise.withResolvers<never>();
-  failed.catch(() => undefined); // thrown below, unless the link fails first
+  failed.catch(() => undefined); // The error is thrown below, unless the link fails first.
   const sink = new Writable({
     write: (bytes: Buffer, _encoding, callback) => {
       meter.add(bytes.length);
-      landing.write(bytes).then(() => callback(), callback);
+      loader.write(bytes).then(() => callback(), callback);
     },
   }).on('error', reject);
   try {
     const ended = link.receive('end', sink);
-    link.send({ kind: 'send', from: landing.from, unpacks: canPack });
+    link.send({ kind: 'send', from: loader.from, unpacks: canPack });
     await Promise.race([ended, failed]);
     if (link.received() !== total) {
       throw new CoveyError(
@@ -163,7 +175,7 @@ async function feed(link: Link, landing: Landing, total: number, meter: Meter): 
     const { promise: written, resolve } = Promise.withResolvers<void>();
     sink.end(resolve);
     await unlessAborted(Promise.race([written, failed]), link.signal);
-    await unlessAborted(landing.finish(), link.signal);
+    await unlessAborted(loader.finish(), link.signal);
   } finally {
     sink.destroy();
   }

@@ -2,58 +2,64 @@ import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { CoveyError } from '../../lib/errors.ts';
 
-/** So many wrong tokens may come from one address in this time, in milliseconds. */
-const [MOST, WITHIN] = [10, 60_000];
+/** The number of invalid tokens that one address may send within the window. */
+const [MAX_ATTEMPTS, WINDOW_MS] = [10, 60_000];
 
-/** Addresses that are remembered; for a further one that goes which was heard of first. */
-const ADDRESSES = 10_000;
+/** Above this number of addresses, the oldest one is dropped. */
+const MAX_TRACKED_ADDRESSES = 10_000;
 
-/** Wrong tokens of browsers, by the address that they came from. */
+/** Limits the invalid tokens that browsers may send, for each client address. */
 export interface Attempts {
-  /** @throws CoveyError `refused` for an address of which too many were wrong just now */
-  assertLeft(from: string): void;
-  /** The same token once more is no further try: an open page shows it with each request. */
-  failed(from: string, token: string): void;
+  /** @throws CoveyError `refused` if the address has recently sent too many invalid tokens */
+  assertLeft(address: string): void;
+  /**
+   * Records an invalid token. Repeating a token is not a new attempt, because an open page sends
+   * its token with each request.
+   */
+  failed(address: string, token: string): void;
 }
 
 export function createAttempts(now: () => number = () => performance.now()): Attempts {
-  /** Address -> token -> when it was wrong first. */
-  const wrong = new Map<string, Map<string, number>>();
-  const left = (from: string) => {
-    const tried = wrong.get(from);
-    for (const [token, at] of tried ?? []) if (at <= now() - WITHIN) tried?.delete(token);
-    if (tried?.size === 0) wrong.delete(from);
-    return MOST - (tried?.size ?? 0);
+  /** Maps an address to the hashes of its invalid tokens, each with the time of its first use. */
+  const failures = new Map<string, Map<string, number>>();
+  const attemptsLeft = (address: string) => {
+    const tokens = failures.get(address);
+    for (const [token, at] of tokens ?? []) if (at <= now() - WINDOW_MS) tokens?.delete(token);
+    if (tokens?.size === 0) failures.delete(address);
+    return MAX_ATTEMPTS - (tokens?.size ?? 0);
   };
   return {
-    assertLeft: (from) => {
-      if (left(from) > 0) return;
-      throw new CoveyError('refused', `Too many invalid tokens from ${from}.`, {
+    assertLeft: (address) => {
+      if (attemptsLeft(address) > 0) return;
+      throw new CoveyError('refused', `Too many invalid tokens from ${address}.`, {
         hint: 'Try again in a minute.',
       });
     },
-    failed: (from, token) => {
-      if (left(from) <= 0) return;
-      const tried = wrong.get(from) ?? new Map<string, number>();
+    failed: (address, token) => {
+      if (attemptsLeft(address) <= 0) return;
+      const tokens = failures.get(address) ?? new Map<string, number>();
       const digest = createHash('sha256').update(token).digest('base64');
-      if (!tried.has(digest)) tried.set(digest, now());
-      wrong.set(from, tried);
-      const [first] = wrong.keys();
-      if (wrong.size > ADDRESSES && first !== undefined) wrong.delete(first);
+      if (!tokens.has(digest)) tokens.set(digest, now());
+      failures.set(address, tokens);
+      const [oldest] = failures.keys();
+      if (failures.size > MAX_TRACKED_ADDRESSES && oldest !== undefined) failures.delete(oldest);
     },
   };
 }
 
 /**
- * Whose browser it is. Where the pages are a site of the cluster, a node's own Caddy asks, which
- * says last of all for whom.
- * @param isOwn whether an address is that of a node
+ * Returns the address of the browser. If the web UI is served as a site of the cluster, the request
+ * comes from a node's Caddy, which appends the client's address to X-Forwarded-For.
+ * @param isNodeAddress returns whether an address belongs to a node of the cluster
  */
-export function addressOf({ socket, headers }: IncomingMessage, isOwn: (address: string) => boolean): string {
-  const from = (socket.remoteAddress ?? '').replace(/^::ffff:/, '');
-  const said = String(headers['x-forwarded-for'] ?? '')
+export function addressOf(
+  { socket, headers }: IncomingMessage,
+  isNodeAddress: (address: string) => boolean,
+): string {
+  const address = (socket.remoteAddress ?? '').replace(/^::ffff:/, '');
+  const forwardedFor = String(headers['x-forwarded-for'] ?? '')
     .split(',')
     .at(-1)
     ?.trim();
-  return said && isOwn(from) ? said : from;
+  return forwardedFor && isNodeAddress(address) ? forwardedFor : address;
 }

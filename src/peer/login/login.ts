@@ -10,8 +10,8 @@ import type { Guests } from '../../ui/answers.ts';
 import type { NodeAccess } from '../access.ts';
 import { createProvider, type Provider } from './provider.ts';
 
-/** Where the provider leads back to, on each site. */
-const PLACE = '/signed-in';
+/** The path on each site to which the identity provider redirects. */
+const REDIRECT_PATH = '/signed-in';
 
 const siteSchema = z.object({ site: z.string() });
 const finishSchema = z.object({
@@ -21,8 +21,8 @@ const finishSchema = z.object({
 });
 
 /**
- * Lets people in by the provider of logins that the settings name: who has signed in there gets a
- * token. The browser keeps what belongs to his try, so another node may end it.
+ * Creates the endpoints for signing in with the configured identity provider. A user who signs in
+ * there receives a token. The browser stores the state of the sign-in, so any node can finish it.
  */
 export function createLogin(deps: {
   settings: Config['login'];
@@ -36,13 +36,15 @@ export function createLogin(deps: {
   const { host } = new URL(issuer);
   let provider: Promise<Provider> | undefined;
 
-  async function open(): Promise<Provider> {
-    const [secret = settings.secret, ca] = await Promise.all([settings.secretFile, settings.ca].map(read));
+  async function loadProvider(): Promise<Provider> {
+    const [secret = settings.secret, ca] = await Promise.all(
+      [settings.secretFile, settings.ca].map(readSettingFile),
+    );
     return createProvider({ issuer: issuer ?? '', client, secret: secret?.trim(), scopes, ca });
   }
 
-  function provided(): Promise<Provider> {
-    provider ??= open();
+  function getProvider(): Promise<Provider> {
+    provider ??= loadProvider();
     provider.catch((thrown) => {
       provider = undefined;
       logger.error(`Cannot set up sign-in with ${host}: ${asCoveyError(thrown).message}`);
@@ -50,9 +52,9 @@ export function createLogin(deps: {
     return provider;
   }
 
-  /** @throws CoveyError `refused` for a site of somebody else */
-  function redirectTo(site: string): string {
-    if (sites.includes(site)) return `${site}${PLACE}`;
+  /** @throws CoveyError `refused` if the site is not listed in `login.sites` */
+  function redirectUrlOf(site: string): string {
+    if (sites.includes(site)) return `${site}${REDIRECT_PATH}`;
     throw new CoveyError('refused', `Sign-in with ${host} is not enabled for ${site}.`, {
       hint: `Open ${sites.join(' or ')}. The setting \`login.sites\` lists the allowed addresses.`,
     });
@@ -76,7 +78,7 @@ export function createLogin(deps: {
   /** Without a role, the cause is often a group name that `login.roles` spells differently. */
   function withGroups(error: CoveyError, claims: Claims): CoveyError {
     if (Object.keys(settings.roles).length === 0) return error;
-    // The message is that of recogniseNamed.
+    // The message is that of `authenticateSignedIn`.
     return new CoveyError(error.code, error.message, {
       hint: `${error.hint} ${describeGroups(claims, settings)}`,
     });
@@ -85,13 +87,13 @@ export function createLogin(deps: {
   return {
     'sign-in/ways': async () => ({ provider: host, sites }),
     'sign-in/begin': async (request) => {
-      const redirect = redirectTo(siteSchema.parse(request).site);
-      return await (await provided()).begin(redirect);
+      const redirect = redirectUrlOf(siteSchema.parse(request).site);
+      return await (await getProvider()).begin(redirect);
     },
     'sign-in/finish': async (request, signal) => {
-      const { site, ...answer } = finishSchema.parse(request);
-      const redirect = redirectTo(site);
-      const claims = await (await provided()).finish({ redirect, ...answer });
+      const { site, ...callback } = finishSchema.parse(request);
+      const redirect = redirectUrlOf(site);
+      const claims = await (await getProvider()).finish({ redirect, ...callback });
       const logged = {
         subject: claims.sub,
         name: claims[settings.user],
@@ -109,7 +111,7 @@ export function createLogin(deps: {
   };
 }
 
-async function read(file: string | undefined): Promise<string | undefined> {
+async function readSettingFile(file: string | undefined): Promise<string | undefined> {
   if (file === undefined) return undefined;
   try {
     return await readFile(file, 'utf8');

@@ -11,35 +11,37 @@ import type {
 import type { Claims } from '../../access/login.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
-/** What a browser keeps from the beginning of a sign-in to its end: so any node can end it. */
-interface Kept {
+/** The state that a browser stores during a sign-in, so that any node can finish it. */
+interface SignInState {
   state: string;
   nonce: string;
   verifier: string;
 }
 
-/** One that speaks OpenID Connect. */
+/** An OpenID Connect identity provider. */
 export interface Provider {
   /**
-   * Where somebody signs in, who is then led to `redirect`.
-   * @throws CoveyError `unavailable`, or `failed` for what is no such provider
+   * Returns the provider's sign-in URL, which leads back to `redirect`, and the state for the
+   * browser to store.
+   * @throws CoveyError `unavailable`, or `failed` if the issuer is not an OpenID Connect provider
    */
-  begin(redirect: string): Promise<{ url: string; kept: Kept }>;
+  begin(redirect: string): Promise<{ url: string; kept: SignInState }>;
   /**
-   * Who has signed in, by what stands behind the `?` of the address to which he was led.
-   * @throws CoveyError `denied` where it is no good answer to this sign-in, and as `begin`
+   * Returns the user's claims, given the query string of the redirect from the provider.
+   * @throws CoveyError `denied` if it is not a valid response to this sign-in, and the errors of
+   * `begin`
    */
-  finish(asked: { redirect: string; query: string; kept: Kept }): Promise<Claims>;
+  finish(callback: { redirect: string; query: string; kept: SignInState }): Promise<Claims>;
 }
 
-/** All that one sign-in asks the provider has to be answered in so many milliseconds. */
-const PATIENCE = 8_000;
-/** What it says of itself is asked for again after so many. */
-const KNOWN = 60 * 60_000;
+/** The total time for all requests to the provider in one step of a sign-in. */
+const REQUEST_TIMEOUT_MS = 8_000;
+/** How long the provider's discovery document is cached. */
+const DISCOVERY_TTL_MS = 60 * 60_000;
 
 type Library = typeof import('oauth4webapi');
 
-/** The library is loaded when somebody signs in. */
+/** Creates the provider's client. The OAuth library is loaded on the first sign-in. */
 export function createProvider(settings: {
   issuer: string;
   client: string;
@@ -50,9 +52,9 @@ export function createProvider(settings: {
   const { issuer, client: client_id, secret, scopes, ca } = settings;
   const { host } = new URL(issuer);
   const client = { client_id };
-  let known: { at: number; server: AuthorizationServer } | undefined;
+  let discovery: { at: number; server: AuthorizationServer } | undefined;
 
-  /** As `fetch`, which knows no authority of somebody's own. */
+  /** Replaces `fetch`, which does not accept a custom CA. */
   async function send(
     url: string,
     {
@@ -63,12 +65,15 @@ export function createProvider(settings: {
     }: { method: string; headers: object; body?: unknown; signal?: AbortSignal },
   ): Promise<Response> {
     try {
-      const asking = request(url, { method, headers: { ...headers }, ca, signal });
-      asking.end(body instanceof URLSearchParams ? body.toString() : undefined);
-      const [answer] = (await once(asking, 'response')) as [IncomingMessage];
-      const said = new Headers();
-      for (const [name, value] of Object.entries(answer.headers)) said.set(name, String(value));
-      return new Response(await buffer(answer), { status: answer.statusCode ?? 500, headers: said });
+      const outgoing = request(url, { method, headers: { ...headers }, ca, signal });
+      outgoing.end(body instanceof URLSearchParams ? body.toString() : undefined);
+      const [response] = (await once(outgoing, 'response')) as [IncomingMessage];
+      const responseHeaders = new Headers();
+      for (const [name, value] of Object.entries(response.headers)) responseHeaders.set(name, String(value));
+      return new Response(await buffer(response), {
+        status: response.statusCode ?? 500,
+        headers: responseHeaders,
+      });
     } catch (cause) {
       throw new CoveyError(
         'unavailable',
@@ -81,16 +86,16 @@ export function createProvider(settings: {
     }
   }
 
-  async function describe(
+  async function discover(
     library: Library,
     options: HttpRequestOptions<'GET'>,
   ): Promise<AuthorizationServer> {
-    if (known !== undefined && Date.now() - known.at < KNOWN) return known.server;
+    if (discovery !== undefined && Date.now() - discovery.at < DISCOVERY_TTL_MS) return discovery.server;
     const url = new URL(issuer);
     try {
-      const answer = await library.discoveryRequest(url, options);
-      const server = await library.processDiscoveryResponse(url, answer);
-      known = { at: Date.now(), server };
+      const response = await library.discoveryRequest(url, options);
+      const server = await library.processDiscoveryResponse(url, response);
+      discovery = { at: Date.now(), server };
       return server;
     } catch (cause) {
       if (cause instanceof CoveyError) throw cause;
@@ -107,12 +112,15 @@ export function createProvider(settings: {
 
   async function open() {
     const library = await import('oauth4webapi');
-    const options = { [library.customFetch]: send, signal: AbortSignal.timeout(PATIENCE) };
-    return { library, options, server: await describe(library, options) };
+    const options = { [library.customFetch]: send, signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) };
+    return { library, options, server: await discover(library, options) };
   }
 
-  /** Of the two ways to show a secret a provider takes that which it was told for this client. */
-  function waysToShowSecret({ None, ClientSecretPost, ClientSecretBasic }: Library): ClientAuth[] {
+  /**
+   * Returns the client authentication methods to try. A provider accepts only the one that is
+   * registered for the client.
+   */
+  function clientAuthMethods({ None, ClientSecretPost, ClientSecretBasic }: Library): ClientAuth[] {
     return secret === undefined ? [None()] : [ClientSecretPost(secret), ClientSecretBasic(secret)];
   }
 
@@ -122,7 +130,7 @@ export function createProvider(settings: {
       const verifier = library.generateRandomCodeVerifier();
       const kept = { state: library.generateRandomState(), nonce: library.generateRandomNonce(), verifier };
       const url = new URL(server.authorization_endpoint ?? issuer);
-      const asked = {
+      const parameters = {
         response_type: 'code',
         client_id,
         redirect_uri: redirect,
@@ -132,26 +140,28 @@ export function createProvider(settings: {
         code_challenge_method: 'S256',
         code_challenge: await library.calculatePKCECodeChallenge(verifier),
       };
-      for (const [name, value] of Object.entries(asked)) url.searchParams.set(name, value);
+      for (const [name, value] of Object.entries(parameters)) url.searchParams.set(name, value);
       return { url: url.href, kept };
     },
 
     finish: async ({ redirect, query, kept }) => {
       const { library, options, server } = await open();
       const exchange = async (code: URLSearchParams): Promise<TokenEndpointResponse> => {
-        const [first, ...others] = waysToShowSecret(library);
-        const by = async (way: ClientAuth) => {
-          const given = [server, client, way, code, redirect, kept.verifier, options] as const;
-          const answer = await library.authorizationCodeGrantRequest(...given);
+        const [first, ...others] = clientAuthMethods(library);
+        const requestTokens = async (auth: ClientAuth) => {
+          const args = [server, client, auth, code, redirect, kept.verifier, options] as const;
+          const response = await library.authorizationCodeGrantRequest(...args);
           const expected = { expectedNonce: kept.nonce, requireIdToken: true };
-          return await library.processAuthorizationCodeResponse(server, client, answer, expected);
+          return await library.processAuthorizationCodeResponse(server, client, response, expected);
         };
-        let tried = by(first as ClientAuth);
-        for (const way of others)
-          tried = tried.catch((thrown) => (isStranger(thrown) ? by(way) : Promise.reject(thrown)));
-        return await tried;
+        let attempt = requestTokens(first as ClientAuth);
+        for (const auth of others)
+          attempt = attempt.catch((thrown) =>
+            isClientRejected(thrown) ? requestTokens(auth) : Promise.reject(thrown),
+          );
+        return await attempt;
       };
-      const isStranger = (thrown: unknown) =>
+      const isClientRejected = (thrown: unknown) =>
         (thrown instanceof library.ResponseBodyError ||
           thrown instanceof library.WWWAuthenticateChallengeError) &&
         thrown.status === 401;
@@ -160,13 +170,16 @@ export function createProvider(settings: {
         const tokens = await exchange(code);
         const claims = library.getValidatedIdTokenClaims(tokens);
         if (claims === undefined || server.userinfo_endpoint === undefined) return { ...claims };
-        // Some say there alone what he is called, and in which groups he is.
-        const answer = await library.userInfoRequest(server, client, tokens.access_token, options);
-        return { ...(await library.processUserInfoResponse(server, client, claims.sub, answer)), ...claims };
+        // Some providers return the name and the groups only from the userinfo endpoint.
+        const response = await library.userInfoRequest(server, client, tokens.access_token, options);
+        return {
+          ...(await library.processUserInfoResponse(server, client, claims.sub, response)),
+          ...claims,
+        };
       } catch (thrown) {
         if (thrown instanceof CoveyError) throw thrown;
         const cause = thrown as Error;
-        if (isStranger(thrown)) {
+        if (isClientRejected(thrown)) {
           throw new CoveyError('failed', `${host} rejected the credentials of client ${client_id}.`, {
             cause,
             hint: 'Ask an admin to correct `login.client` and `login.secretFile` in the settings of each node.',
@@ -174,10 +187,10 @@ export function createProvider(settings: {
         }
         const isRefused =
           thrown instanceof library.AuthorizationResponseError || thrown instanceof library.ResponseBodyError;
-        const why = isRefused
+        const reason = isRefused
           ? [thrown.error, thrown.error_description].filter(Boolean).join(', ')
           : cause.message;
-        throw new CoveyError('denied', `Sign-in with ${host} failed: ${why}`, {
+        throw new CoveyError('denied', `Sign-in with ${host} failed: ${reason}`, {
           cause,
           hint: 'Sign in again. Each attempt can be used only once and expires after a few minutes.',
         });

@@ -5,48 +5,48 @@ import { run } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { sleepOrThrow } from '../../lib/sleep.ts';
 
-/** To the next try of what does not answer well yet, in milliseconds. */
-const AGAIN = 500;
+const RETRY_DELAY_MS = 500;
 
-/** For one answer, in milliseconds: a first page may fill a cache. */
-const PATIENCE = 60_000;
+/** The timeout of one request. It is long because the first request may have to fill a cache. */
+const REQUEST_TIMEOUT_MS = 60_000;
 
 export interface Page {
   status: number;
-  /** Of the HTML; empty where there is none. */
+  /** The HTML title, or '' if the page has none. */
   title: string;
 }
 
-/** One look at a page. Errors: whatever the connection met with. */
+/** Requests a page once. Errors: any error of the connection. */
 export async function lookAtPage(target: Target, signal: AbortSignal): Promise<Page> {
-  const bounded = AbortSignal.any([signal, AbortSignal.timeout(PATIENCE)]);
-  const { status, body } = await newConnections(target).ask(bounded);
+  const withTimeout = AbortSignal.any([signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)]);
+  const { status, body } = await newConnections(target).ask(withTimeout);
   return { status, title: titleIn(Buffer.from(body).toString()) };
 }
 
 /**
- * Asks until the answer is no error of the server's.
- * @param within in milliseconds
- * @throws CoveyError `failed` with what came last
+ * Requests a page until it responds with a status below 500.
+ * @param what names the target in the error message
+ * @param timeoutMs the time for all attempts
+ * @throws CoveyError `failed` with the last result
  */
 export async function pageOf(
   target: Target,
-  { what, within, signal }: { what: string; within: number; signal: AbortSignal },
+  { what, within: timeoutMs, signal }: { what: string; within: number; signal: AbortSignal },
 ): Promise<Page> {
-  const late = AbortSignal.timeout(within);
+  const deadline = AbortSignal.timeout(timeoutMs);
   let last: Page | string | undefined;
   for (;;) {
-    const page = await lookAtPage(target, AbortSignal.any([signal, late])).catch(whatCame);
+    const page = await lookAtPage(target, AbortSignal.any([signal, deadline])).catch(whatCame);
     if (typeof page !== 'string' && page.status < 500) return page;
     signal.throwIfAborted();
-    // A look that was cut off says less than the one before.
-    if (!late.aborted || last === undefined) last = page;
-    if (late.aborted) throw silent(what, last);
-    await sleepOrThrow(AGAIN, signal);
+    // A request that the timeout aborted is less informative than the previous one.
+    if (!deadline.aborted || last === undefined) last = page;
+    if (deadline.aborted) throw pageError(what, last);
+    await sleepOrThrow(RETRY_DELAY_MS, signal);
   }
 }
 
-function silent(what: string, last: Page | string): CoveyError {
+function pageError(what: string, last: Page | string): CoveyError {
   const hint =
     'Restore the backup into another volume to inspect its data. See docs/guides/restore-backup.md.';
   return typeof last === 'string'
@@ -54,11 +54,10 @@ function silent(what: string, last: Page | string): CoveyError {
     : new CoveyError('failed', `${what} responded with HTTP ${last.status}.`, { hint });
 }
 
-/** `200 “Shop”`. */
+/** Formats a page as `200 “Shop”`. */
 export const pageText = ({ status, title }: Page): string => `${status}${title === '' ? '' : ` “${title}”`}`;
 
-/** Longest title that is told, in characters. */
-const LONGEST = 80;
+const MAX_TITLE_LENGTH = 80;
 
 const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', '#39': "'" };
 
@@ -66,7 +65,7 @@ export function titleIn(html: string): string {
   const [, found = ''] = /<title(?:\s[^>]*)?>([^<]*)</i.exec(html) ?? [];
   const text = found.replace(/&(amp|lt|gt|quot|#39);/g, (_, name: string) => ENTITIES[name] ?? '');
   const plain = text.replace(/[\s\p{Cc}]+/gu, ' ').trim();
-  return plain.length > LONGEST ? `${plain.slice(0, LONGEST - 1)}…` : plain;
+  return plain.length > MAX_TITLE_LENGTH ? `${plain.slice(0, MAX_TITLE_LENGTH - 1)}…` : plain;
 }
 
 export interface Amount {
@@ -74,15 +73,15 @@ export interface Amount {
   bytes: number;
 }
 
-/** What lies below a folder: its plain files. */
-export async function amountIn(folder: string, signal: AbortSignal): Promise<Amount> {
-  const amount = { files: 0, bytes: 0 };
+/** Counts the regular files below a directory, and their bytes. */
+export async function amountIn(directory: string, signal: AbortSignal): Promise<Amount> {
+  const totals = { files: 0, bytes: 0 };
   const onLine = (line: string) => {
-    amount.files += 1;
-    amount.bytes += Number(line);
+    totals.files += 1;
+    totals.bytes += Number(line);
   };
-  // Of the node's disk and processors the apps have the first right.
-  const find = ['find', folder, '-type', 'f', '-printf', '%s\\n'];
+  // Run at the lowest priority, so that the apps on the node are not slowed down.
+  const find = ['find', directory, '-type', 'f', '-printf', '%s\\n'];
   await run('nice', ['-n', '19', ...find], { signal, timeoutMs: 0, onLine });
-  return amount;
+  return totals;
 }

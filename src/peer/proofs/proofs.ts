@@ -30,14 +30,14 @@ import type { Store } from '../../volumes/store.ts';
 import type { NodeSecretFiles } from '../secrets/files.ts';
 import { type Amount, amountIn, lookAtPage, pageOf, pageText } from './looks.ts';
 
-/** Backups of apps, tried on this node. */
+/** Verifies the backups of apps with a test restore on this node, one at a time. */
 export interface NodeProofs {
   prove: TryBackup;
-  /** Removes what a peer has left that died. */
+  /** Removes the remains of a test restore that was interrupted by a crash of the peer. */
   sweep(signal: AbortSignal): Promise<void>;
 }
 
-interface ProofDeps {
+interface BackupVerifierDeps {
   compose: Compose;
   regainImage: RegainImage;
   health: HealthTimes;
@@ -48,33 +48,44 @@ interface ProofDeps {
   restic: Pick<Restic, 'load' | 'size'>;
   where: Pick<BackupStore, 'open'>;
   secrets: Pick<NodeSecretFiles, 'folder' | 'lend'>;
-  /** Where visitors reach this node. */
+  /** The address and ports on which clients reach this node's proxies. */
   edge: { address: string; http: number; https: number };
   logger: Pick<Logger, 'warn'>;
 }
 
-/** Of the store's disk so much stays free, for the apps. */
-const SPARE = 0.1;
+/** The fraction of the volume store that stays free for the apps. */
+const RESERVED_FRACTION = 0.1;
 
 /**
- * Databases go through their log first, as after a power cut, from a disk that is busy with apps.
- * In milliseconds; healthchecks may allow more.
+ * The minimum time that the copy gets to become healthy. A database first replays its log, as after
+ * a power failure, on a disk that is busy with other apps. Healthchecks may allow more.
  */
-const PATIENCE = 10 * 60_000;
+const MIN_HEALTH_TIMEOUT_MS = 10 * 60_000;
 
-/** To remove the copy, also for a caller who has gone, in milliseconds. */
-const CLEARS = 10 * 60_000;
+/** The timeout for removing the copy, which also happens if the caller has disconnected. */
+const CLEANUP_TIMEOUT_MS = 10 * 60_000;
 
-/** Of the file `app.json` of a backup. */
-const about = z.looseObject({ record: recordSchema });
+/** The file `app.json` of a backup. */
+const appFileSchema = z.looseObject({ record: recordSchema });
 
-export function createProofs(deps: ProofDeps): NodeProofs {
-  const { node, deployRoot, engine, compose, store, restic, where, secrets, edge, logger } = deps;
-  const health = { ...deps.health, timeout: Math.max(PATIENCE, deps.health.timeout) };
-  const place = join(store.root, 'backups', 'proof');
-  const inTurn = keyedLock();
+export function createProofs(deps: BackupVerifierDeps): NodeProofs {
+  const {
+    node,
+    deployRoot,
+    engine,
+    compose,
+    store,
+    restic,
+    where: backupStore,
+    secrets,
+    edge,
+    logger,
+  } = deps;
+  const health = { ...deps.health, timeout: Math.max(MIN_HEALTH_TIMEOUT_MS, deps.health.timeout) };
+  const workDir = join(store.root, 'backups', 'proof');
+  const withLock = keyedLock();
 
-  async function clear(signal: AbortSignal): Promise<void> {
+  async function removeCopy(signal: AbortSignal): Promise<void> {
     const all = await engine.containers({ signal });
     for (const { id } of all.filter(({ project }) => project === COPY))
       await engine.removeContainer(id, { force: true, signal });
@@ -83,13 +94,13 @@ export function createProofs(deps: ProofDeps): NodeProofs {
     await engine.removeNetworks(COPY, { signal });
     for (const name of await engine.imageNames(keptRepository(COPY), { signal }))
       await engine.untagImage(name, { signal });
-    if (await isSubvolume(place)) await deleteSubvolume(place, { signal });
+    if (await isSubvolume(workDir)) await deleteSubvolume(workDir, { signal });
   }
 
-  async function assertRoom(repository: Repository, id: string, signal: AbortSignal): Promise<void> {
+  async function assertFreeSpace(repository: Repository, id: string, signal: AbortSignal): Promise<void> {
     const needed = await restic.size(repository, id, signal);
     const { bavail, blocks, bsize } = await statfs(store.root);
-    if (bavail * bsize - needed >= SPARE * blocks * bsize) return;
+    if (bavail * bsize - needed >= RESERVED_FRACTION * blocks * bsize) return;
     const free = formatSize(bavail * bsize);
     throw new CoveyError(
       'refused',
@@ -99,84 +110,88 @@ export function createProofs(deps: ProofDeps): NodeProofs {
     );
   }
 
-  /** Writes down how the copy is started, and puts its secrets in place. */
-  async function prepare(
+  /** Writes the compose model of the copy and creates its secret files. */
+  async function prepareCopy(
     app: string,
     {
       record,
       volumes,
-      memory,
+      memory: backupDir,
       put,
     }: {
       record: AppRecord;
-      /** Those that came back. */
+      /** The restored volumes. */
       volumes: readonly string[];
       memory: string;
-      put: Parameters<Lent>[1];
+      put: Parameters<TempSecretsWork>[1];
     },
     signal: AbortSignal,
   ): Promise<{ folder: string; warnings: Problem[] }> {
-    const was = deployFolder(deployRoot, app, record);
-    const folder = join(place, 'release', basename(was));
-    const read = await readSealed(folder);
-    if (read === undefined)
+    const originalDir = deployFolder(deployRoot, app, record);
+    const releaseDir = join(workDir, 'release', basename(originalDir));
+    const model = await readSealed(releaseDir);
+    if (model === undefined)
       throw new CoveyError('failed', `The backup of ${app} does not contain a release that can be started.`, {
         hint: `Deploy the app again, then run \`covey backup ${app}\`.`,
       });
-    const nothing = join(place, 'nothing');
-    await writeFile(nothing, '');
-    const paths = pathsNamed(read).map((path) => normalize(path).replace(was, () => folder));
-    const places = {
-      leaving: await leavingPaths(folder, paths),
+    const emptyFile = join(workDir, 'nothing');
+    await writeFile(emptyFile, '');
+    const paths = pathsNamed(model).map((path) => normalize(path).replace(originalDir, () => releaseDir));
+    const locations = {
+      leaving: await leavingPaths(releaseDir, paths),
       project: projectOf(app),
       secrets: secrets.folder,
-      nothing,
-      release: { was, is: folder },
-      volumes: new Map(volumes.map((volume) => [volume, join(place, 'volumes', volume)])),
+      nothing: emptyFile,
+      release: { was: originalDir, is: releaseDir },
+      volumes: new Map(volumes.map((volume) => [volume, join(workDir, 'volumes', volume)])),
     };
-    const copy = copyOf(read, places, (await engine.version({ signal })).version);
-    // One that is not here is taken from another node when the copy starts.
-    for (const [name, own] of copy.images)
-      if (await engine.imageId(own, { signal })) await engine.tagImage(own, name, { signal });
+    const copy = copyOf(model, locations, (await engine.version({ signal })).version);
+    // A missing image is fetched from another node when the copy starts.
+    for (const [name, originalName] of copy.images)
+      if (await engine.imageId(originalName, { signal }))
+        await engine.tagImage(originalName, name, { signal });
     for (const file of copy.secrets) {
-      const value = await ifThere(readFile(join(memory, 'secrets', file.name)));
+      const value = await ifThere(readFile(join(backupDir, 'secrets', file.name)));
       if (value !== undefined) await put(file, value);
       else if (!file.optional)
         throw new CoveyError('failed', `The backup of ${app} does not contain the secret ${file.name}.`, {
           hint: `Run \`covey secret set ${app} ${file.name}\`, then \`covey backup ${app}\`.`,
         });
     }
-    await writeSealed(folder, COPY, copy.config);
+    await writeSealed(releaseDir, COPY, copy.config);
     const warnings = copy.missing.map((path) =>
       createWarning('backup-lacks-path', {
         subject: path,
         message: `The host path ${path} is not in any backup, so the test restore runs without its contents.`,
       }),
     );
-    return { folder, warnings };
+    return { folder: releaseDir, warnings };
   }
 
-  /** How much came back, beside what the node itself has of the volumes, if it has any. */
-  async function compared(volumes: readonly string[], signal: AbortSignal): Promise<string> {
+  /**
+   * Describes the amount of restored data, and compares it with this node's newest snapshots if
+   * every volume has one.
+   */
+  async function describeRestoredData(volumes: readonly string[], signal: AbortSignal): Promise<string> {
     if (volumes.length === 0) return 'no volumes';
-    const here = await Promise.all(volumes.map((volume) => store.newest(volume)));
-    const snapshots = here.flatMap((found) => (found ? [store.snapshotPath(found.name)] : []));
-    const came = await total(
-      volumes.map((volume) => join(place, 'volumes', volume)),
+    const newest = await Promise.all(volumes.map((volume) => store.newest(volume)));
+    const snapshots = newest.flatMap((snapshot) => (snapshot ? [store.snapshotPath(snapshot.name)] : []));
+    const restored = await countAllFiles(
+      volumes.map((volume) => join(workDir, 'volumes', volume)),
       signal,
     );
-    if (snapshots.length < volumes.length) return amountText(came);
-    return `${amountText(came)}, compared with ${amountText(await total(snapshots, signal))} in the newest snapshots on ${node}`;
+    if (snapshots.length < volumes.length) return formatTotals(restored);
+    return `${formatTotals(restored)}, compared with ${formatTotals(await countAllFiles(snapshots, signal))} in the newest snapshots on ${node}`;
   }
 
-  /** What the upstreams of its sites answer, and the live site. */
-  async function answersOf(
+  /** Describes the responses of the copy's site upstreams and of the live site. */
+  async function describeResponses(
     record: AppRecord,
-    { containers, sites }: { containers: readonly Container[]; sites: ReturnType<typeof upstreamsIn> },
+    { containers, sites }: { containers: readonly Container[]; sites: ReturnType<typeof copyUpstreamsOf> },
     signal: AbortSignal,
   ): Promise<string> {
     const site = sitesOf(siteUrls(record)).at(-1);
-    const found: string[] = [];
+    const responses: string[] = [];
     for (const { container: name, service, port, http } of sites) {
       const address = containers.find((each) => each.name === name)?.networks[COPY];
       if (!http || address === undefined) continue;
@@ -185,7 +200,7 @@ export function createProofs(deps: ProofDeps): NodeProofs {
         address,
         port,
         site: { scheme: 'http', host: site?.host ?? name, path: '/' } as const,
-        // As from the proxies: else many an app only says where to ask.
+        // Send the header that the proxies send. Many apps respond with a redirect without it.
         headers: { 'x-forwarded-proto': site?.scheme ?? 'http' },
       };
       const page = await pageOf(target, {
@@ -193,90 +208,97 @@ export function createProofs(deps: ProofDeps): NodeProofs {
         within: health.timeout,
         signal,
       });
-      found.push(`${service}:${port} responds with ${pageText(page)}`);
+      responses.push(`${service}:${port} responds with ${pageText(page)}`);
     }
-    if (found.length === 0) return sites.length > 0 ? 'its ports are open' : 'its containers are running';
-    if (site === undefined) return found.join(', ');
+    if (responses.length === 0) return sites.length > 0 ? 'its ports are open' : 'its containers are running';
+    if (site === undefined) return responses.join(', ');
     const port = edge[site.scheme];
     const live = await lookAtPage({ node, address: edge.address, port, site: { ...site, path: '/' } }, signal)
       .then((page) => `responds with ${pageText(page)}`)
-      .catch(() => 'does not respond'); // This is no fault of the backup.
+      .catch(() => 'does not respond'); // The backup is not at fault if the live site is down.
     signal.throwIfAborted();
-    return `${found.join(', ')}, the live site ${live}`;
+    return `${responses.join(', ')}, the live site ${live}`;
   }
 
-  async function tried(
+  async function runTestRestore(
     { app, id }: { app: string; id: string },
     { signal, report }: Parameters<TryBackup>[1],
-    [memory, put]: Parameters<Lent>,
+    [secretsDir, put]: Parameters<TempSecretsWork>,
   ): Promise<Pick<Answered, 'found' | 'warnings' | 'warningDetails'>> {
-    const { repository } = await where.open(signal);
-    await assertRoom(repository, id, signal);
+    const { repository } = await backupStore.open(signal);
+    await assertFreeSpace(repository, id, signal);
     await mkdir(join(store.root, 'backups'), { recursive: true, mode: 0o700 });
-    await createSubvolume(place, { signal });
-    const kept = join(memory, 'backup');
-    await restic.load(repository, { id, include: ['/app.json', '/secrets'], into: kept }, { signal });
-    const { record } = about.parse(JSON.parse(await readFile(join(kept, 'app.json'), 'utf8')));
-    await restic.load(repository, { id, include: ['/volumes', '/release'], into: place }, { signal });
-    const volumes = (await ifThere(readdir(join(place, 'volumes')))) ?? [];
-    const data = await compared(volumes, signal);
+    await createSubvolume(workDir, { signal });
+    const backupDir = join(secretsDir, 'backup');
+    await restic.load(repository, { id, include: ['/app.json', '/secrets'], into: backupDir }, { signal });
+    const { record } = appFileSchema.parse(JSON.parse(await readFile(join(backupDir, 'app.json'), 'utf8')));
+    await restic.load(repository, { id, include: ['/volumes', '/release'], into: workDir }, { signal });
+    const volumes = (await ifThere(readdir(join(workDir, 'volumes')))) ?? [];
+    const data = await describeRestoredData(volumes, signal);
     report('load', data);
     report('start', '');
-    const { folder, warnings } = await prepare(app, { record, volumes, memory: kept, put }, signal);
+    const { folder: releaseDir, warnings } = await prepareCopy(
+      app,
+      { record, volumes, memory: backupDir, put },
+      signal,
+    );
     const onLine = (line: string) => report('start', line);
     await bringUp(
       { compose, engine, regainImage: deps.regainImage },
-      { folder, project: COPY },
+      { folder: releaseDir, project: COPY },
       { signal, onLine },
     );
     report('ask', '');
-    const sites = upstreamsIn(record);
-    const say = (_: number, detail: string) => report('ask', detail);
+    const sites = copyUpstreamsOf(record);
+    const reportHealth = (_: number, detail: string) => report('ask', detail);
     const containers = await untilUp(
       { engine, health },
       { project: COPY, sites },
-      { signal, report: say },
+      { signal, report: reportHealth },
       COPY,
     );
-    const pages = await answersOf(record, { containers, sites }, signal);
-    report('ask', pages);
-    return { found: `${pages}; ${data}`, ...warningFields(warnings) };
+    const responses = await describeResponses(record, { containers, sites }, signal);
+    report('ask', responses);
+    return { found: `${responses}; ${data}`, ...warningFields(warnings) };
   }
 
-  async function prove(
-    what: { app: string; id: string },
+  async function verify(
+    backup: { app: string; id: string },
     options: Parameters<TryBackup>[1],
   ): Promise<Answered> {
     const { signal, report } = options;
-    const begun = performance.now();
+    const startedAt = performance.now();
     report('load', '');
-    await clear(signal);
+    await removeCopy(signal);
     let took = 0;
-    let answered: Awaited<ReturnType<typeof tried>>;
+    let result: Awaited<ReturnType<typeof runTestRestore>>;
     try {
-      answered = await secrets.lend(COPY, (...lent) => tried(what, options, lent));
-      took = Math.round(performance.now() - begun);
+      result = await secrets.lend(COPY, (...tempDir) => runTestRestore(backup, options, tempDir));
+      took = Math.round(performance.now() - startedAt);
     } catch (thrown) {
-      await clear(AbortSignal.timeout(CLEARS)).catch((left) =>
-        logger.warn({ app: what.app }, `Cannot clean up after a test restore: ${asCoveyError(left).message}`),
+      await removeCopy(AbortSignal.timeout(CLEANUP_TIMEOUT_MS)).catch((cleanupError) =>
+        logger.warn(
+          { app: backup.app },
+          `Cannot clean up after a test restore: ${asCoveyError(cleanupError).message}`,
+        ),
       );
       throw thrown;
     }
     report('clear', '');
-    await clear(AbortSignal.timeout(CLEARS));
-    return { node, took, ...answered };
+    await removeCopy(AbortSignal.timeout(CLEANUP_TIMEOUT_MS));
+    return { node, took, ...result };
   }
 
   return {
-    prove: (what, options) => inTurn('proof', () => prove(what, options), options.signal),
-    sweep: (signal) => inTurn('proof', () => clear(signal), signal),
+    prove: (backup, options) => withLock('proof', () => verify(backup, options), options.signal),
+    sweep: (signal) => withLock('proof', () => removeCopy(signal), signal),
   };
 }
 
-type Lent = Parameters<NodeSecretFiles['lend']>[1];
+type TempSecretsWork = Parameters<NodeSecretFiles['lend']>[1];
 
-/** Where the sites of the app send requests, by the names of the copy's containers. */
-function upstreamsIn(record: AppRecord) {
+/** Returns the upstreams of the app's sites, with the container names of the copy. */
+function copyUpstreamsOf(record: AppRecord) {
   const services = new Map(Object.entries(record.ct).map(([service, name]) => [name, service]));
   return upstreamsOf(record).flatMap(({ container, ...site }) => {
     const service = services.get(container);
@@ -284,14 +306,14 @@ function upstreamsIn(record: AppRecord) {
   });
 }
 
-async function total(folders: readonly string[], signal: AbortSignal): Promise<Amount> {
+async function countAllFiles(directories: readonly string[], signal: AbortSignal): Promise<Amount> {
   const all: Amount[] = [];
-  for (const folder of folders) all.push(await amountIn(folder, signal));
+  for (const directory of directories) all.push(await amountIn(directory, signal));
   return {
     files: all.reduce((sum, { files }) => sum + files, 0),
     bytes: all.reduce((sum, { bytes }) => sum + bytes, 0),
   };
 }
 
-const amountText = ({ files, bytes }: Amount): string =>
+const formatTotals = ({ files, bytes }: Amount): string =>
   `${files} ${files === 1 ? 'file' : 'files'} (${formatSize(bytes)}B)`;

@@ -14,80 +14,93 @@ import { peerMethods } from '../../rpc/proto.ts';
 import { keyedLock } from '../../volumes/keyed-lock.ts';
 import type { Job, Kind } from '../schedule/schedule.ts';
 
-interface PushedDeps extends PeerDirectory {
+interface PushedCommitsDeps extends PeerDirectory {
   node: string;
   kv: Kv;
   copies: Copies;
   logger: Pick<Logger, 'info' | 'warn'>;
 }
 
-/** What was pushed to the cluster, as this node has it, and gets it from the others. */
+/**
+ * Manages this node's copies of the commits from `covey push`, and fetches them from other nodes.
+ */
 export interface PushedCommits {
   here: PushedHere;
-  /** The same, which also reads what was pushed to the cluster. */
+  /** Wraps a git client so that it can also resolve and check out pushed commits. */
   read(git: Git): Git;
-  /** Gets what this node is to have, and gives up what it need not have any more. */
+  /** The jobs that fetch the copies that this node needs and remove those it no longer needs. */
   kind: Kind;
 }
 
-/** For a node that gives: it packs all of the history first. In milliseconds. */
-const IDLE = 5 * 60_000;
+/** The idle timeout of a fetch. It is long because the sender first packs the entire history. */
+const IDLE_TIMEOUT_MS = 5 * 60_000;
 
-const RETRY = { first: 1_000, longest: 10 * 60_000 };
+const RETRY_DELAY_MS = { first: 1_000, longest: 10 * 60_000 };
 
-export function createPushed(deps: PushedDeps): PushedCommits {
+export function createPushed(deps: PushedCommitsDeps): PushedCommits {
   const { node, kv, copies, logger } = deps;
-  /** One thing at a time is done with an app's copy. */
-  const alone = keyedLock();
-  let all: ReadonlyMap<string, Pushed> = new Map();
+  /** Serializes the work on each app's copy. */
+  const withLock = keyedLock();
+  let pushedByApp: ReadonlyMap<string, Pushed> = new Map();
 
-  async function* packFrom(
+  async function* streamPack(
     other: string,
-    what: { app: string; commit: string; known: string },
+    request: { app: string; commit: string; known: string },
     signal: AbortSignal,
   ) {
     const peer = await connectionTo(deps, other);
-    for await (const { pack } of peer.stream(peerMethods.Pushed, what, { signal, idle: IDLE })) yield pack;
+    for await (const { pack } of peer.stream(peerMethods.Pushed, request, { signal, idle: IDLE_TIMEOUT_MS }))
+      yield pack;
   }
 
-  /** Errors: `unavailable` with each node that should have it, and why it does not give it. */
+  /**
+   * Fetches the commit unless this node has it. Errors: `unavailable`, with the reason for each
+   * node that should have it.
+   */
   async function obtain(app: string, { commit, nodes }: Pushed, signal: AbortSignal): Promise<void> {
-    const take = async () => {
+    const fetchCommit = async () => {
       if (await copies.has(app, commit, signal)) return;
-      const known = (await copies.newest(app, signal)) ?? '';
+      const base = (await copies.newest(app, signal)) ?? '';
       const reasons: string[] = [];
       for (const other of nodes) {
         if (other === node) continue;
         try {
-          await copies.take(app, packFrom(other, { app, commit, known }, signal), { commit }, signal);
+          await copies.take(app, streamPack(other, { app, commit, known: base }, signal), { commit }, signal);
           return;
         } catch (thrown) {
           signal.throwIfAborted();
           reasons.push(`${other}: ${asCoveyError(thrown).message}`);
         }
       }
-      const why = reasons.join('\n') || `Only ${node} had a copy.`;
-      throw new CoveyError('unavailable', `Cannot fetch the pushed commits of ${app} from any node. ${why}`, {
-        hint: 'Run `covey push` again in a checkout that has the commits.',
-      });
+      const details = reasons.join('\n') || `Only ${node} had a copy.`;
+      throw new CoveyError(
+        'unavailable',
+        `Cannot fetch the pushed commits of ${app} from any node. ${details}`,
+        {
+          hint: 'Run `covey push` again in a checkout that has the commits.',
+        },
+      );
     };
-    await alone(app, take, signal);
+    await withLock(app, fetchCommit, signal);
   }
 
   async function drop(app: string, view: View, signal: AbortSignal): Promise<'done' | 'later'> {
-    return await alone(
+    return await withLock(
       app,
       async () => {
         const record = recordOf(view, app);
-        const isOver = (now: Pushed) => {
-          const next = dueOf(now, record, node, Date.now());
+        const isDropDue = (current: Pushed) => {
+          const next = dueOf(current, record, node, Date.now());
           return next?.what === 'drop' && next.due <= Date.now();
         };
         let isDropped = false;
-        // Nobody asks this node for it any more before it is gone.
-        await changePushed(kv, app, signal, (now) => {
-          isDropped = now !== undefined && isOver(now);
-          return now && isDropped ? { ...now, nodes: now.nodes.filter((each) => each !== node) } : now;
+        // Remove this node from the list first, so that no other node tries to fetch a deleted
+        // copy.
+        await changePushed(kv, app, signal, (current) => {
+          isDropped = current !== undefined && isDropDue(current);
+          return current && isDropped
+            ? { ...current, nodes: current.nodes.filter((each) => each !== node) }
+            : current;
         });
         if (!isDropped) return 'later';
         await copies.remove(app);
@@ -98,35 +111,38 @@ export function createPushed(deps: PushedDeps): PushedCommits {
     );
   }
 
-  function jobOf(app: string, pushed: Pushed, view: View): Job[] {
+  function jobsOf(app: string, pushed: Pushed, view: View): Job[] {
     const found = appIn(view, app);
-    if (found && !('record' in found)) return []; // nobody can tell who is to have it
+    // The record is unreadable, so it is unknown which nodes need a copy.
+    if (found && !('record' in found)) return [];
     const next = dueOf(pushed, found?.record, node, Date.now());
     if (next === undefined) return [];
     const run: Job['run'] = async (signal) => {
       if (next.what === 'drop') return await drop(app, view, signal);
       await obtain(app, pushed, signal);
-      await changePushed(kv, app, signal, (now) =>
-        now?.commit === pushed.commit ? { ...now, nodes: [...new Set([...now.nodes, node])] } : now,
+      await changePushed(kv, app, signal, (current) =>
+        current?.commit === pushed.commit
+          ? { ...current, nodes: [...new Set([...current.nodes, node])] }
+          : current,
       );
       return 'done';
     };
-    const about = { key: app, about: { app }, givesWay: false, version: pushed.at, retry: RETRY };
-    // That it has no copy is written down before the copy goes.
+    const job = { key: app, about: { app }, givesWay: false, version: pushed.at, retry: RETRY_DELAY_MS };
+    // A removal updates the list before it deletes the copy. That update must not cancel the job.
     const isWhole = next.what === 'drop';
-    return [{ ...about, isWhole, due: next.due, run }];
+    return [{ ...job, isWhole, due: next.due, run }];
   }
 
   return {
     here: {
       most: MOST,
       obtain,
-      add: (app, pack, coming, settle, signal) =>
-        alone(
+      add: (app, pack, incoming, onStored, signal) =>
+        withLock(
           app,
           async () => {
-            await copies.take(app, pack, coming, signal);
-            await settle();
+            await copies.take(app, pack, incoming, signal);
+            await onStored();
           },
           signal,
         ),
@@ -138,10 +154,10 @@ export function createPushed(deps: PushedDeps): PushedCommits {
         if (!isPushed(repo)) return await git.resolve(repo, branch, options);
         return (await findPushed(repo, branch, options?.signal)).commit;
       },
-      checkout: async (repo, branch, wanted, dir, options = {}) => {
-        if (!isPushed(repo)) return await git.checkout(repo, branch, wanted, dir, options);
+      checkout: async (repo, branch, requestedCommit, dir, options = {}) => {
+        if (!isPushed(repo)) return await git.checkout(repo, branch, requestedCommit, dir, options);
         const { signal = new AbortController().signal } = options;
-        const commit = wanted ?? (await findPushed(repo, branch, signal)).commit;
+        const commit = requestedCommit ?? (await findPushed(repo, branch, signal)).commit;
         const copy = async () => {
           const { name: app } = identify(repo, branch);
           if (!(await copies.has(app, commit, signal)))
@@ -156,17 +172,17 @@ export function createPushed(deps: PushedDeps): PushedCommits {
       atOnce: 3,
       changes: async function* (signal) {
         for await (const { entries } of kv.watch(PUSHED_PREFIX, signal)) {
-          all = new Map(
-            entries.flatMap(({ key, value }) => readable(key.slice(PUSHED_PREFIX.length), value)),
+          pushedByApp = new Map(
+            entries.flatMap(({ key, value }) => parseOrSkip(key.slice(PUSHED_PREFIX.length), value)),
           );
           yield;
         }
       },
-      jobs: (view) => [...all].flatMap(([app, pushed]) => jobOf(app, pushed, view)),
+      jobs: (view) => [...pushedByApp].flatMap(([app, pushed]) => jobsOf(app, pushed, view)),
     },
   };
 
-  /** Errors: `not-found`. */
+  /** Errors: `not-found` if the branch has not been pushed. */
   async function findPushed(repo: string, branch: string, signal: AbortSignal | undefined): Promise<Pushed> {
     const found = await loadPushed(kv, identify(repo, branch).name, signal);
     if (found) return found;
@@ -175,8 +191,8 @@ export function createPushed(deps: PushedDeps): PushedCommits {
     });
   }
 
-  /** What can't be read is left alone; the next push says what is wrong with it. */
-  function readable(app: string, value: string): [string, Pushed][] {
+  /** Logs and skips an invalid entry. The next push reports what is wrong with it. */
+  function parseOrSkip(app: string, value: string): [string, Pushed][] {
     try {
       return [[app, parsePushed(app, value)]];
     } catch (thrown) {

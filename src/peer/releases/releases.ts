@@ -17,7 +17,7 @@ import { canPack } from '../../volumes/transfer/packing.ts';
 import type { RateLimiter } from '../../volumes/transfer/rate-limiter.ts';
 import { createGiver, giveAll } from '../giver.ts';
 
-/** Releases that come from other nodes and go to them. */
+/** The dependencies for sending releases to other nodes and fetching releases from them. */
 interface ReleaseTransfersDeps extends PeerDirectory {
   kept: ReleaseDeps;
   tls: TlsMaterial | undefined;
@@ -26,109 +26,121 @@ interface ReleaseTransfersDeps extends PeerDirectory {
 }
 
 export function startReleaseTransfers(deps: ReleaseTransfersDeps) {
-  const { kept, port, tls, pace, logger } = deps;
+  const { kept: releases, port, tls, pace, logger } = deps;
   const open = async (name: string, signal: AbortSignal) => {
     const host = await addressOf(name, deps.address);
     return openStream({ host, port, name }, { tls, protocol: releaseProtocol, signal });
   };
   const take = createReleaseTaker({ ...deps, open: tls && open });
-  const give = createGiver('releases', { pace }, async (link) => {
+  const send = createGiver('releases', { pace }, async (link) => {
     const { app, folder, unpacks } = await link.receive('release');
-    const dir = await folderOf(kept, { app, folder, gitOnly: true });
-    const content = Readable.from(kept.pack(join(dir, '.git'), link.signal), { objectMode: false });
+    const dir = await folderOf(releases, { app, folder, gitOnly: true });
+    const content = Readable.from(releases.pack(join(dir, '.git'), link.signal), { objectMode: false });
     return giveAll(link, content, unpacks);
   });
-  const acceptor = acceptStreams({ name: releaseProtocol, take: give, logger });
+  const acceptor = acceptStreams({ name: releaseProtocol, take: send, logger });
   return { take, protocols: { [releaseProtocol]: acceptor.protocol }, close: acceptor.close };
 }
 
-/** Longest silence of the node that gives by gRPC, in milliseconds: it reads its own disk. */
-const IDLE = 60_000;
+/** The idle timeout of a transfer over gRPC. The sender only reads its own disk. */
+const IDLE_TIMEOUT_MS = 60_000;
 
 const MEGABYTE = 1_000_000;
 
-/** Between two reports, in bytes. */
-const PACE = 10 * MEGABYTE;
+const REPORT_INTERVAL_BYTES = 10 * MEGABYTE;
 
-/** By streams, and by gRPC from peers of version 0.1.0 and without certificates. */
+/**
+ * Returns a function that fetches a release over a raw stream. It falls back to gRPC without TLS,
+ * and for peers of version 0.1.0.
+ */
 export function createReleaseTaker(
   deps: PeerDirectory & {
-    /** Opens a stream, which is the transfer's from then on. Undefined without certificates. */
+    /** Opens a stream, which the transfer owns from then on. Undefined without TLS. */
     open: ((node: string, signal: AbortSignal) => Promise<TLSSocket>) | undefined;
   },
 ): TakeRelease {
-  const byCall: TakeRelease = async (node, release, into, { signal, report }) => {
+  const fetchOverGrpc: TakeRelease = async (node, release, into, { signal, report }) => {
     const peer = await connectionTo(deps, node);
-    const chunks = peer.stream(peerMethods.Release, { ...release, gitOnly: true }, { signal, idle: IDLE });
-    await unpack(counted(whole(chunks, node), report), into, signal);
+    const chunks = peer.stream(
+      peerMethods.Release,
+      { ...release, gitOnly: true },
+      { signal, idle: IDLE_TIMEOUT_MS },
+    );
+    await unpack(withProgress(verifyComplete(chunks, node), report), into, signal);
   };
 
   return async (node, release, into, options) => {
     const socket = await deps.open?.(node, options.signal).catch((thrown) => {
       if (asCoveyError(thrown).code !== 'not-found') throw thrown;
     });
-    if (socket) await takeOver(socket, { node, release, into }, options);
-    else await byCall(node, release, into, options);
+    if (socket) await fetchOverStream(socket, { node, release, into }, options);
+    else await fetchOverGrpc(node, release, into, options);
   };
 }
 
-/** The side T of `volumes/transfer/messages.ts`. */
-async function takeOver(
+/** Receives a release, as the receiver (R) in `volumes/transfer/messages.ts`. */
+async function fetchOverStream(
   socket: TLSSocket,
   { node, release, into }: { node: string; release: { app: string; folder: string }; into: string },
   { signal, report }: Parameters<TakeRelease>[3],
 ): Promise<void> {
   const link = createLink(socket, { other: node, signal });
   const archive = new PassThrough();
-  const unpacked = unpack(counted(archive, report), into, link.signal);
-  const early = unpacked.then(() => {
+  const extracted = unpack(withProgress(archive, report), into, link.signal);
+  const exitedEarly = extracted.then(() => {
     throw new CoveyError('failed', 'Cannot extract the release: `tar` exited before the transfer finished.');
   });
-  early.catch(() => undefined); // thrown below, unless the link fails first
+  exitedEarly.catch(() => undefined); // The error is thrown below, unless the link fails first.
   try {
     const ended = link.receive('end', archive);
     link.send({ kind: 'release', version: 1, ...release, unpacks: canPack });
-    const { bytes } = await Promise.race([ended, early]);
-    if (bytes !== link.received()) throw cut(node, link.received());
+    const { bytes } = await Promise.race([ended, exitedEarly]);
+    if (bytes !== link.received()) throw incompleteTransferError(node, link.received());
     archive.end();
-    await unpacked;
+    await extracted;
     link.send({ kind: 'settled' });
     await link.close();
   } catch (thrown) {
     const error = asCoveyError(thrown);
     archive.destroy(error);
     await link.fail(error);
-    await unpacked.catch(() => undefined); // what ended it is thrown
+    await extracted.catch(() => undefined); // The cause of this failure is thrown below.
     throw error;
   }
 }
 
-const cut = (node: string, bytes: number) =>
+const incompleteTransferError = (node: string, bytes: number) =>
   new CoveyError(
     'failed',
     `The transfer of the release from ${node} is incomplete: received ${bytes} bytes.`,
   );
 
-/** The last message says that it is whole: tar takes one cut between two files for that. */
-async function* whole(chunks: AsyncIterable<ReleaseChunk__Output>, node: string): AsyncGenerator<Uint8Array> {
-  let taken = 0;
-  let said = 0;
+/**
+ * Yields the data and verifies it against the total in the last message. tar would accept an
+ * archive that is truncated between two files.
+ */
+async function* verifyComplete(
+  chunks: AsyncIterable<ReleaseChunk__Output>,
+  node: string,
+): AsyncGenerator<Uint8Array> {
+  let received = 0;
+  let expected = 0;
   for await (const { data, total } of chunks) {
-    if (total > 0) said = total;
-    taken += data.length;
+    if (total > 0) expected = total;
+    received += data.length;
     if (data.length > 0) yield data;
   }
-  if (said === 0 || said !== taken) throw cut(node, taken);
+  if (expected === 0 || expected !== received) throw incompleteTransferError(node, received);
 }
 
-async function* counted(chunks: AsyncIterable<Uint8Array>, report: Report): AsyncGenerator<Uint8Array> {
-  let taken = 0;
+async function* withProgress(chunks: AsyncIterable<Uint8Array>, report: Report): AsyncGenerator<Uint8Array> {
+  let received = 0;
   let reported = 0;
   for await (const data of chunks) {
-    taken += data.length;
+    received += data.length;
     yield data;
-    if (taken - reported < PACE) continue;
-    reported = taken;
-    report(-1, `${(taken / MEGABYTE).toFixed(0)} MB received`);
+    if (received - reported < REPORT_INTERVAL_BYTES) continue;
+    reported = received;
+    report(-1, `${(received / MEGABYTE).toFixed(0)} MB received`);
   }
 }

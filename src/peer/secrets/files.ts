@@ -17,14 +17,14 @@ import type { Holder } from '../../secrets/cipher.ts';
 import type { Kept } from '../../secrets/kept.ts';
 import type { Vault } from '../../secrets/vault.ts';
 
-/** The filesystems `tmpfs` and `ramfs`, by the kernel's numbers. */
-const IN_MEMORY = [0x01021994, 0x858458f6];
+/** The kernel's magic numbers of `tmpfs` and `ramfs`. */
+const MEMORY_FILESYSTEM_TYPES = [0x01021994, 0x858458f6];
 
-/** So long Consul is waited for before what this node has counts, in milliseconds. */
-const WITHOUT_CONSUL = 5_000;
+/** How long to wait for Consul before falling back to the cached secrets. */
+const CONSUL_TIMEOUT_MS = 5_000;
 
-/** The secrets of an app that was started here, encrypted as in Consul: secret -> what is kept. */
-const copySchema = z.record(
+/** The cache of an app that was started here: its secrets by name, encrypted as in Consul. */
+const cacheSchema = z.record(
   z.string(),
   z.object({
     key: z.string(),
@@ -36,66 +36,75 @@ const copySchema = z.record(
   }),
 );
 
-interface FilesDeps {
+interface SecretFilesDeps {
   node: string;
-  /** Beside it: the files, in memory. The proxies see all that is in it. */
+  /**
+   * The run directory. The decrypted files are in a sibling directory, because the proxies can read
+   * everything inside this one.
+   */
   run: string;
-  /** Below it: encrypted copies, so that an app comes up after a boot without Consul. */
+  /**
+   * The state directory. It contains the encrypted cache, so that an app can start after a boot
+   * without Consul.
+   */
   state: string;
   vault: Pick<Vault, 'find' | 'open' | 'list' | 'holders'>;
   view: () => View | undefined;
-  /** Whether a project has containers here, running or not, as Docker says now. */
+  /** Queries Docker for whether a project has containers on this node, running or not. */
   hasContainers: (project: string) => Promise<boolean>;
   logger: Pick<Logger, 'warn' | 'error' | 'info'>;
 }
 
-type Put = (file: SecretFile, value: Buffer) => Promise<void>;
+type WriteSecret = (file: SecretFile, value: Buffer) => Promise<void>;
 
 export interface NodeSecretFiles extends SecretFiles {
-  /** Those that are not kept. Errors: where those that are could not be put in place here. */
+  /**
+   * Returns the names of the secrets that are not set. Throws if the others could not be provided
+   * on this node.
+   */
   missing: Host['missingSecrets'];
   /**
-   * A folder in memory for the secrets of an app's copy, by the project of that, until the end of
-   * `work`. `put` makes files there as an app would have them.
+   * Runs `work` with a temporary in-memory directory for the secrets of an app's copy, named after
+   * the copy's project. `put` writes a file there in the form that the app would receive.
    */
-  lend<T>(project: string, work: (folder: string, put: Put) => Promise<T>): Promise<T>;
-  /** Removes those of apps that this node has no more. */
+  lend<T>(project: string, work: (directory: string, put: WriteSecret) => Promise<T>): Promise<T>;
+  /** Removes the secrets of the apps that are no longer on this node. */
   sweep(): Promise<void>;
-  /** Whether this node could start an app that has some, for the doctor. */
+  /** The doctor check of whether this node could start an app with secrets. */
   check: Check;
 }
 
-export function createSecretFiles(deps: FilesDeps): NodeSecretFiles {
+export function createSecretFiles(deps: SecretFilesDeps): NodeSecretFiles {
   const { node, vault, view, hasContainers, logger } = deps;
-  const folder = `${deps.run}-secrets`;
-  const copies = join(deps.state, 'secrets');
-  const copyOf = (project: string) => join(copies, `${project}.json`);
-  /** Projects whose containers are being started, and how often at once. */
+  const directory = `${deps.run}-secrets`;
+  const cacheDir = join(deps.state, 'secrets');
+  const cacheFileOf = (project: string) => join(cacheDir, `${project}.json`);
+  /** The number of concurrent starts of each project. */
   const starting = new Map<string, number>();
   let sweeping: Promise<void> = Promise.resolve();
 
-  async function ensureFolder(): Promise<void> {
-    await mkdir(folder, { recursive: true, mode: 0o700 });
-    await assertInMemory(folder);
+  async function ensureDirectory(): Promise<void> {
+    await mkdir(directory, { recursive: true, mode: 0o700 });
+    await assertInMemory(directory);
   }
 
-  async function assertInMemory(place: string): Promise<void> {
-    if (IN_MEMORY.includes((await statfs(place)).type)) return;
+  async function assertInMemory(path: string): Promise<void> {
+    if (MEMORY_FILESYSTEM_TYPES.includes((await statfs(path)).type)) return;
     throw new CoveyError(
       'refused',
-      `${folder} is on a disk, but decrypted secrets may only be stored in memory.`,
+      `${directory} is on a disk, but decrypted secrets may only be stored in memory.`,
       {
         hint:
           `On ${node}, run \`docker compose up -d\` with the docker-compose.yml of this version. ` +
-          `If that does not help, mount a tmpfs at ${folder} first.`,
+          `If that does not help, mount a tmpfs at ${directory} first.`,
       },
     );
   }
 
-  async function look(): Promise<Finding> {
-    const isThere = (await readdir(dirname(folder))).includes(basename(folder));
+  async function checkDirectory(): Promise<Finding> {
+    const exists = (await readdir(dirname(directory))).includes(basename(directory));
     try {
-      await assertInMemory(isThere ? folder : dirname(folder));
+      await assertInMemory(exists ? directory : dirname(directory));
       return ok('decrypted secrets are stored in memory');
     } catch (thrown) {
       const { message, hint = '' } = asCoveyError(thrown);
@@ -103,7 +112,7 @@ export function createSecretFiles(deps: FilesDeps): NodeSecretFiles {
     }
   }
 
-  /** What Consul has of them; if it does not answer, what this node had of them last. */
+  /** Reads the encrypted secrets from Consul, or from the cache if Consul does not respond. */
   async function find(
     holder: Holder,
     files: readonly SecretFile[],
@@ -111,136 +120,152 @@ export function createSecretFiles(deps: FilesDeps): NodeSecretFiles {
   ): Promise<Map<string, Kept>> {
     const { app } = holder;
     const project = projectOf(app);
-    const soon = AbortSignal.any([signal, AbortSignal.timeout(WITHOUT_CONSUL)]);
+    const timeout = AbortSignal.any([signal, AbortSignal.timeout(CONSUL_TIMEOUT_MS)]);
     const found = new Map<string, Kept>();
     try {
       for (const name of new Set(files.map((file) => file.name))) {
-        const kept = await vault.find({ ...holder, name }, soon);
-        if (kept) found.set(name, kept);
+        const stored = await vault.find({ ...holder, name }, timeout);
+        if (stored) found.set(name, stored);
       }
       return found;
     } catch (thrown) {
       signal.throwIfAborted();
       const { code, message } = asCoveyError(thrown);
-      // Without a leader Consul lets the call wait for longer than that.
-      if (!soon.aborted && code !== 'unavailable' && code !== 'timeout') throw thrown;
+      // Without a leader, Consul blocks the request for longer than the timeout.
+      if (!timeout.aborted && code !== 'unavailable' && code !== 'timeout') throw thrown;
       const loss = mayBeLost(logger, 'the app cannot start until Consul responds');
-      const copy = (await loadState(copyOf(project), { schema: copySchema, loss })) ?? {};
-      if (!files.every(({ name, optional }) => optional || name in copy)) throw thrown;
+      const cached = (await loadState(cacheFileOf(project), { schema: cacheSchema, loss })) ?? {};
+      if (!files.every(({ name, optional }) => optional || name in cached)) throw thrown;
       logger.warn(
         { app },
         `Starting the app with its cached secrets because Consul is unreachable: ${message}`,
       );
-      return new Map(Object.entries(copy));
+      return new Map(Object.entries(cached));
     }
   }
 
-  async function place(holder: Holder, files: readonly SecretFile[], signal: AbortSignal): Promise<void> {
-    await ensureFolder();
+  async function writeSecrets(
+    holder: Holder,
+    files: readonly SecretFile[],
+    signal: AbortSignal,
+  ): Promise<void> {
+    await ensureDirectory();
     const { app } = holder;
     const found = await find(holder, files, signal);
-    const needed = files.find(({ name, optional }) => !optional && !found.has(name));
-    if (needed)
-      throw new CoveyError('not-found', `${app} needs the secret ${needed.name}, which is not set.`, {
-        hint: `Run \`covey secret set ${app} ${needed.name}\`.`,
+    const missing = files.find(({ name, optional }) => !optional && !found.has(name));
+    if (missing)
+      throw new CoveyError('not-found', `${app} needs the secret ${missing.name}, which is not set.`, {
+        hint: `Run \`covey secret set ${app} ${missing.name}\`.`,
         reason: 'missing-secret',
       });
-    // One that was removed, and that the app can do without.
+    // Delete the files of optional secrets that have been removed.
     for (const { name, path } of files) if (!found.has(name)) await rm(path, { force: true });
-    for (const [name, kept] of found) {
-      const value = await vault.open({ ...holder, name }, kept, signal);
+    for (const [name, stored] of found) {
+      const value = await vault.open({ ...holder, name }, stored, signal);
       for (const file of files) if (file.name === name) await put(file, value);
     }
     const text = `${JSON.stringify(Object.fromEntries(found), null, 2)}\n`;
-    await writeIfChanged(copyOf(projectOf(app)), text);
+    await writeIfChanged(cacheFileOf(projectOf(app)), text);
   }
 
   async function sweep(): Promise<void> {
-    const now = view();
-    if (now === undefined) return;
-    const own = now.apps.flatMap((app) => {
-      const isHere =
+    const current = view();
+    if (current === undefined) return;
+    const localProjects = current.apps.flatMap((app) => {
+      const isLocal =
         !('record' in app) || app.record.master === node || servicesOn(node, app.record).length > 0;
-      return isHere ? [projectOf(app.name)] : [];
+      return isLocal ? [projectOf(app.name)] : [];
     });
-    const kept = (await readdir(copies).catch(isNone)).map((name) => basename(name, '.json'));
-    for (const project of new Set([...(await readdir(folder).catch(isNone)), ...kept])) {
-      if (own.includes(project) || starting.has(project) || (await hasContainers(project))) continue;
-      await rm(join(folder, project), { recursive: true, force: true });
-      await rm(copyOf(project), { force: true });
+    const cachedProjects = (await readdir(cacheDir).catch(emptyIfMissing)).map((name) =>
+      basename(name, '.json'),
+    );
+    for (const project of new Set([...(await readdir(directory).catch(emptyIfMissing)), ...cachedProjects])) {
+      if (localProjects.includes(project) || starting.has(project) || (await hasContainers(project)))
+        continue;
+      await rm(join(directory, project), { recursive: true, force: true });
+      await rm(cacheFileOf(project), { force: true });
       logger.info({ project }, 'Removed the secrets of an app that has left this node');
     }
   }
 
-  /** Nothing of the project is swept while `work` goes on. */
+  /** Runs `work` while the project's files are protected from `sweep`. */
   async function whileStarting<T>(project: string, work: () => Promise<T>): Promise<T> {
     starting.set(project, (starting.get(project) ?? 0) + 1);
     try {
-      // What that is about to remove is gone before the new files come.
-      await sweeping.catch(() => undefined); // whoever sweeps hears of it
+      // Wait for a running sweep, so that it does not delete the new files.
+      await sweeping.catch(() => undefined); // The caller of `sweep` receives the error.
       return await work();
     } finally {
-      const left = (starting.get(project) ?? 1) - 1;
-      if (left > 0) starting.set(project, left);
+      const remaining = (starting.get(project) ?? 1) - 1;
+      if (remaining > 0) starting.set(project, remaining);
       else starting.delete(project);
     }
   }
 
   return {
-    folder,
-    check: { name: 'secrets', hint: `Run \`ls -ld ${folder}\` to check the directory.`, look },
+    folder: directory,
+    check: {
+      name: 'secrets',
+      hint: `Run \`ls -ld ${directory}\` to check the directory.`,
+      look: checkDirectory,
+    },
     during: ({ dir, project, owner, files }, work, signal = new AbortController().signal) =>
       whileStarting(project, async () => {
-        await place({ app: appIn(dir, project), owner }, files, signal);
+        await writeSecrets({ app: appOfReleaseDir(dir, project), owner }, files, signal);
         return work();
       }),
     lend: (project, work) =>
       whileStarting(project, async () => {
-        await ensureFolder();
-        const own = join(folder, project);
-        await rm(own, { recursive: true, force: true });
-        await mkdir(own, { mode: 0o700 });
+        await ensureDirectory();
+        const projectDir = join(directory, project);
+        await rm(projectDir, { recursive: true, force: true });
+        await mkdir(projectDir, { mode: 0o700 });
         try {
-          return await work(own, put);
+          return await work(projectDir, put);
         } finally {
-          await rm(own, { recursive: true, force: true });
+          await rm(projectDir, { recursive: true, force: true });
         }
       }),
     kept: async ({ dir, project, owner }, names, signal = new AbortController().signal) => {
-      const holder = { app: appIn(dir, project), owner };
-      const there = await vault.list(holder, signal);
-      const own = names.filter((name) => there.has(name));
-      if (own.length > 0) await ensureFolder();
-      for (const name of own) {
-        const place = { ...holder, name };
-        const kept = await vault.find(place, signal);
-        if (kept) lineOf(name, await vault.open(place, kept, signal));
+      const holder = { app: appOfReleaseDir(dir, project), owner };
+      const existing = await vault.list(holder, signal);
+      const storedNames = names.filter((name) => existing.has(name));
+      if (storedNames.length > 0) await ensureDirectory();
+      for (const name of storedNames) {
+        const id = { ...holder, name };
+        const stored = await vault.find(id, signal);
+        if (stored) envFileLineOf(name, await vault.open(id, stored, signal));
       }
-      return own;
+      return storedNames;
     },
-    missing: async (app, names, signal, first) => {
-      await ensureFolder();
-      const whose = first ?? recordOf(view(), app);
-      // Else the first start says whose it is, and has no other's secrets.
-      const holders = whose ? [{ app, owner: whose.owner }] : await vault.holders(app, signal);
-      const there = new Set<string>();
-      for (const place of holders.flatMap((holder) => names.map((name) => ({ ...holder, name })))) {
-        const kept = await vault.find(place, signal);
-        if (kept === undefined) continue;
-        await vault.open(place, kept, signal);
-        there.add(place.name);
+    missing: async (app, names, signal, newApp) => {
+      await ensureDirectory();
+      const ownership = newApp ?? recordOf(view(), app);
+      // If the owner is unknown, accept the secrets of any owner. The first start determines the
+      // owner and uses only that owner's secrets.
+      const holders = ownership ? [{ app, owner: ownership.owner }] : await vault.holders(app, signal);
+      const existing = new Set<string>();
+      for (const id of holders.flatMap((holder) => names.map((name) => ({ ...holder, name })))) {
+        const stored = await vault.find(id, signal);
+        if (stored === undefined) continue;
+        await vault.open(id, stored, signal);
+        existing.add(id.name);
       }
-      return names.filter((name) => !there.has(name));
+      return names.filter((name) => !existing.has(name));
     },
     sweep: () => {
-      sweeping = sweeping.catch(() => undefined).then(sweep); // whoever asked for that one heard of it
+      // The caller of the previous sweep has received its error.
+      sweeping = sweeping.catch(() => undefined).then(sweep);
       return sweeping;
     },
   };
 }
 
-/** @throws CoveyError `invalid` for bytes that no variable can have */
-function lineOf(name: string, value: Buffer): Buffer {
+/**
+ * Formats a secret as a line of an env file.
+ * @throws CoveyError `invalid` if the value is not valid UTF-8 or contains a NUL byte
+ */
+function envFileLineOf(name: string, value: Buffer): Buffer {
   const text = value.toString();
   if (Buffer.from(text).equals(value) && !text.includes('\0')) return Buffer.from(variableLine(name, text));
   throw new CoveyError(
@@ -252,10 +277,11 @@ function lineOf(name: string, value: Buffer): Buffer {
   );
 }
 
-const put: Put = (file, value) => write(file, file.isVariable ? lineOf(file.name, value) : value);
+const put: WriteSecret = (file, value) =>
+  writeSecretFile(file, file.isVariable ? envFileLineOf(file.name, value) : value);
 
-/** Replaces the file: containers that run keep what they have until they are started again. */
-async function write({ path, uid, gid, mode }: SecretFile, value: Buffer): Promise<void> {
+/** Replaces the file atomically. Running containers keep the old content until they restart. */
+async function writeSecretFile({ path, uid, gid, mode }: SecretFile, value: Buffer): Promise<void> {
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   const temporary = join(dirname(path), `.${randomUUID()}`);
   try {
@@ -264,21 +290,24 @@ async function write({ path, uid, gid, mode }: SecretFile, value: Buffer): Promi
     await chmod(temporary, mode);
     await rename(temporary, path);
   } catch (cause) {
-    await rm(temporary, { force: true }).catch(() => undefined); // that it could not be written tells more
+    await rm(temporary, { force: true }).catch(() => undefined); // The write error is more informative.
     throw new CoveyError('failed', `Cannot write ${path}: ${String(cause)}`, { cause });
   }
 }
 
-/** The app of a release's folder: its name, then "-" or "@" and what tells releases apart. */
-function appIn(dir: string, project: string): string {
+/**
+ * Returns the app of a release directory, whose name is the app's name, then "-" or "@", then an
+ * identifier of the release.
+ */
+function appOfReleaseDir(dir: string, project: string): string {
   const name = basename(dir);
-  const ends = [...name.matchAll(/[-@]/g)].map(({ index }) => name.slice(0, index));
-  const app = ends.find((each) => projectOf(each) === project);
+  const prefixes = [...name.matchAll(/[-@]/g)].map(({ index }) => name.slice(0, index));
+  const app = prefixes.find((each) => projectOf(each) === project);
   if (app !== undefined) return app;
   throw new CoveyError('internal', `${dir} is not a release of the project ${project}.`);
 }
 
-function isNone(thrown: unknown): string[] {
+function emptyIfMissing(thrown: unknown): string[] {
   if (hasCode(thrown, 'ENOENT')) return [];
   throw thrown;
 }

@@ -12,22 +12,25 @@ import type { Keyring } from '../../secrets/keyring.ts';
 import type { Keys } from '../../secrets/vault.ts';
 import { type Asking, askOthers, LOOKS, liveOthers } from '../others.ts';
 
-/** For a small file of another node, and for one that takes it from here first; milliseconds. */
-const DEADLINE = { give: 5_000, take: 10_000 };
+/** The deadlines for reading a key from a node, and for making a node fetch one from here. */
+const DEADLINE_MS = { give: 5_000, take: 10_000 };
 
-/** How other nodes are asked about keys. Errors: as of a call. */
+/** Exchanges encryption keys with other nodes. Errors: those of a gRPC call. */
 export interface KeyGivers {
-  /** Errors also: `not-found` it has not that key, `invalid` what came is another one. */
+  /**
+   * Fetches a key. Errors: also `not-found` if the node does not have it, and `invalid` if the node
+   * sends another key.
+   */
   give(node: string, fingerprint: string, signal: AbortSignal): Promise<SecretKey>;
-  /** Ends once that node has the key, which it takes from `from` if it lacks it. */
-  take(node: string, about: { fingerprint: string; from: string }, signal: AbortSignal): Promise<void>;
+  /** Resolves once the node has the key, which it fetches from the node `from` if necessary. */
+  take(node: string, request: { fingerprint: string; from: string }, signal: AbortSignal): Promise<void>;
 }
 
-export function createKeyGivers(others: PeerDirectory): KeyGivers {
+export function createKeyGivers(peers: PeerDirectory): KeyGivers {
   return {
     give: async (node, fingerprint, signal) => {
-      const peer = await connectionTo(others, node);
-      const options = { signal, deadline: DEADLINE.give };
+      const peer = await connectionTo(peers, node);
+      const options = { signal, deadline: DEADLINE_MS.give };
       const key = keyOf((await peer.call(peerMethods.SecretKey, { fingerprint }, options)).key);
       if (key.fingerprint === fingerprint) return key;
       throw new CoveyError(
@@ -35,14 +38,14 @@ export function createKeyGivers(others: PeerDirectory): KeyGivers {
         `${node} sent an encryption key that does not match the fingerprint ${fingerprint}.`,
       );
     },
-    take: async (node, about, signal) => {
-      const peer = await connectionTo(others, node);
-      await peer.call(peerMethods.SecretKey, about, { signal, deadline: DEADLINE.take });
+    take: async (node, request, signal) => {
+      const peer = await connectionTo(peers, node);
+      await peer.call(peerMethods.SecretKey, request, { signal, deadline: DEADLINE_MS.take });
     },
   };
 }
 
-interface KeysDeps extends Asking {
+interface NodeSecretKeysDeps extends Asking {
   ring: Keyring;
   givers: KeyGivers;
   kv: Pick<Kv, 'get'>;
@@ -50,32 +53,32 @@ interface KeysDeps extends Asking {
   times?: typeof LOOKS;
 }
 
-/** The keys of secrets on this node, and how they come here and to the others. */
+/** Manages the encryption keys for secrets on this node, and distributes them between nodes. */
 export interface NodeKeys extends Keys {
-  /** Takes a key from that node, unless it is here. */
+  /** Fetches a key from the node `from`, unless this node has it. */
   take(fingerprint: string, from: string, signal: AbortSignal): Promise<void>;
-  /** Sees to it that this node has the keys that are in use. Ends by the signal. */
+  /** Keeps fetching the keys that the cluster uses, until the signal aborts. */
   follow(signal: AbortSignal): Promise<void>;
 }
 
-export function createNodeKeys(deps: KeysDeps): NodeKeys {
-  const { node, ring, givers, kv, logger, times = LOOKS } = deps;
+export function createNodeKeys(deps: NodeSecretKeysDeps): NodeKeys {
+  const { node, ring, givers: client, kv, logger, times = LOOKS } = deps;
 
-  async function keep(key: SecretKey): Promise<SecretKey> {
+  async function store(key: SecretKey): Promise<SecretKey> {
     await ring.add(key);
     logger.info({ fingerprint: key.fingerprint }, "Stored an encryption key for the cluster's secrets");
     return key;
   }
 
-  const of = async (fingerprint: string, signal: AbortSignal, first = ''): Promise<SecretKey> => {
+  const getKey = async (fingerprint: string, signal: AbortSignal, first = ''): Promise<SecretKey> => {
     const own = await ring.find(fingerprint);
     if (own) return own;
-    const ask = (name: string) => givers.give(name, fingerprint, signal);
-    const found = await askOthers(deps, first, ask, signal);
-    if ('given' in found) return keep(found.given);
+    const fetchFrom = (name: string) => client.give(name, fingerprint, signal);
+    const result = await askOthers(deps, first, fetchFrom, signal);
+    if ('given' in result) return store(result.given);
     throw new CoveyError(
       'unavailable',
-      `${node} does not have the encryption key for secrets (${fingerprint.slice(0, 8)}) and cannot fetch it from another node. ${found.why}`,
+      `${node} does not have the encryption key for secrets (${fingerprint.slice(0, 8)}) and cannot fetch it from another node. ${result.why}`,
       {
         hint:
           'Start a node that has the key, ' +
@@ -85,40 +88,40 @@ export function createNodeKeys(deps: KeysDeps): NodeKeys {
     );
   };
 
-  async function look(signal: AbortSignal): Promise<boolean> {
+  async function fetchActiveKeys(signal: AbortSignal): Promise<boolean> {
     const entry = await kv.get(SECRET_KEY, { signal });
     if (entry === undefined) return true;
     const { fingerprint, next, node: first } = parseAgreed(entry.value);
     for (const each of next === undefined ? [fingerprint] : [fingerprint, next])
-      await of(each, signal, first);
+      await getKey(each, signal, first);
     return true;
   }
 
   return {
-    of: (fingerprint, signal) => of(fingerprint, signal),
-    make: () => keep(newKey()),
+    of: (fingerprint, signal) => getKey(fingerprint, signal),
+    make: () => store(newKey()),
     take: async (fingerprint, from, signal) => {
       if ((await ring.find(fingerprint)) === undefined)
-        await keep(await givers.give(from, fingerprint, signal));
+        await store(await client.give(from, fingerprint, signal));
     },
     spread: async (fingerprint, signal) => {
-      const tries = (await liveOthers(deps)).map(async (name) => {
+      const attempts = (await liveOthers(deps)).map(async (name) => {
         try {
-          await givers.take(name, { fingerprint, from: node }, signal);
+          await client.take(name, { fingerprint, from: node }, signal);
           return [];
         } catch (thrown) {
           signal.throwIfAborted();
           return [`${name}: ${asCoveyError(thrown).message}`];
         }
       });
-      return (await Promise.all(tries)).flat();
+      return (await Promise.all(attempts)).flat();
     },
     follow: (signal) => {
-      const tell = ({ message, hint = '' }: CoveyError) =>
+      const logFailure = ({ message, hint = '' }: CoveyError) =>
         logger.warn(`Apps with secrets cannot start on this node: ${joinSentences([message, hint])}`);
       return poll(
-        () => look(signal),
-        { intervalMs: times.again, retryMs: times.first, onError: tell },
+        () => fetchActiveKeys(signal),
+        { intervalMs: times.again, retryMs: times.first, onError: logFailure },
         signal,
       );
     },

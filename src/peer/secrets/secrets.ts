@@ -13,7 +13,7 @@ import { createVault, type Vault } from '../../secrets/vault.ts';
 import { createSecretFiles, type NodeSecretFiles } from './files.ts';
 import { createKeyGivers, createNodeKeys } from './keys.ts';
 
-/** The secrets of apps, as this node keeps and uses them. */
+/** The components that store the secrets of apps and provide them on this node. */
 export interface Secrets {
   vault: Vault;
   files: NodeSecretFiles;
@@ -29,7 +29,7 @@ export function createSecrets(
     members: Pick<Members, 'list'>;
     view: () => View | undefined;
     engine: Pick<Engine, 'containers'>;
-    /** Set when there are other records or containers. */
+    /** Fires when the records or the containers change. */
     changes: Pick<Watched<void>, 'changes'>;
     logger: Logger;
   },
@@ -37,8 +37,8 @@ export function createSecrets(
   const { config, encrypted, kv, members, view, engine, changes, logger } = deps;
   const { node, run, state } = config;
   const ring = openKeyring(state);
-  const givers = createKeyGivers(deps);
-  const keys = createNodeKeys({ node, members: () => members.list(), ring, givers, kv, logger });
+  const client = createKeyGivers(deps);
+  const keys = createNodeKeys({ node, members: () => members.list(), ring, givers: client, kv, logger });
   const vault = createVault({ node, kv, keys });
   const hasContainers = async (project: string) => (await engine.containers({ project })).length > 0;
   const files = createSecretFiles({ node, run, state, vault, view, hasContainers, logger });

@@ -8,41 +8,41 @@ import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sleep.ts';
 import type { Fact } from '../../observed/facts.ts';
 
-/** To measure is to read all folders of a volume: so now and then, in milliseconds. */
-const EVERY = 60 * 60_000;
+/** A measurement reads every directory of a volume, so it runs rarely. */
+const MEASURE_INTERVAL_MS = 60 * 60_000;
 
-/** Of volumes with many files on a busy disk, in milliseconds. */
-const MEASURE = 30 * 60_000;
+/** Allows for volumes with many files on a busy disk. */
+const MEASURE_TIMEOUT_MS = 30 * 60_000;
 
-/** From this share of a limit on people are told. */
-const NEAR = 0.9;
+/** The fraction of a quota at which the check reports a warning. */
+const WARNING_FRACTION = 0.9;
 
 const GIB = 1024 ** 3;
 
-/** What a tenant has on this node, in bytes. */
-interface Use {
+/** A tenant's disk usage on this node, in bytes. */
+interface Usage {
   disk: number;
   images: number;
 }
 
-interface Measured {
-  use: Use;
+interface Measurement {
+  use: Usage;
   limits: Limits;
 }
 
 export interface TenantDisks {
-  /** Errors: `refused` where a tenant has more than his limits. */
+  /** Errors: `refused` if the tenant exceeds a quota. */
   assertRoom(tenant: string, signal: AbortSignal): Promise<void>;
-  /** What was measured last, for `covey status`. */
+  /** The checks that report the latest measurements in `covey status`. */
   checks: Check[];
-  /** The same, for the tenants themselves. */
+  /** Returns the latest measurements as facts, which the tenants themselves can see. */
   measured(): Fact<'tenant'>[];
-  /** Measures until the signal. */
+  /** Measures periodically until the signal aborts. */
   run(signal: AbortSignal): Promise<void>;
 }
 
 export function createTenantDisks(deps: {
-  /** Tenant -> compose projects of his apps, by the records. */
+  /** Returns the compose projects of each tenant's apps, according to the records. */
   projects(): ReadonlyMap<string, readonly string[]>;
   limits(tenant: string, signal: AbortSignal): Promise<Limits>;
   containers(): readonly Pick<Container, 'project' | 'mounts'>[];
@@ -50,40 +50,40 @@ export function createTenantDisks(deps: {
   logger: Pick<Logger, 'warn'>;
 }): TenantDisks {
   const { projects, limits, containers, engine, logger } = deps;
-  let measured = new Map<string, Measured>();
+  let measurements = new Map<string, Measurement>();
 
-  async function measure(tenant: string, signal: AbortSignal): Promise<Measured> {
-    const own = projects().get(tenant) ?? [];
-    const bounds = await limits(tenant, signal);
-    const mounts = containers().flatMap((each) => (own.includes(each.project) ? each.mounts : []));
-    const folders = new Set(
+  async function measure(tenant: string, signal: AbortSignal): Promise<Measurement> {
+    const tenantProjects = projects().get(tenant) ?? [];
+    const quotas = await limits(tenant, signal);
+    const mounts = containers().flatMap((each) => (tenantProjects.includes(each.project) ? each.mounts : []));
+    const directories = new Set(
       mounts.flatMap(({ volume, writable, source }) => (volume && writable ? [source] : [])),
     );
     const sizes = new Map<string, number>();
-    for (const project of own)
+    for (const project of tenantProjects)
       for (const [id, size] of await engine.imageSizes(keptRepository(project), { signal }))
         sizes.set(id, size);
     let written = 0;
-    if (bounds.disk !== undefined)
-      for (const project of own)
-        written += await engine.writtenBytes(project, { signal, timeoutMs: MEASURE });
+    if (quotas.disk !== undefined)
+      for (const project of tenantProjects)
+        written += await engine.writtenBytes(project, { signal, timeoutMs: MEASURE_TIMEOUT_MS });
     const use = {
-      disk: bounds.disk === undefined ? 0 : written + (await bytesIn([...folders], signal)),
+      disk: quotas.disk === undefined ? 0 : written + (await diskUsageOf([...directories], signal)),
       images: [...sizes.values()].reduce((sum, size) => sum + size, 0),
     };
-    return { use, limits: bounds };
+    return { use, limits: quotas };
   }
 
   return {
     async assertRoom(tenant, signal) {
-      const isFull = (now: Measured) => judge(tenant, now).state === 'error';
-      const last = measured.get(tenant);
-      if (last && !isFull(last)) return;
-      // He may have made room since, or is new here.
-      const now = await measure(tenant, signal);
-      measured.set(tenant, now);
-      if (!isFull(now)) return;
-      const { found, hint } = judge(tenant, now);
+      const isOverQuota = (measurement: Measurement) => judge(tenant, measurement).state === 'error';
+      const last = measurements.get(tenant);
+      if (last && !isOverQuota(last)) return;
+      // The tenant may have freed space since the last measurement, or may be new on this node.
+      const measurement = await measure(tenant, signal);
+      measurements.set(tenant, measurement);
+      if (!isOverQuota(measurement)) return;
+      const { found, hint } = judge(tenant, measurement);
       throw new CoveyError('refused', `Cannot deploy an app of a tenant who is over quota: ${found}.`, {
         hint,
       });
@@ -92,14 +92,14 @@ export function createTenantDisks(deps: {
     checks: checks('Run `docker logs covey-peer` to see the cause.', {
       'disk of tenants': async () =>
         together(
-          [...measured]
+          [...measurements]
             .map(([tenant, each]) => judge(tenant, each))
             .concat(ok('all tenants are within their quotas')),
         ),
     }),
 
     measured: () =>
-      [...measured].map(([tenant, { use }]) => ({
+      [...measurements].map(([tenant, { use }]) => ({
         tenant,
         diskBytes: use.disk,
         imageBytes: use.images,
@@ -107,43 +107,50 @@ export function createTenantDisks(deps: {
 
     async run(signal) {
       while (!signal.aborted) {
-        const found = new Map<string, Measured>();
+        const latest = new Map<string, Measurement>();
         for (const tenant of projects().keys()) {
           try {
-            found.set(tenant, await measure(tenant, signal));
+            latest.set(tenant, await measure(tenant, signal));
           } catch (thrown) {
             if (signal.aborted) return;
             logger.warn(`Cannot measure the disk usage of tenant ${tenant}: ${asCoveyError(thrown).message}`);
           }
         }
-        measured = found;
-        await sleep(EVERY, signal);
+        measurements = latest;
+        await sleep(MEASURE_INTERVAL_MS, signal);
       }
     },
   };
 }
 
-/** Exported for its test. */
-export function judge(tenant: string, { use, limits }: Measured): Finding {
+/** Compares a tenant's usage with the quotas. Exported for its test. */
+export function judge(tenant: string, { use, limits }: Measurement): Finding {
   const findings = (['disk', 'images'] as const).flatMap((kind) => {
     const limit = limits[kind];
     if (limit === undefined) return [];
-    const what = kind === 'disk' ? 'volumes and containers' : 'images';
-    const found = `the ${what} of ${tenant} use ${gib(use[kind])} of ${gib(limit)} GiB on this node`;
-    if (use[kind] < limit * NEAR) return ok(found);
+    const subject = kind === 'disk' ? 'volumes and containers' : 'images';
+    const found = `the ${subject} of ${tenant} use ${formatGib(use[kind])} of ${formatGib(limit)} GiB on this node`;
+    if (use[kind] < limit * WARNING_FRACTION) return ok(found);
     const hint = `Free up space in the apps of ${tenant}, or raise the quota with \`covey user set\`.`;
     return use[kind] > limit ? error(found, hint) : warning(found, hint);
   });
   return together(findings);
 }
 
-const gib = (bytes: number): string => (bytes / GIB).toFixed(1);
+const formatGib = (bytes: number): string => (bytes / GIB).toFixed(1);
 
-/** What folders take on the disk together. Files that go meanwhile make `du` end with 1. */
-async function bytesIn(folders: readonly string[], signal: AbortSignal): Promise<number> {
-  if (folders.length === 0) return 0;
-  const du = ['du', '--summarize', '--total', '--block-size=1', '--', ...folders];
-  const { stdout } = await run('nice', ['-n', '19', ...du], { signal, accept: [0, 1], timeoutMs: MEASURE });
-  // The last line has the total, also where there is nothing.
+/**
+ * Returns the total disk usage of the directories. `du` exits with 1 if files disappear while it
+ * runs.
+ */
+async function diskUsageOf(directories: readonly string[], signal: AbortSignal): Promise<number> {
+  if (directories.length === 0) return 0;
+  const du = ['du', '--summarize', '--total', '--block-size=1', '--', ...directories];
+  const { stdout } = await run('nice', ['-n', '19', ...du], {
+    signal,
+    accept: [0, 1],
+    timeoutMs: MEASURE_TIMEOUT_MS,
+  });
+  // The last line always contains the total, even if the directories no longer exist.
   return Number.parseInt(stdout.trimEnd().split('\n').at(-1) ?? '', 10);
 }

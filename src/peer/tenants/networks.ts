@@ -9,8 +9,11 @@ import { sleep } from '../../lib/sleep.ts';
 import type { Watched } from '../../lib/watched.ts';
 import { keyedLock } from '../../volumes/keyed-lock.ts';
 
-/** Between the step that wants a network and the containers on it, in milliseconds. */
-const SOON = 10 * 60_000;
+/**
+ * How long a requested network may stay empty before it is removed. Its containers start in a later
+ * step.
+ */
+const UNUSED_GRACE_MS = 10 * 60_000;
 
 /**
  * Blocks the node's own ports and the cloud's metadata service for tenants, but not the sites. The
@@ -23,21 +26,24 @@ export const TENANT_FIREWALL_RULES = [
   'iptables -t mangle -I FORWARD -i cvt-+ -d 169.254.0.0/16 -j DROP',
 ];
 
-const RULES = `Run \`${TENANT_FIREWALL_RULES.join('; ')}\`, and configure the host to apply these rules at each boot.`;
+const FIREWALL_HINT = `Run \`${TENANT_FIREWALL_RULES.join('; ')}\`, and configure the host to apply these rules at each boot.`;
 
-/** Each tenant's network on this node. */
+/** Manages the Docker network of each tenant on this node. */
 export interface TenantNetworks {
-  /** Makes a tenant's network, if it is not there, and puts Caddy on it. Errors: no room for it. */
+  /**
+   * Creates a tenant's network if it is missing, and connects Caddy to it. Throws if Docker has no
+   * address range left.
+   */
   join(tenant: string, signal: AbortSignal | undefined): Promise<void>;
   /**
-   * Keeps Caddy on the networks that have containers, whoever made it anew, and removes the others.
-   * Ends by the signal.
+   * Keeps Caddy connected to the networks that have containers, even after its container is
+   * recreated, and removes the unused networks. Runs until the signal aborts.
    */
   tend(
     containers: Pick<Watched<readonly Container[]>, 'get' | 'changes'>,
     signal: AbortSignal,
   ): Promise<void>;
-  /** Of the host's firewall, which is its operator's. */
+  /** The checks of the host's firewall, which the operator has to configure. */
   checks: Check[];
 }
 
@@ -46,7 +52,7 @@ export function createTenantNetworks({
   caddy,
   port,
   logger,
-  soon = SOON,
+  soon: graceMs = UNUSED_GRACE_MS,
 }: {
   engine: Pick<
     Engine,
@@ -60,50 +66,55 @@ export function createTenantNetworks({
     | 'gateway'
     | 'exec'
   >;
-  /** Name of Caddy's container. */
+  /** The name of Caddy's container. */
   caddy: string;
-  /** On which this peer listens. */
+  /** The port on which this peer listens. */
   port: number;
   logger: Pick<Logger, 'warn'>;
   soon?: number;
 }): TenantNetworks {
-  /** When somebody last wanted a network that may have no container yet. */
-  const wanted = new Map<string, number>();
-  const locked = keyedLock();
-  /** One after the other: what a step has just made must not go. */
-  const inTurn = (work: () => Promise<void>, signal: AbortSignal | undefined) =>
-    locked('networks', work, signal);
+  /** When each network was last requested. It may not have a container yet. */
+  const requestedAt = new Map<string, number>();
+  const withLock = keyedLock();
+  /** Serializes the changes, so that a network that a step has just created is not removed. */
+  const serialized = (work: () => Promise<void>, signal: AbortSignal | undefined) =>
+    withLock('networks', work, signal);
 
-  /** Caddy may be away: who makes its container anew has `tend` see to it. */
+  /** Caddy's container may be missing. `reconcile` connects it once it has been recreated. */
   async function connectCaddy(network: string, signal: AbortSignal | undefined): Promise<void> {
     if (await engine.container(caddy, { signal })) await engine.connect(network, caddy, { signal });
   }
 
-  async function tendOne(
+  async function reconcileNetwork(
     network: string,
-    { isHere, on }: { isHere: boolean; on: readonly string[] },
+    { isHere: exists, on: attached }: { isHere: boolean; on: readonly string[] },
     signal: AbortSignal,
   ): Promise<void> {
-    if (!isHere) {
-      // Somebody has removed it, and Docker starts no container that is to be on such a network.
-      if (on.includes(caddy)) await engine.disconnect(network, caddy, { signal });
+    if (!exists) {
+      // The network was removed externally. Docker does not start a container that is attached to a
+      // missing network.
+      if (attached.includes(caddy)) await engine.disconnect(network, caddy, { signal });
       return;
     }
-    if (on.some((name) => name !== caddy)) {
-      if (!on.includes(caddy)) await connectCaddy(network, signal);
+    if (attached.some((name) => name !== caddy)) {
+      if (!attached.includes(caddy)) await connectCaddy(network, signal);
       return;
     }
-    if (Date.now() - (wanted.get(network) ?? 0) < soon) return;
-    wanted.delete(network);
-    if (on.includes(caddy)) await engine.disconnect(network, caddy, { signal });
+    if (Date.now() - (requestedAt.get(network) ?? 0) < graceMs) return;
+    requestedAt.delete(network);
+    if (attached.includes(caddy)) await engine.disconnect(network, caddy, { signal });
     await engine.removeNetwork(network, { signal });
   }
 
-  async function look(containers: readonly Container[], signal: AbortSignal): Promise<void> {
-    const here = (await engine.networks({ signal })).filter(isTenantNetwork);
+  async function reconcileAll(containers: readonly Container[], signal: AbortSignal): Promise<void> {
+    const existing = (await engine.networks({ signal })).filter(isTenantNetwork);
     const joined = await engine.joined({ signal });
-    for (const network of new Set([...here, ...[...joined.keys()].filter(isTenantNetwork)]))
-      await tendOne(network, { isHere: here.includes(network), on: joined.get(network) ?? [] }, signal);
+    for (const network of new Set([...existing, ...[...joined.keys()].filter(isTenantNetwork)]))
+      await reconcileNetwork(
+        network,
+        { isHere: existing.includes(network), on: joined.get(network) ?? [] },
+        signal,
+      );
     for (const { container, network, aliases } of mistaken(containers)) {
       const { id, links } = container;
       await engine.disconnect(network, id, { signal });
@@ -111,8 +122,11 @@ export function createTenantNetworks({
     }
   }
 
-  /** Caddy's container is on the networks of tenants: what it reaches there, theirs do too. */
-  async function lookAtPorts(signal: AbortSignal): Promise<Finding> {
+  /**
+   * Probes the peer's port from Caddy's container. It is on the tenant networks, so the tenants'
+   * containers can reach whatever it reaches there.
+   */
+  async function checkPorts(signal: AbortSignal): Promise<Finding> {
     const network = (await engine.networks({ signal })).find(
       (each) => isTenantNetwork(each) && !isPreviewNetwork(each),
     );
@@ -123,55 +137,58 @@ export function createTenantNetworks({
     if (exitCode === 0)
       return warning(
         "tenant containers can reach the node's own ports and the ports that other apps publish",
-        RULES,
+        FIREWALL_HINT,
       );
-    const isKnown = exitCode === 1 && !/usage/i.test(stderr);
+    const isConclusive = exitCode === 1 && !/usage/i.test(stderr);
     return ok(
-      isKnown
+      isConclusive
         ? "tenant containers cannot reach the node's own ports"
         : `not checked: \`nc -z\` is not available in ${caddy}`,
     );
   }
 
   return {
-    checks: checks(RULES, { 'ports for tenants': lookAtPorts }),
+    checks: checks(FIREWALL_HINT, { 'ports for tenants': checkPorts }),
 
     join: (tenant, signal) => {
       const network = networkOf(tenant);
       const work = async () => {
-        wanted.set(network, Date.now());
+        requestedAt.set(network, Date.now());
         if (!(await engine.networks({ signal })).includes(network))
           await engine.makeNetwork(network, { bridge: bridgeOf(network), signal });
         await connectCaddy(network, signal);
       };
-      return inTurn(work, signal);
+      return serialized(work, signal);
     },
 
     async tend(containers, signal) {
-      const attempt = (now: readonly Container[]) =>
-        inTurn(() => look(now, signal), signal).catch((thrown) => {
-          // The next change, or the next look, tries again.
+      const attempt = (current: readonly Container[]) =>
+        serialized(() => reconcileAll(current, signal), signal).catch((thrown) => {
+          // The next change or the next periodic pass retries.
           if (!signal.aborted)
             logger.warn(`Cannot reconcile the tenant networks: ${asCoveyError(thrown).message}`);
         });
-      const now = async () => {
+      const onChanges = async () => {
         for await (const each of containers.changes(signal)) await attempt(each);
       };
-      /** That a network is not wanted any more nothing tells. */
-      const again = async () => {
+      /**
+       * Also runs periodically, because no event signals that a network's grace period has expired.
+       */
+      const periodically = async () => {
         while (!signal.aborted) {
-          await sleep(soon, signal);
+          await sleep(graceMs, signal);
           if (!signal.aborted) await attempt(containers.get());
         }
       };
-      await Promise.all([now(), again()]);
+      await Promise.all([onChanges(), periodically()]);
     },
   };
 }
 
 /**
- * Containers on tenants' networks that have the name of somebody else's container for an alias:
- * while that one is away, Caddy would take them for it. With the aliases that they may keep.
+ * Returns the containers on tenant networks that have the name of another project's container as an
+ * alias, each with the aliases that it may keep. While the other container is down, Caddy would
+ * send its requests to the one with the alias.
  */
 export function mistaken(
   containers: readonly Pick<Container, 'id' | 'name' | 'project' | 'aliases' | 'links'>[],
@@ -179,10 +196,10 @@ export function mistaken(
   const owners = new Map(containers.map(({ name, project }) => [name.toLowerCase(), project]));
   return containers.flatMap((container) =>
     Object.entries(container.aliases).flatMap(([network, all]) => {
-      const isOthers = (alias: string) =>
+      const isConflicting = (alias: string) =>
         (owners.get(alias.toLowerCase()) ?? container.project) !== container.project;
-      if (!isTenantNetwork(network) || !all.some(isOthers)) return [];
-      return [{ container, network, aliases: all.filter((alias) => !isOthers(alias)) }];
+      if (!isTenantNetwork(network) || !all.some(isConflicting)) return [];
+      return [{ container, network, aliases: all.filter((alias) => !isConflicting(alias)) }];
     }),
   );
 }

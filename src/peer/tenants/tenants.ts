@@ -11,7 +11,7 @@ import type { Watched } from '../../lib/watched.ts';
 import { createTenantDisks, type TenantDisks } from './disk.ts';
 import type { TenantNetworks } from './networks.ts';
 
-/** What this node does for the apps of tenants. */
+/** Creates the isolation and the quotas for tenants' apps on this node. */
 export function createTenants(deps: {
   kv: Pick<Kv, 'get'>;
   view(): View | undefined;
@@ -19,18 +19,18 @@ export function createTenants(deps: {
   engine: Pick<Engine, 'imageSizes' | 'writtenBytes'>;
   networks: Pick<TenantNetworks, 'join'>;
   logger: Logger;
-  /** Where the host's cgroups are seen: the peer's container has a view of its own besides. */
+  /** The mount point of the host's cgroups. The peer's container has its own cgroup namespace. */
   cgroups?: string;
 }): Tenants & { disks: TenantDisks } {
   const { kv, view, containers, engine, networks, logger, cgroups = '/run/cgroup' } = deps;
 
-  /** Who has been removed has no limits any more, and his apps go on. */
+  /** A removed tenant has no limits, and their apps keep running. */
   async function limits(tenant: string, signal: AbortSignal): Promise<Limits> {
     const found = await kv.get(`${USER_PREFIX}${tenant}`, { signal });
     return (found && parseUser(tenant, found.value).limits) ?? NO_LIMITS;
   }
 
-  const owned = () =>
+  const ownedProjects = () =>
     recordedIn(view() ?? { apps: [] }).flatMap(({ name, record: { owner } }) =>
       owner ? [{ owner, project: projectOf(name) }] : [],
     );
@@ -42,7 +42,7 @@ export function createTenants(deps: {
     containers: containers.get,
     projects: () =>
       new Map(
-        [...Map.groupBy(owned(), ({ owner }) => owner)].map(([owner, all]) => [
+        [...Map.groupBy(ownedProjects(), ({ owner }) => owner)].map(([owner, all]) => [
           owner,
           all.map(({ project }) => project),
         ]),
@@ -50,7 +50,7 @@ export function createTenants(deps: {
   });
 
   return {
-    ownerOf: (project) => owned().find((each) => each.project === project)?.owner,
+    ownerOf: (project) => ownedProjects().find((each) => each.project === project)?.owner,
     tenancy: async (tenant, signal) => ({ name: tenant, runtime: (await limits(tenant, signal)).runtime }),
     cgroup: async (tenant, signal) => {
       const name = `covey/${tenant}`;

@@ -6,10 +6,10 @@ import { CoveyError } from '../../lib/errors.ts';
 import type { ReceiverDeps } from '../../volumes/transfer/receive.ts';
 
 /**
- * Who may put a snapshot on this node: an operation that holds the app's lock, or the app's master
- * with a replica for this node, its slave. A replica has no lock, so the record decides, as
- * Consul's leader knows it at this moment: a master that was cut off and replaced believes
- * otherwise. Without Consul there is no replica.
+ * Returns the check that admits a sender of snapshots. It admits an operation that holds the app's
+ * lock, or the app's master if this node is its slave. A replication holds no lock, so the record
+ * decides. It is read from Consul's leader, because a master that was partitioned and replaced has
+ * an outdated view. Without Consul, no replica is accepted.
  */
 export function admission(deps: {
   node: string;
@@ -32,8 +32,8 @@ export function admission(deps: {
   };
 }
 
-function refused(why: string): CoveyError {
-  return new CoveyError('refused', why, {
+function refused(message: string): CoveyError {
+  return new CoveyError('refused', message, {
     hint: "Only an app's master can replicate, and only to the app's slave. Run `covey apps` to see both.",
   });
 }

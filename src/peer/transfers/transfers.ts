@@ -20,7 +20,7 @@ import { replicate } from '../../volumes/transfer/replicate.ts';
 import type { Replicate } from '../schedule/replication.ts';
 import { admission } from './admission.ts';
 
-/** Volumes that come from other nodes and go to them. */
+/** Sends volumes to other nodes and receives volumes from them. */
 export interface Transfers {
   handOff: HandOff;
   replicate: Replicate;
@@ -28,12 +28,12 @@ export interface Transfers {
   isShared(snapshot: string, node: string): boolean;
   /** Returns whether a running or future transfer needs the snapshot. */
   isPinned(snapshot: string): boolean;
-  /** What a purge has to leave alone, and when. */
+  /** The snapshots that a purge must retain. `guard` keeps a purge from overlapping a transfer. */
   pins: Pins;
   guard: VolumeGuard;
-  /** How fast all that goes to other nodes may go. */
+  /** The rate limit that all transfers to other nodes share. */
   pace: RateLimiter;
-  /** What the peer's port speaks besides gRPC. */
+  /** The protocols that the peer's port serves in addition to gRPC. */
   protocols: Record<string, RawProtocol>;
   close(): Promise<void>;
 }
@@ -43,7 +43,7 @@ export async function startTransfers(deps: {
   store: Store;
   fences: Fences;
   kv: Pick<Kv, 'get'>;
-  /** IP of a member, or undefined where there is no such member. */
+  /** Returns the IP address of a member, or undefined if there is no such member. */
   address: (node: string) => Promise<string | undefined>;
   tls: TlsMaterial | undefined;
   logger: Logger;
@@ -52,7 +52,7 @@ export async function startTransfers(deps: {
   const pins = await openPins(config.state, logger);
   const guard = volumeGuard();
   const pace = createRateLimiter(config.transfer.rate);
-  const take = await openReceiver({
+  const receive = await openReceiver({
     store,
     pins,
     guard,
@@ -60,7 +60,7 @@ export async function startTransfers(deps: {
     keys: tls,
     admit: admission({ node: config.node, kv, fences }),
   });
-  const acceptor = acceptStreams({ name: volumeProtocol, take, logger });
+  const acceptor = acceptStreams({ name: volumeProtocol, take: receive, logger });
 
   const open = async (name: string, signal: AbortSignal | undefined) => {
     const host = await addressOf(name, address);
@@ -68,13 +68,13 @@ export async function startTransfers(deps: {
   };
 
   const common = { store, pins, log: logger, open, pace, keys: tls };
-  const inTurn = keyedLock();
+  const withLock = keyedLock();
   /**
-   * One transfer of a volume to a node after the other: a second one would send again what is on
-   * its way in parts.
+   * Serializes the transfers of a volume to a node. A concurrent one would resend the data that the
+   * first is still sending in parts.
    */
   const send = <T>(volume: string, to: string, signal: AbortSignal, work: () => Promise<T>) =>
-    guard.transfer(volume, () => inTurn(`${volume} on its way to ${to}`, work, signal));
+    guard.transfer(volume, () => withLock(`${volume} on its way to ${to}`, work, signal));
 
   return {
     handOff: (volume, to, { signal, report, mandate, snapshot, passing }) =>
@@ -107,27 +107,30 @@ export async function startTransfers(deps: {
 const MEGABYTE = 1_000_000;
 
 /**
- * Of the volume that is sent just now, as a whole number; -1 where it is not known. That it is done
- * another one says.
+ * Returns the progress of the current transfer as an integer of at most 99, or -1 if the total is
+ * unknown. Completion is reported separately.
  */
 export function percent({ bytes, total }: TransferProgress): number {
   return total === null ? -1 : Math.min(99, Math.floor((100 * bytes) / Math.max(1, total)));
 }
 
 /**
- * As `512.0 of 2048.0 MB, 180.2 MB/s, 9 s left`: an estimate, of which nothing is said once it was
- * too low.
+ * Formats progress as `512.0 of 2048.0 MB, 180.2 MB/s, 9 s left`. The total is an estimate, and is
+ * omitted once it has been reached.
  */
 export function describe({ bytes, total, rate }: TransferProgress): string {
   const megabytes = (count: number) => (count / MEGABYTE).toFixed(1);
   const speed = `${megabytes(rate)} MB/s`;
   if (total === null || bytes >= total) return `${megabytes(bytes)} MB sent, ${speed}`;
-  const left = rate > 0 ? `, ${duration((total - bytes) / rate)} left` : '';
+  const left = rate > 0 ? `, ${formatTimeLeft((total - bytes) / rate)} left` : '';
   return `${megabytes(bytes)} of ${megabytes(total)} MB, ${speed}${left}`;
 }
 
-/** In the two units that matter, rounded up: that there is no time left is never said. */
-function duration(exact: number): string {
+/**
+ * Formats seconds in the two most significant units. Rounds up, so that it never reports that no
+ * time is left.
+ */
+function formatTimeLeft(exact: number): string {
   const seconds = Math.ceil(exact);
   if (seconds < 60) return `${seconds} s`;
   if (seconds < 3_600) return `${Math.floor(seconds / 60)} min ${seconds % 60} s`;

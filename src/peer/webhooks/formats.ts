@@ -1,45 +1,48 @@
 import { createHmac } from 'node:crypto';
 import type { WebhookFormat } from '../../config/kinds.ts';
 
-/** One message; `id` is the same each time that it is sent. */
+/** A webhook message. Its `id` stays the same when it is retried. */
 export interface Message {
   id: string;
   kind: string;
-  /** For people. What is in it may come from anybody: no receiver is to take it for markup. */
+  /**
+   * The human-readable text. It may contain untrusted input, so no receiver may parse it as markup.
+   */
   text: string;
-  /** For programs. */
+  /** The JSON body for the format `json`. */
   body: string;
 }
 
-interface Request {
+interface WebhookRequest {
   method: 'POST' | 'PUT';
   url: URL;
   headers: Record<string, string>;
   body: string;
 }
 
-interface Receiving {
+interface WebhookTarget {
   url: URL;
   format: WebhookFormat;
-  /** What `json` is signed with, and the token by which others let covey in. */
+  /** The signing key for the format `json`, and the bearer token for `matrix` and `ntfy`. */
   secret: string | undefined;
 }
 
-/** What a receiver is sent of a message, as it wants it. */
-export const requestFor = (receiver: Receiving, message: Message): Request =>
+/** Builds the HTTP request for a message in the receiver's format. */
+export const requestFor = (receiver: WebhookTarget, message: Message): WebhookRequest =>
   formats[receiver.format](receiver, message);
 
 const JSON_TYPE = { 'Content-Type': 'application/json' };
 
-/** So much of a text is told to people, in characters; ntfy makes a file of longer ones. */
-const LONGEST = 2_000;
+/** The maximum number of characters in a text. ntfy turns longer messages into attachments. */
+const MAX_TEXT_LENGTH = 2_000;
 
-const short = (text: string): string => (text.length <= LONGEST ? text : `${text.slice(0, LONGEST - 1)}…`);
+const truncate = (text: string): string =>
+  text.length <= MAX_TEXT_LENGTH ? text : `${text.slice(0, MAX_TEXT_LENGTH - 1)}…`;
 
 const bearer = (secret: string | undefined): Record<string, string> =>
   secret === undefined ? {} : { Authorization: `Bearer ${secret}` };
 
-const formats: Record<WebhookFormat, (receiver: Receiving, message: Message) => Request> = {
+const formats: Record<WebhookFormat, (receiver: WebhookTarget, message: Message) => WebhookRequest> = {
   json: ({ url, secret }, { id, kind, body }) => ({
     method: 'POST',
     url,
@@ -56,9 +59,10 @@ const formats: Record<WebhookFormat, (receiver: Receiving, message: Message) => 
     method: 'POST',
     url,
     headers: JSON_TYPE,
-    // These three characters are all that Slack reads as more than text; without `mrkdwn` also `*`.
+    // Slack treats only these three characters as control characters. `mrkdwn: false` disables
+    // formatting such as `*`.
     body: JSON.stringify({
-      text: short(text).replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;'),
+      text: truncate(text).replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;'),
       mrkdwn: false,
       link_names: false,
       unfurl_links: false,
@@ -66,24 +70,27 @@ const formats: Record<WebhookFormat, (receiver: Receiving, message: Message) => 
     }),
   }),
 
-  // The same id is one message to it, however often it comes.
+  // Matrix deduplicates requests that have the same transaction ID.
   matrix: ({ url, secret }, { id, text }) => ({
     method: 'PUT',
     url: new URL(`${url.pathname.replace(/\/$/, '')}/${encodeURIComponent(id)}${url.search}`, url),
     headers: { ...JSON_TYPE, ...bearer(secret) },
-    // A body alone is no markup, and with no mentions named `@room` wakes up nobody.
-    body: JSON.stringify({ msgtype: 'm.text', body: short(text), 'm.mentions': {} }),
+    // A plain `body` is not markup, and an empty `m.mentions` keeps `@room` from notifying anyone.
+    body: JSON.stringify({ msgtype: 'm.text', body: truncate(text), 'm.mentions': {} }),
   }),
 
   ntfy: ({ url, secret }, { kind, text }) => ({
     method: 'POST',
     url,
-    body: short(text),
+    body: truncate(text),
     headers: { 'Content-Type': 'text/plain; charset=utf-8', 'X-Title': `covey: ${kind}`, ...bearer(secret) },
   }),
 };
 
-/** As GitHub and others sign: the receiver makes the same of the body as it came, and compares. */
+/**
+ * Signs a body the way GitHub does. The receiver computes the same HMAC over the raw body and
+ * compares the two.
+ */
 export function signature(secret: string, body: string): string {
   return `sha256=${createHmac('sha256', secret).update(body).digest('hex')}`;
 }

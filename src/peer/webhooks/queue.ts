@@ -10,42 +10,44 @@ import { version } from '../../lib/version.ts';
 import { createWatched } from '../../lib/watched.ts';
 import { type Message, requestFor } from './formats.ts';
 
-/** Bounds of what is done for one message. Times are in milliseconds. */
+/** The limits for delivering messages. Times are in milliseconds. */
 export interface Patience {
   timeout: number;
   tries: number;
-  /** From the first failure to the second try; twice as long each time. */
+  /** The delay before the first retry. It doubles with each further failure. */
   pause: number;
-  /** What is older than that, and was tried, is given up. */
+  /** A message that is older than this is dropped after its next failed attempt. */
   age: number;
   most: number;
 }
 
 export const PATIENCE: Patience = { timeout: 5_000, tries: 8, pause: 1_000, age: 600_000, most: 1_000 };
 
-/** What goes to one receiver, one message after the other, in their order. */
+/** Delivers the messages for one receiver in order, one at a time. */
 export interface Queue {
-  /** Never waits, and never fails. */
+  /** Never blocks and never throws. If the queue is full, it drops the oldest message. */
   push(message: Message): void;
   run(signal: AbortSignal): Promise<void>;
 }
 
-export function createQueue(receiver: Receiver, logger: Logger, patience: Patience = PATIENCE): Queue {
+export function createQueue(receiver: Receiver, logger: Logger, limits: Patience = PATIENCE): Queue {
   const waiting: { message: Message; since: number }[] = [];
   const pushed = createWatched<void>(undefined);
-  /** Messages given up since the last one that was taken. */
+  /** The number of messages dropped since the last successful delivery. */
   let lost = 0;
   let isFailing = false;
   const webhook = nameOf(receiver);
 
-  /** What goes on is said once, and how much of it there was when it ends. */
-  function failed(thrown: unknown): void {
+  /**
+   * Logs only the first of consecutive failures. The recovery logs how many messages were dropped.
+   */
+  function recordFailure(thrown: unknown): void {
     const { message, hint } = asCoveyError(thrown);
     if (!isFailing) logger.warn({ webhook, hint }, message);
     isFailing = true;
   }
 
-  function worked(): void {
+  function recordSuccess(): void {
     if (isFailing)
       logger.info({ webhook, lost }, `The webhook ${webhook} accepts messages again (${lost} dropped)`);
     isFailing = false;
@@ -56,21 +58,21 @@ export function createQueue(receiver: Receiver, logger: Logger, patience: Patien
     { message, since }: { message: Message; since: number },
     signal: AbortSignal,
   ): Promise<void> {
-    const until = since + patience.age;
-    for (let tried = 1; ; tried++) {
+    const deadline = since + limits.age;
+    for (let attempt = 1; ; attempt++) {
       try {
-        await post(receiver, message, AbortSignal.any([signal, AbortSignal.timeout(patience.timeout)]));
-        return worked();
+        await post(receiver, message, AbortSignal.any([signal, AbortSignal.timeout(limits.timeout)]));
+        return recordSuccess();
       } catch (thrown) {
         if (signal.aborted) return;
-        failed(thrown);
-        const wait = backoffDelay(tried, { first: patience.pause, longest: Number.POSITIVE_INFINITY });
-        const isOver = tried >= patience.tries || Date.now() + wait > until;
-        if (isOver || asCoveyError(thrown).code === 'refused') {
+        recordFailure(thrown);
+        const delayMs = backoffDelay(attempt, { first: limits.pause, longest: Number.POSITIVE_INFINITY });
+        const isExhausted = attempt >= limits.tries || Date.now() + delayMs > deadline;
+        if (isExhausted || asCoveyError(thrown).code === 'refused') {
           lost += 1;
           return;
         }
-        await sleep(wait, signal);
+        await sleep(delayMs, signal);
       }
     }
   }
@@ -78,7 +80,7 @@ export function createQueue(receiver: Receiver, logger: Logger, patience: Patien
   return {
     push: (message) => {
       waiting.push({ message, since: Date.now() });
-      if (waiting.length > patience.most) {
+      if (waiting.length > limits.most) {
         waiting.shift();
         lost += 1;
       }
@@ -92,11 +94,11 @@ export function createQueue(receiver: Receiver, logger: Logger, patience: Patien
           await deliver(next, signal);
         }
       }
-      const left = waiting.length + lost;
-      if (left > 0)
+      const undelivered = waiting.length + lost;
+      if (undelivered > 0)
         logger.warn(
-          { webhook, lost: left },
-          `Dropped undelivered messages for the webhook ${webhook} (${left} in total)`,
+          { webhook, lost: undelivered },
+          `Dropped undelivered messages for the webhook ${webhook} (${undelivered} in total)`,
         );
     },
   };
@@ -106,22 +108,25 @@ export interface Receiver {
   url: URL;
   format: WebhookFormat;
   secret: string | undefined;
-  /** PEM of the authority of its certificate; undefined: those that Node knows. */
+  /** The CA of the receiver's certificate, as PEM. If undefined, Node.js uses its default CAs. */
   ca: string | undefined;
 }
 
-/** In logs and errors: the rest of a URL may be a secret. */
+/**
+ * Returns the name for logs and errors. It is only the origin, because the rest of the URL may be a
+ * secret.
+ */
 const nameOf = ({ url }: Receiver): string => url.origin;
 
-/** Status codes of 400 and more with which the same message may do better later. */
-const PASSING = [408, 425, 429];
+/** The 4xx statuses for which a retry may succeed. */
+const RETRYABLE_STATUSES = [408, 425, 429];
 
 /**
- * Sends a message once, and follows no redirect. Errors: `unavailable` or `timeout` where it may do
- * better later, `refused` where it will not.
+ * Sends a message once, without following redirects. Errors: `unavailable` or `timeout` if a retry
+ * may succeed, and `refused` if it will not.
  */
 async function post(receiver: Receiver, message: Message, signal: AbortSignal): Promise<void> {
-  const { statusCode = 0, headers } = await ask(receiver, message, signal);
+  const { statusCode = 0, headers } = await sendRequest(receiver, message, signal);
   const name = nameOf(receiver);
   if (statusCode >= 200 && statusCode < 300) return;
   if (statusCode >= 300 && statusCode < 400) {
@@ -133,7 +138,7 @@ async function post(receiver: Receiver, message: Message, signal: AbortSignal): 
       },
     );
   }
-  if (statusCode >= 400 && statusCode < 500 && !PASSING.includes(statusCode)) {
+  if (statusCode >= 400 && statusCode < 500 && !RETRYABLE_STATUSES.includes(statusCode)) {
     throw new CoveyError('refused', `The webhook ${name} rejected the message with HTTP ${statusCode}.`, {
       hint: "Check the webhook's URL and secret in the settings, and the receiver's log.",
     });
@@ -143,7 +148,11 @@ async function post(receiver: Receiver, message: Message, signal: AbortSignal): 
   });
 }
 
-async function ask(receiver: Receiver, message: Message, signal: AbortSignal): Promise<http.IncomingMessage> {
+async function sendRequest(
+  receiver: Receiver,
+  message: Message,
+  signal: AbortSignal,
+): Promise<http.IncomingMessage> {
   const { ca } = receiver;
   const { method, url, headers, body } = requestFor(receiver, message);
   const options = {
@@ -156,7 +165,7 @@ async function ask(receiver: Receiver, message: Message, signal: AbortSignal): P
     url.protocol === 'https:'
       ? https.request(url, { ...options, ...(ca !== undefined && { ca }) })
       : http.request(url, options);
-  // One that comes after its answer is nobody's concern.
+  // `once` below throws any error that precedes the response. Later errors do not matter.
   request.on('error', () => undefined);
   request.end(body);
   try {
@@ -170,7 +179,7 @@ async function ask(receiver: Receiver, message: Message, signal: AbortSignal): P
       cause,
     });
   } finally {
-    // Its status is all that is wanted of it.
+    // Only the status and the headers are needed.
     request.destroy();
   }
 }

@@ -20,49 +20,52 @@ interface OperationPhase {
   error?: Pick<Error, 'message'>;
 }
 
-/** Tells the receivers of the settings what happens. */
+/** Sends cluster events to the configured webhooks. */
 export interface Webhooks {
-  /** Of an operation that this node coordinates. Never waits, and never fails. */
+  /** Reports a phase of an operation that this node coordinates. Never blocks and never throws. */
   operation(phase: OperationPhase): void;
-  /** Tells what is this node's to tell, until the signal. */
+  /** Sends the events that this node is responsible for, until the signal aborts. */
   run(signal: AbortSignal): Promise<void>;
 }
 
 export function createWebhooks(
   deps: SeeingDeps & { logger: Logger },
   settings: readonly Hook[],
-  patience: Patience = PATIENCE,
+  limits: Patience = PATIENCE,
 ): Webhooks {
   const { node, logger } = deps;
-  const hooks = settings.map(({ wanted, receiver }) => {
-    return { wanted, queue: createQueue(receiver, logger, patience) };
+  const hooks = settings.map(({ wanted: filter, receiver }) => {
+    return { wanted: filter, queue: createQueue(receiver, logger, limits) };
   });
   let sending: Promise<unknown> | undefined;
 
-  function tell(occurrence: Occurrence): void {
-    for (const { wanted, queue } of hooks)
-      if (isWanted(wanted, occurrence)) queue.push(messageOf(occurrence, node));
+  function publish(event: Occurrence): void {
+    for (const { wanted: filter, queue } of hooks)
+      if (isWanted(filter, event)) queue.push(messageOf(event, node));
   }
 
   return {
     operation: ({ app, kind, requestId: id, by, phase, durationMs: elapsedMs = 0, error }) => {
       if (!isTold(kind)) return;
-      const about = { app, operation: kind, id, by, coordinator: node };
-      if (phase === 'started') tell(started(about, Date.now()));
-      else tell(ended({ ...about, outcome: phase, elapsedMs, error: error?.message }, Date.now()));
+      const operation = { app, operation: kind, id, by, coordinator: node };
+      if (phase === 'started') publish(started(operation, Date.now()));
+      else publish(ended({ ...operation, outcome: phase, elapsedMs, error: error?.message }, Date.now()));
     },
     run: async (signal) => {
       if (hooks.length === 0) return;
-      // Also where the rest of this has failed and begins again, they go on.
+      // The queues keep running if the loop below fails and `run` is called again.
       sending ??= Promise.all(hooks.map(({ queue }) => queue.run(signal)));
-      for await (const { occurrence, seen } of happen(deps, signal))
-        if (isSender(seen, occurrence)) tell(occurrence);
+      for await (const { occurrence: event, seen } of happen(deps, signal))
+        if (isSender(seen, event)) publish(event);
       await sending;
     },
   };
 }
 
-/** As `covey watch --json` has it, with who tells it, and what tells this message from others. */
+/**
+ * Builds a message whose body is that of `covey watch --json`, plus the sending node and a unique
+ * ID.
+ */
 function messageOf({ kind, at, app = '', node = '', text, details }: Occurrence, from: string): Message {
   const id = randomUUID();
   return { id, kind, text, body: JSON.stringify({ id, from, kind, at, app, node, text, details }) };
@@ -79,30 +82,33 @@ export async function readHooks(settings: Config['webhooks']): Promise<Hook[]> {
     const receiver = {
       url: new URL(url),
       format,
-      secret: secretFile === undefined ? secret : (await read(secretFile)).trim(),
-      ca: ca === undefined ? undefined : await read(ca),
+      secret: secretFile === undefined ? secret : (await readSettingFile(secretFile)).trim(),
+      ca: ca === undefined ? undefined : await readSettingFile(ca),
     };
     hooks.push({ receiver, wanted: { app: '', node: '', kinds: readKinds(kinds) } });
   }
   return hooks;
 }
 
-/** Those that can be used. What is wrong with another is logged, and keeps no node down. */
+/**
+ * Loads the webhooks. One that cannot be loaded is logged and skipped, so that it does not prevent
+ * the peer from starting.
+ */
 export async function usableHooks(
   settings: Config['webhooks'],
   logger: Pick<Logger, 'error'>,
 ): Promise<Hook[]> {
-  const each = settings.map((one) =>
-    readHooks([one]).catch((thrown) => {
+  const results = settings.map((setting) =>
+    readHooks([setting]).catch((thrown) => {
       const { message, hint } = asCoveyError(thrown);
-      logger.error({ hint }, `Disabled the webhook ${new URL(one.url).origin}: ${message}`);
+      logger.error({ hint }, `Disabled the webhook ${new URL(setting.url).origin}: ${message}`);
       return [];
     }),
   );
-  return (await Promise.all(each)).flat();
+  return (await Promise.all(results)).flat();
 }
 
-async function read(file: string): Promise<string> {
+async function readSettingFile(file: string): Promise<string> {
   try {
     return await readFile(file, 'utf8');
   } catch (cause) {
