@@ -1,29 +1,29 @@
 import { expect, it } from 'vitest';
 import { createBackOff } from '../../../src/peer/back-off.ts';
 
-/** How long `app` is let be after each of so many failures, in milliseconds. */
-function waits(times: number, { backOff, clock }: ReturnType<typeof world>): number[] {
+/** Returns the delay after each of `times` consecutive failures, in milliseconds. */
+function delaysAfterFailures(times: number, { backOff, clock }: ReturnType<typeof setUp>): number[] {
   return Array.from({ length: times }, () => {
     backOff.failed('app', 1);
-    const failed = clock.now;
+    const failedAt = clock.now;
     while (!backOff.isDue('app', 1)) clock.now += 1_000;
-    return clock.now - failed;
+    return clock.now - failedAt;
   });
 }
 
-function world() {
+function setUp() {
   const clock = { now: 1_000 };
   return { clock, backOff: createBackOff(() => clock.now) };
 }
 
-it('waits twice as long each time, up to ten minutes', () => {
-  const seconds = waits(9, world()).map((each) => each / 1_000);
+it('the delay doubles with each failure, up to ten minutes', () => {
+  const seconds = delaysAfterFailures(9, setUp()).map((each) => each / 1_000);
   expect(seconds).toEqual([5, 10, 20, 40, 80, 160, 320, 600, 600]);
 });
 
-it('begins anew with what has changed, and after a success', () => {
-  const { backOff, clock } = world();
-  waits(3, { backOff, clock });
+it('the delay is reset by a new version and by a success', () => {
+  const { backOff, clock } = setUp();
+  delaysAfterFailures(3, { backOff, clock });
   backOff.failed('app', 1);
   expect(backOff.isDue('app', 1)).toBe(false);
   expect(backOff.isDue('app', 2)).toBe(true);
@@ -39,8 +39,8 @@ it('begins anew with what has changed, and after a success', () => {
   expect(backOff.isDue('app', 2)).toBe(true);
 });
 
-it('lets be what was done, for as long as is asked for, and waits no longer than that', () => {
-  const { backOff, clock } = world();
+it("a success can start a cooldown, and a failure's delay respects a custom maximum", () => {
+  const { backOff, clock } = setUp();
   backOff.succeeded('app', 1, 60_000);
   expect([backOff.isDue('app', 1), backOff.isDue('app', 2)]).toEqual([false, true]);
   clock.now += 60_000;
@@ -48,8 +48,8 @@ it('lets be what was done, for as long as is asked for, and waits no longer than
   expect([1, 2, 3].map(() => backOff.failed('app', 1, { longest: 8_000 }))).toEqual([5_000, 8_000, 8_000]);
 });
 
-it('goes by the usual bound where none is given', () => {
-  const { backOff, clock } = world();
+it('the default maximum applies if `longest` is undefined', () => {
+  const { backOff, clock } = setUp();
   expect(backOff.failed('app', 1, { longest: undefined })).toBe(5_000);
   expect(backOff.isDue('app', 1)).toBe(false);
   clock.now += 5_000;

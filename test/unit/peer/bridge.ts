@@ -11,10 +11,10 @@ import { createFeed } from '../../support/feed.ts';
 type Call = Parameters<Handlers['Cluster']['Deploy']>[1];
 
 /**
- * What the cluster knows of events, as Consul's store would keep it; `lose` is the loss of this
- * peer's session.
+ * An in-memory fake of the event claims in Consul. `lose` simulates the loss of this peer's
+ * session.
  */
-function ledger() {
+function createFakeClaims() {
   const records = new Map<string, ClaimRecord>();
   const changes = createFeed<ClaimRecord[]>();
   const history: ConsulEvent[] = [];
@@ -70,28 +70,33 @@ export const event = (name: string, payload: unknown, id = `event-${ltime + 1}`)
   ltime: ++ltime,
 });
 
-export const deploy = (repo: string, more: object = {}) =>
-  event('deploy', { repo, branch: 'master', master: 'n1', ...more });
+export const deploy = (repo: string, overrides: object = {}) =>
+  event('deploy', { repo, branch: 'master', master: 'n1', ...overrides });
 
-/** A bridge over a ledger and operations that end when they are told to. */
-export function setUp(remembered: ConsulEvent[] = [], said: Progress = {}) {
+/**
+ * Starts an event bridge with fake claims and fake operations, which run until the test calls
+ * `end`.
+ * @param pastEvents the events that Consul already has when the bridge starts
+ * @param progress a progress message that each operation emits
+ */
+export function setUp(pastEvents: ConsulEvent[] = [], progress: Progress = {}) {
   const controller = new AbortController();
   onTestFinished(() => controller.abort());
   const fired = createFeed<ConsulEvent>();
-  const kept = ledger();
+  const fake = createFakeClaims();
   const events: Pick<Events, 'list' | 'watch'> = {
-    list: async () => remembered,
+    list: async () => pastEvents,
     watch: (signal) => fired.watch(signal),
   };
   const calls: { method: string; request: { requestId: string }; call: Call }[] = [];
-  const ends = new Map<string, (error?: unknown) => void>();
+  const finishers = new Map<string, (error?: unknown) => void>();
   const operation = (method: string) =>
     async function* (request: { requestId: string }, call: Call): AsyncGenerator<Progress> {
       const { promise, resolve, reject } = Promise.withResolvers<void>();
-      ends.set(request.requestId, (error) => (error === undefined ? resolve() : reject(error)));
+      finishers.set(request.requestId, (error) => (error === undefined ? resolve() : reject(error)));
       calls.push({ method, request, call });
       yield { warning: 'mind' };
-      yield said;
+      yield progress;
       await promise;
     };
   const log: { level: string; msg: string; event?: string }[] = [];
@@ -99,7 +104,7 @@ export function setUp(remembered: ConsulEvent[] = [], said: Progress = {}) {
   const deps: BridgeDeps = {
     node: 'n1',
     events: events as Events,
-    claims: kept.claims as Claims,
+    claims: fake.claims as Claims,
     cluster: {
       Deploy: operation('Deploy'),
       Destroy: operation('Destroy'),
@@ -110,18 +115,18 @@ export function setUp(remembered: ConsulEvent[] = [], said: Progress = {}) {
     signal: controller.signal,
   };
   const bridge = bridgeEvents(deps);
-  bridge.catch(() => undefined); // a test that expects an error awaits `bridge` itself
+  bridge.catch(() => undefined); // A test that expects an error awaits `bridge` itself.
   return {
-    ...kept,
+    ...fake,
     fire: fired.put,
     calls,
     log,
     controller,
     bridge,
     began: (count: number) => vi.waitFor(() => expect(calls).toHaveLength(count)),
-    settled: (id: string, outcome: string) => vi.waitFor(() => expect(kept.outcome(id)).toBe(outcome)),
-    end: (id: string, error?: unknown) => ends.get(id)?.(error),
-    /** Lets all that can happen now happen. */
+    settled: (id: string, outcome: string) => vi.waitFor(() => expect(fake.outcome(id)).toBe(outcome)),
+    end: (id: string, error?: unknown) => finishers.get(id)?.(error),
+    /** Waits for all pending asynchronous work. */
     quiet: async () => {
       for (let i = 0; i < 20; i++) await new Promise<void>((resolve) => setImmediate(resolve));
     },

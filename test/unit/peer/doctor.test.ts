@@ -5,15 +5,15 @@ import { askSocket } from '../../../src/peer/doctor/programs.ts';
 
 const { signal } = new AbortController();
 
-it('says which socket nobody answers on', async () => {
-  const asked = askSocket('/nowhere/caddy.sock', { method: 'GET', path: '/' }, signal);
-  await expect(asked).rejects.toMatchObject({
+it("a request to an unreachable unix socket fails with the socket's path", async () => {
+  const response = askSocket('/nowhere/caddy.sock', { method: 'GET', path: '/' }, signal);
+  await expect(response).rejects.toMatchObject({
     code: 'unavailable',
     message: 'No response on socket /nowhere/caddy.sock.',
   });
 });
 
-it('says that it finds no socket where HAProxy is another program, or has no `find`', async () => {
+it("listing HAProxy's sockets fails with the error output if `find` prints nothing", async () => {
   const deps = {
     config: { haproxyContainer: 'lb', listen: { port: 7700 }, metrics: { enabled: false } },
     engine: { exec: async () => ({ exitCode: 1, stdout: '', stderr: 'no find here' }) },

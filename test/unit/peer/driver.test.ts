@@ -8,7 +8,7 @@ import { app, view } from './reconcile/boot-node.ts';
 
 const volumes = ['foo_data'];
 
-/** Node n1, which has a provisional volume, by what it knows of the records. */
+/** Sets up node n1 with a provisional volume and this view of the records. */
 function node(known: View) {
   const state = { known };
   const guard = createMountGuard(
@@ -28,9 +28,9 @@ function node(known: View) {
 const NO_DATA = 'Volume foo_data is not ready: an unfinished move is still transferring its data.';
 
 it.each([
-  ['by the record this node is the master', view(app('foo', 'n1', { volumes }))],
-  ['no record names it any more', view()],
-])('what is provisional is mounted by who made it alone, also where %s', async (_, known) => {
+  ['the record names this node as the master', view(app('foo', 'n1', { volumes }))],
+  ['no record lists it', view()],
+])('a provisional volume can be mounted only while a step allows it, even if %s', async (_, known) => {
   const { guard, tries } = node(known);
   expect(await tries('foo_data')).toBe(NO_DATA);
   expect(await tries('foo_other')).toBe('mounted');
@@ -40,7 +40,7 @@ it.each([
   expect(await tries('foo_data')).toBe(NO_DATA);
 });
 
-it('what was allowed is void with another record', async () => {
+it("the permission to mount a volume lapses when the app's record changes", async () => {
   const { state, guard, tries } = node(view(app('foo', 'n2', { volumes })));
   expect(await tries('foo_data')).toMatch('whose master is n2');
   guard.allow(volumes);
@@ -49,11 +49,11 @@ it('what was allowed is void with another record', async () => {
   expect(await tries('foo_data')).toBe(NO_DATA);
 });
 
-describe('a volume that is to be made', () => {
+describe('creating a volume', () => {
   const DAY = '2026-03-01T09:00:00.000000';
-  const held = (name: string, readonly = true) =>
+  const snapshot = (name: string, readonly = true) =>
     ({ ...parseSnapshotName(name), subvolume: { readonly } }) as Snapshot;
-  const make = (
+  const create = (
     known: View | undefined,
     {
       live = [],
@@ -76,51 +76,51 @@ describe('a volume that is to be made', () => {
       ({ message, hint }: { message: string; hint?: string }) => `${message} ${hint}`,
     );
   };
-  const mine = view(app('foo', 'n1', { volumes: ['foo_data', 'foo_files', 'foo_there', 'foo_never'] }));
-  const gone = 'Volume foo_data of foo is missing from this node. ';
-  const empty =
+  const ownApp = view(app('foo', 'n1', { volumes: ['foo_data', 'foo_files', 'foo_there', 'foo_never'] }));
+  const missingMessage = 'Volume foo_data of foo is missing from this node. ';
+  const emptyHint =
     'To start without the data instead, run `docker volume create --driver the/driver --opt empty=true foo_data`.';
 
   it.each([
-    ['no record names it: the app is new, or the volume, or it is nobody’s', view(app('foo', 'n1'))],
-    ['the app’s data is on another node', view(app('foo', 'n2', { volumes }))],
-  ])('is made where %s', async (_, known) => {
-    expect(await make(known, { snapshots: [held(`foo_data@${DAY}`)], replica: 'n3' })).toBe('made');
+    ['no record lists it', view(app('foo', 'n1'))],
+    ["the app's master is another node", view(app('foo', 'n2', { volumes }))],
+  ])('is allowed if %s', async (_, known) => {
+    expect(await create(known, { snapshots: [snapshot(`foo_data@${DAY}`)], replica: 'n3' })).toBe('made');
   });
 
-  it('is made where it never was before', async () => {
-    const others = [held(`foo_files@${DAY}`), held(`foo_data@${DAY}`, false)];
-    expect(await make(mine, { snapshots: others })).toBe('made');
+  it('is allowed if it has no complete snapshot and no replica', async () => {
+    const others = [snapshot(`foo_files@${DAY}`), snapshot(`foo_data@${DAY}`, false)];
+    expect(await create(ownApp, { snapshots: others })).toBe('made');
   });
 
-  it('is made where a script of the app’s release has removed it, and of no other app’s', async () => {
-    const lost = { snapshots: [held(`foo_data@${DAY}`)], replica: 'n2' };
-    expect(await make(mine, { ...lost, scripted: ['foo'] })).toBe('made');
-    expect(await make(mine, { ...lost, scripted: ['bar'] })).toMatch(gone);
+  it("is allowed if a script of its own app has removed it, but not for another app's script", async () => {
+    const lost = { snapshots: [snapshot(`foo_data@${DAY}`)], replica: 'n2' };
+    expect(await create(ownApp, { ...lost, scripted: ['foo'] })).toBe('made');
+    expect(await create(ownApp, { ...lost, scripted: ['bar'] })).toMatch(missingMessage);
   });
 
-  it('is refused where the app has lost it, with what brings all back that it has lost', async () => {
+  it('is refused if the app has lost it, with a command that restores all lost volumes', async () => {
     const snapshots = [
-      held(`foo_data@${DAY}`),
-      held('foo_data@2026-03-01T09:30:00.000000@+removed'),
-      held('foo_data@2026-03-01T09:40:00.000000@+before-restore'),
-      held(`foo_files@${DAY}`),
-      held(`foo_there@${DAY}`),
+      snapshot(`foo_data@${DAY}`),
+      snapshot('foo_data@2026-03-01T09:30:00.000000@+removed'),
+      snapshot('foo_data@2026-03-01T09:40:00.000000@+before-restore'),
+      snapshot(`foo_files@${DAY}`),
+      snapshot(`foo_there@${DAY}`),
     ];
     const restore = `covey restore foo --snapshot foo_data@2026-03-01T09:30:00.000000@+removed --snapshot foo_files@${DAY}`;
-    expect(await make(mine, { live: ['foo_there'], snapshots })).toBe(
-      `${gone}To restore it and start the app, run \`${restore}\`. ${empty}`,
+    expect(await create(ownApp, { live: ['foo_there'], snapshots })).toBe(
+      `${missingMessage}To restore it and start the app, run \`${restore}\`. ${emptyHint}`,
     );
   });
 
-  it('is refused where only another node has something of it', async () => {
-    expect(await make(mine, { replica: 'n2' })).toBe(
-      `${gone}Fail over to n2, which has a replica. See docs/guides/failures.md, "When a volume is lost". ${empty}`,
+  it('is refused with a failover hint if only another node has a replica', async () => {
+    expect(await create(ownApp, { replica: 'n2' })).toBe(
+      `${missingMessage}Fail over to n2, which has a replica. See docs/guides/failures.md, "When a volume is lost". ${emptyHint}`,
     );
   });
 
-  it('waits for the records: whose it is nobody knows before', async () => {
-    expect(await make(undefined)).toMatch(
+  it('is refused until the records have been read', async () => {
+    expect(await create(undefined)).toMatch(
       /^Cannot create volume foo_data: .* has not read the records from Consul yet/,
     );
   });

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { deploy, event, setUp } from './bridge.ts';
 
-describe('events of one app', () => {
-  it('queue in the order of gossip’s time, whatever the form of the URL', async () => {
+describe('the events of one app', () => {
+  it('run in Lamport time order, regardless of the form of the repository URL', async () => {
     const { fire, began, end, calls, quiet, settled } = setUp();
     const [one, two, three] = [
       deploy('https://h/foo'),
@@ -16,7 +16,7 @@ describe('events of one app', () => {
     expect(calls).toHaveLength(1);
     end(one.id);
     await began(2);
-    // a failure holds up nothing
+    // A failure does not block the next event.
     end(two.id, new CoveyError('failed', 'broke'));
     await began(3);
     end(three.id);
@@ -24,14 +24,14 @@ describe('events of one app', () => {
     expect(calls.map(({ request }) => request.requestId)).toEqual([one.id, two.id, three.id]);
   });
 
-  it('are not held up by those of another app', async () => {
+  it('do not wait for the events of another app', async () => {
     const { fire, began } = setUp();
     fire(deploy('https://h/foo'));
     fire(deploy('https://h/bar'));
     await began(2);
   });
 
-  it('queue for source and target of a migrate alike', async () => {
+  it('share a queue with a migrate that has the app as its source or target', async () => {
     const { fire, began, end, calls, quiet, settled } = setUp();
     const first = deploy('https://h/b');
     const target = { repo: 'https://h/b' };
@@ -52,23 +52,23 @@ describe('events of one app', () => {
     for (const { id } of fired) await settled(id, 'done');
   });
 
-  it('let one be ended that was begun, before one of an earlier time that was heard of later', async () => {
+  it('finish a started event before an older one that arrived later', async () => {
     const { set, fire, quiet, began, calls, end, settled } = setUp();
-    const [earlier, begun] = [deploy('https://h/foo'), deploy('https://h/foo')];
-    set({ id: begun.id, state: 'running', node: 'n2', since: '', event: begun });
+    const [earlier, started] = [deploy('https://h/foo'), deploy('https://h/foo')];
+    set({ id: started.id, state: 'running', node: 'n2', since: '', event: started });
     fire(earlier);
     await quiet();
     expect(calls).toEqual([]);
-    set({ id: begun.id, state: 'abandoned', node: 'n2', since: '', event: begun });
+    set({ id: started.id, state: 'abandoned', node: 'n2', since: '', event: started });
     await began(1);
-    expect(calls[0]?.request.requestId).toBe(begun.id);
-    end(begun.id);
-    await settled(begun.id, 'done');
+    expect(calls[0]?.request.requestId).toBe(started.id);
+    end(started.id);
+    await settled(started.id, 'done');
     await began(2);
     expect(calls[1]?.request.requestId).toBe(earlier.id);
   });
 
-  it('wait for the one that another peer runs, and take over its work when it dies', async () => {
+  it('wait for an event that another peer is running, and resume it if that peer dies', async () => {
     const { set, fire, quiet, began, calls, end, settled } = setUp();
     const [first, second] = [deploy('https://h/foo'), deploy('https://h/foo')];
     set({ id: first.id, state: 'running', node: 'n2', since: '', event: first });
@@ -86,7 +86,7 @@ describe('events of one app', () => {
 });
 
 describe('a peer', () => {
-  it('that loses its claim ends the operation, and takes the event up again if nobody else does', async () => {
+  it('cancels the operation if it loses its claim, and retries the event if no other peer claims it', async () => {
     const { fire, began, calls, lose, end, quiet, settled } = setUp();
     const fired = deploy('https://h/foo');
     fire(fired);
@@ -94,14 +94,14 @@ describe('a peer', () => {
     lose(fired.id);
     expect(calls[0]?.call.signal.aborted).toBe(true);
     await quiet();
-    // its undoing takes a while
+    // The operation fails only later, after its undo.
     end(fired.id, new CoveyError('cancelled', 'the session was lost'));
     await began(2);
     end(fired.id);
     await settled(fired.id, 'done');
   });
 
-  it('that stops leaves its event to the others', async () => {
+  it('leaves its event unfinished for the other peers if it stops', async () => {
     const { fire, began, end, controller, bridge, outcome, quiet } = setUp();
     const fired = deploy('https://h/foo');
     fire(fired);

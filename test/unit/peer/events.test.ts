@@ -46,21 +46,24 @@ describe('a valid event', () => {
       'Migrate',
       { target: { name: '', repo: 'https://h/bar', branch: '' }, noUpdate: true },
     ],
-  ])('becomes an operation under its own ID, in the queue (%#)', async (fired, method, request) => {
-    const { fire, began, calls, end, settled, log } = setUp();
-    fire(fired);
-    await began(1);
-    expect(calls[0]).toMatchObject({
-      method,
-      request: { ...request, wait: true, planOnly: false, requestId: fired.id },
-      call: { caller: { name: `event ${fired.id}`, role: 'operator' } },
-    });
-    end(fired.id);
-    await settled(fired.id, 'done');
-    expect(log.map(({ level, msg }) => [level, msg])).toEqual([['warn', 'mind']]);
-  });
+  ])(
+    "starts an operation that waits for the lock and has the event's ID as its request ID (%#)",
+    async (fired, method, request) => {
+      const { fire, began, calls, end, settled, log } = setUp();
+      fire(fired);
+      await began(1);
+      expect(calls[0]).toMatchObject({
+        method,
+        request: { ...request, wait: true, planOnly: false, requestId: fired.id },
+        call: { caller: { name: `event ${fired.id}`, role: 'operator' } },
+      });
+      end(fired.id);
+      await settled(fired.id, 'done');
+      expect(log.map(({ level, msg }) => [level, msg])).toEqual([['warn', 'mind']]);
+    },
+  );
 
-  it('whose operation fails is settled, and said so', async () => {
+  it('is marked as failed and logged if its operation fails', async () => {
     const { fire, began, end, settled, log } = setUp();
     const fired = deploy('https://h/foo');
     fire(fired);
@@ -76,7 +79,7 @@ describe('a valid event', () => {
     );
   });
 
-  it('that another peer has taken is left to it', async () => {
+  it('is not run if another peer has claimed it', async () => {
     const { set, quiet, calls } = setUp();
     const fired = deploy('https://h/foo');
     set({ id: fired.id, state: 'running', node: 'n2', since: '', event: fired });
@@ -84,17 +87,17 @@ describe('a valid event', () => {
     expect(calls).toEqual([]);
   });
 
-  it('from before the first start is history', async () => {
-    const remembered = [deploy('https://h/foo')];
-    const { history, quiet, calls } = setUp(remembered);
+  it('is not run if it was fired before the first start', async () => {
+    const pastEvents = [deploy('https://h/foo')];
+    const { history, quiet, calls } = setUp(pastEvents);
     await quiet();
-    expect(history).toEqual(remembered);
+    expect(history).toEqual(pastEvents);
     expect(calls).toEqual([]);
   });
 });
 
-describe('an event that is not valid', () => {
-  it('of an unknown name is named in the log, and changes nothing', async () => {
+describe('an invalid or failing event', () => {
+  it('is logged and ignored if its name is unknown', async () => {
     const { fire, quiet, log, records, calls } = setUp();
     fire(event('explode', { repo: 'https://h/foo', branch: 'm' }));
     await quiet();
@@ -104,24 +107,32 @@ describe('an event that is not valid', () => {
   });
 
   it.each<[string, string, unknown]>([
-    ['no JSON', 'deploy', 'repo=foo'],
-    ['nothing', 'deploy', ''],
-    ['a list', 'deploy', []],
+    ['a payload that is not JSON', 'deploy', 'repo=foo'],
+    ['an empty payload', 'deploy', ''],
+    ['an array as the payload', 'deploy', []],
     ['no master', 'deploy', { repo: 'https://h/foo', branch: 'm' }],
     ['an empty branch', 'deploy', { repo: 'https://h/foo', branch: ' ', master: 'n1' }],
-    ['a number for a name', 'deploy', { repo: 'https://h/foo', branch: 'm', master: 1 }],
-    ['a word for a truth', 'deploy', { repo: 'https://h/foo', branch: 'm', master: 'n1', update: 'yes' }],
+    ['a number as the master', 'deploy', { repo: 'https://h/foo', branch: 'm', master: 1 }],
+    [
+      "a string as the deploy's update flag",
+      'deploy',
+      { repo: 'https://h/foo', branch: 'm', master: 'n1', update: 'yes' },
+    ],
     ['no branch', 'destroy', { repo: 'https://h/foo' }],
     ['no target', 'migrate', { repo: 'https://h/foo', branch: 'm' }],
     ['an empty target', 'migrate', { repo: 'https://h/foo', branch: 'm', target: {} }],
     ['a blank target', 'migrate', { repo: 'https://h/foo', branch: 'm', target: { branch: '' } }],
     [
-      'the source as target',
+      'the source as its target',
       'migrate',
       { repo: 'https://h/foo', branch: 'm', target: { repo: 'https://h/foo.git', branch: 'm' } },
     ],
-    ['a word for an update', 'migrate', { repo: 'r', branch: 'm', target: { branch: 'q' }, update: 'no' }],
-  ])('with %s is told what is expected, and changes nothing', async (_, name, payload) => {
+    [
+      "a string as the migrate's update flag",
+      'migrate',
+      { repo: 'r', branch: 'm', target: { branch: 'q' }, update: 'no' },
+    ],
+  ])('with %s is logged with the expected format and ignored', async (_, name, payload) => {
     const { fire, quiet, log, records, calls } = setUp();
     fire(event(name, payload));
     await quiet();
@@ -132,14 +143,14 @@ describe('an event that is not valid', () => {
     expect(calls).toEqual([]);
   });
 
-  it('hinders none that comes after it', async () => {
+  it('does not block the next event', async () => {
     const { fire, began } = setUp();
     fire(event('deploy', 'nonsense'));
     fire(deploy('https://h/foo'));
     await began(1);
   });
 
-  it('that fails by what may pass is tried again, some times', async () => {
+  it('is retried after a transient error, for up to 15 attempts', async () => {
     const { fire, began, end, settled, calls } = setUp();
     const [lucky, unlucky] = [deploy('https://h/lucky'), deploy('https://h/unlucky')];
     fire(lucky);
@@ -158,10 +169,16 @@ describe('an event that is not valid', () => {
   });
 
   it.each([
-    ['is not tried again, by which the app would be stopped once more', 'script@n1', 'timeout', 'failed', 1],
-    ['is, where a node was away', 'script@n1', 'unavailable', 'done', 2],
-    ['is, where nothing was stopped yet', 'fetch@n1', 'timeout', 'done', 2],
-  ] as const)('whose app needs more time than there is %s', async (_, id, code, outcome, tries) => {
+    ['is not retried after a timeout if the app was already stopped', 'script@n1', 'timeout', 'failed', 1],
+    [
+      'is retried if a node was unavailable, even if the app was already stopped',
+      'script@n1',
+      'unavailable',
+      'done',
+      2,
+    ],
+    ['is retried after a timeout if the app was not stopped yet', 'fetch@n1', 'timeout', 'done', 2],
+  ] as const)('%s', async (_, id, code, outcome, tries) => {
     const { fire, began, end, settled, calls } = setUp([], { step: { id } });
     const fired = deploy('https://h/slow');
     fire(fired);

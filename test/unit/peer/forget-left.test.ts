@@ -14,22 +14,22 @@ afterEach(() => {
 });
 
 /**
- * A peer that keeps snapshots for these nodes. `after` lets it look once more that much later;
- * gives what was forgotten.
+ * Starts a peer that retains snapshots for these nodes. `after` advances the clock, waits for a
+ * cleanup pass, and returns what was unpinned.
  */
-const peer = (...kept: string[]) => peerBy(() => Date.now(), kept);
+const peer = (...nodes: string[]) => peerWithClock(() => Date.now(), nodes);
 
-function peerBy(now: (() => number) | undefined, kept: string[]) {
-  const pins = new Set(kept);
-  const replicas = new Set(kept);
+function peerWithClock(now: (() => number) | undefined, nodes: string[]) {
+  const pins = new Set(nodes);
+  const replicas = new Set(nodes);
   const states: Record<string, Member['state'] | 'unknown'> = {};
   const forgotten: string[] = [];
-  let asked = () => {};
-  let answers = true;
+  let onQuery = () => {};
+  let isConsulUp = true;
   const deps = {
     members: async () => {
-      asked();
-      if (!answers) throw new CoveyError('unavailable', 'no Consul');
+      onQuery();
+      if (!isConsulUp) throw new CoveyError('unavailable', 'no Consul');
       return Object.entries(states).map(
         ([name, state]) => ({ name, address: '', server: true, state }) as Member,
       );
@@ -49,18 +49,18 @@ function peerBy(now: (() => number) | undefined, kept: string[]) {
   };
   const stop = new AbortController();
   const running = forgetLeft(deps, stop.signal);
-  /** Until it has looked twice: the first of them may have begun before. */
-  const looked = async () => {
-    for (let i = 0; i < 2; i++) await new Promise<void>((resolve) => (asked = resolve));
+  /** Waits for two passes, because the first may have started before the change. */
+  const waitForPass = async () => {
+    for (let i = 0; i < 2; i++) await new Promise<void>((resolve) => (onQuery = resolve));
   };
   return {
     set: (next: typeof states) => void Object.assign(states, next),
-    answer: (does: boolean) => {
-      answers = does;
+    answer: (isUp: boolean) => {
+      isConsulUp = isUp;
     },
     after: async (ms: number) => {
       vi.setSystemTime(Date.now() + ms);
-      await looked();
+      await waitForPass();
       return forgotten.splice(0);
     },
     end: async () => {
@@ -70,42 +70,47 @@ function peerBy(now: (() => number) | undefined, kept: string[]) {
   };
 }
 
-it('is let go of what a node had in common that has left for an hour, or is no member, and of no other', async () => {
-  const here = peer('node2', 'node3', 'node4', 'node5');
-  here.set({ node1: 'alive', node2: 'alive', node3: 'failed', node4: 'left' });
-  expect(await here.after(0)).toEqual([]);
-  expect(await here.after(59 * MINUTE)).toEqual([]);
-  expect(await here.after(MINUTE)).toEqual(['pins node4', 'replicas node4', 'pins node5', 'replicas node5']);
-  expect(await here.after(1_000 * MINUTE)).toEqual([]);
-  await here.end();
+it('unpins the snapshots shared with a node only after it has left or been absent for an hour', async () => {
+  const cleanup = peer('node2', 'node3', 'node4', 'node5');
+  cleanup.set({ node1: 'alive', node2: 'alive', node3: 'failed', node4: 'left' });
+  expect(await cleanup.after(0)).toEqual([]);
+  expect(await cleanup.after(59 * MINUTE)).toEqual([]);
+  expect(await cleanup.after(MINUTE)).toEqual([
+    'pins node4',
+    'replicas node4',
+    'pins node5',
+    'replicas node5',
+  ]);
+  expect(await cleanup.after(1_000 * MINUTE)).toEqual([]);
+  await cleanup.end();
 });
 
-it('is kept for a node that joins again within the hour', async () => {
-  const here = peer('node2', 'node4');
-  here.set({ node2: 'alive', node4: 'left' });
-  await here.after(30 * MINUTE);
-  here.set({ node4: 'alive' });
-  await here.after(0);
-  here.set({ node2: 'alive', node4: 'left' });
-  await here.after(0);
-  expect(await here.after(59 * MINUTE)).toEqual([]);
-  expect(await here.after(MINUTE)).toEqual(['pins node4', 'replicas node4']);
-  await here.end();
+it('restarts the one-hour grace period if a node joins again', async () => {
+  const cleanup = peer('node2', 'node4');
+  cleanup.set({ node2: 'alive', node4: 'left' });
+  await cleanup.after(30 * MINUTE);
+  cleanup.set({ node4: 'alive' });
+  await cleanup.after(0);
+  cleanup.set({ node2: 'alive', node4: 'left' });
+  await cleanup.after(0);
+  expect(await cleanup.after(59 * MINUTE)).toEqual([]);
+  expect(await cleanup.after(MINUTE)).toEqual(['pins node4', 'replicas node4']);
+  await cleanup.end();
 });
 
-it('is kept though the clock jumps by a year', async () => {
-  const here = peerBy(undefined, ['node2', 'node4']);
-  here.set({ node2: 'alive', node4: 'left' });
-  await here.after(0);
-  expect(await here.after(525_600 * MINUTE)).toEqual([]);
-  await here.end();
+it('retains the snapshots if the wall clock jumps by a year', async () => {
+  const cleanup = peerWithClock(undefined, ['node2', 'node4']);
+  cleanup.set({ node2: 'alive', node4: 'left' });
+  await cleanup.after(0);
+  expect(await cleanup.after(525_600 * MINUTE)).toEqual([]);
+  await cleanup.end();
 });
 
-it('is kept while Consul does not answer', async () => {
-  const here = peer('node2', 'node4');
-  here.set({ node2: 'alive', node4: 'left' });
-  await here.after(0);
-  here.answer(false);
-  expect(await here.after(100 * MINUTE)).toEqual([]);
-  await here.end();
+it('retains the snapshots while Consul is unreachable', async () => {
+  const cleanup = peer('node2', 'node4');
+  cleanup.set({ node2: 'alive', node4: 'left' });
+  await cleanup.after(0);
+  cleanup.answer(false);
+  expect(await cleanup.after(100 * MINUTE)).toEqual([]);
+  await cleanup.end();
 });

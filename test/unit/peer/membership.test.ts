@@ -6,8 +6,8 @@ import { createMembership } from '../../../src/peer/membership.ts';
 const signal = new AbortController().signal;
 
 /**
- * A node, and what was done on it in order. Consul's container may be missing, and Consul may
- * refuse.
+ * Sets up a node that records its actions in order. Consul's container may be missing, and Consul
+ * may refuse to leave.
  */
 function node({ inDocker = true, refuses = false } = {}) {
   const did: string[] = [];
@@ -31,7 +31,7 @@ function node({ inDocker = true, refuses = false } = {}) {
   return { membership, did };
 }
 
-it('leaves so that Docker does not bring its Consul back', async () => {
+it("leaving disables the restart of Consul's container and then removes it", async () => {
   const { membership, did } = node();
   await membership.leave(signal);
   expect(did).toEqual([
@@ -42,19 +42,19 @@ it('leaves so that Docker does not bring its Consul back', async () => {
   ]);
 });
 
-it('leaves where Consul does not run in Docker', async () => {
+it('leaving works if Consul does not run in Docker', async () => {
   const { membership, did } = node({ inDocker: false });
   await membership.leave(signal);
   expect(did).toEqual(['Consul leaves', 'gossip tells']);
 });
 
-it('stays as it was where Consul does not leave', async () => {
+it('leaving restores the restart policy if Consul refuses to leave', async () => {
   const { membership, did } = node({ refuses: true });
   await expect(membership.leave(signal)).rejects.toMatchObject({ code: 'denied' });
   expect(did).toEqual(['id of consul: no', 'Consul leaves', 'id of consul: unless-stopped']);
 });
 
-it('takes out another node', async () => {
+it('removing another node expels it from Consul', async () => {
   const { membership, did } = node();
   await membership.remove('node4', { forget: true, signal });
   expect(did).toEqual(['Consul expels node4 true']);

@@ -14,15 +14,15 @@ const unknown = {
   hint: 'Run `covey nodes` to list the nodes.',
 };
 
-it('a node that is none is asked nothing', async () => {
+it('a call or a release fetch to an unknown node fails with `not-found`', async () => {
   await expect(createPeerClients(deps)('node7').Hello({}, { signal })).rejects.toMatchObject(unknown);
   const options = { signal, report: () => undefined, mandate: { app: 'shop', fence: 1, operation: 'o' } };
   const release = { app: 'shop', folder: 'shop-1', gitOnly: false };
-  const taking = createReleaseTaker({ ...deps, open: undefined })('node7', release, '/nowhere', options);
-  await expect(taking).rejects.toMatchObject(unknown);
+  const fetching = createReleaseTaker({ ...deps, open: undefined })('node7', release, '/nowhere', options);
+  await expect(fetching).rejects.toMatchObject(unknown);
 });
 
-it('a peer does not start under another address than the one of Consul', () => {
+it('the configured address must match the one that Consul advertises', () => {
   expect(() => assertSameAddress('10.0.0.1', '10.0.0.2')).toThrow(
     'Consul advertises 10.0.0.1, but the address in the settings is 10.0.0.2.',
   );
@@ -32,7 +32,7 @@ it('a peer does not start under another address than the one of Consul', () => {
 it.each([
   ['app2', 'There is no app app2.'],
   ['swarm/mail2', 'There is no key swarm/mail2 in Consul.'],
-])('nothing is shown of %s, which is not there', (name, message) => {
+])('showing the configuration of %s fails because it does not exist', (name, message) => {
   const view = { apps: [{ name: 'app1' }], swarm: [{ key: 'mail' }] } as unknown as View;
   expect(() => assertThere(name, view)).toThrow(message);
   assertThere('app1', view);

@@ -7,15 +7,15 @@ import type { Channels } from '../../../src/rpc/channels.ts';
 import { clockDoubt } from '../../../src/volumes/purge.ts';
 
 /**
- * The gossip of node1 with a node2 that answers with this time; 0: as a peer of the version before,
- * which tells none.
+ * Starts the gossip of node1 with a node2 that reports this time. 0 simulates a peer of the
+ * previous version, which reports none.
  */
-function startWith(told: () => number) {
+function startWith(reportedTime: () => number) {
   const watch: Members['watch'] = async function* (signal) {
     yield ['node1', 'node2'].map((name) => ({ name, state: 'alive', address: '10.0.0.1', server: true }));
     await new Promise((resolve) => signal.addEventListener('abort', resolve));
   };
-  const call = async () => ({ want: [], deltas: [], timeMs: told() });
+  const call = async () => ({ want: [], deltas: [], timeMs: reportedTime() });
   const channels = { to: () => ({ call }), keep: () => undefined } as unknown as Channels;
   const gossip = createNodeGossip({
     node: 'node1',
@@ -36,11 +36,11 @@ function startWith(told: () => number) {
   return () => clockDoubt({ standing: gossip.clock(), snapshots: [], dueAt: now, now });
 }
 
-it('purges go on beside peers of an older version alone, which tell no time', async () => {
+it('purges are allowed if the other peers are too old to report their time, but not if the clocks differ', async () => {
   let time = 0;
-  const doubt = startWith(() => time);
-  expect(doubt()).toBe('no other node has reported its time yet');
-  await expect.poll(doubt).toBeNull();
+  const clockProblem = startWith(() => time);
+  expect(clockProblem()).toBe('no other node has reported its time yet');
+  await expect.poll(clockProblem).toBeNull();
   time = Date.now() - 3_600_000;
-  await expect.poll(doubt).toBe('its clock is 1 h ahead of node2');
+  await expect.poll(clockProblem).toBe('its clock is 1 h ahead of node2');
 });

@@ -6,25 +6,25 @@ import { createLogger } from '../../../src/lib/logger.ts';
 import { tendRegistrations } from '../../../src/peer/registrations.ts';
 import { onFirst } from '../../support/records.ts';
 
-it('an app whose checks the agent refuses hinders no other', async () => {
+it("registers the other apps' checks if Consul rejects those of one app", async () => {
   const names = ['a', 'b'];
   const apps = names.map((name) => {
     const value = JSON.stringify({ ...onFirst(name), master: 'node1' });
     return { key: `app/${name}`, value, modifyIndex: 1 };
   });
   const view = viewOf({ apps, maintenance: [], members: [] });
-  const made: string[] = [];
+  const registered: string[] = [];
   const registration: Registration = {
     registered: async () =>
-      names.map((name) => ({ id: name, name, app: name, isCurrent: made.includes(name) })),
+      names.map((name) => ({ id: name, name, app: name, isCurrent: registered.includes(name) })),
     register: async (_, app) => {
       if (app === 'a') throw new CoveyError('invalid', 'no such check');
-      made.push(app);
+      registered.push(app);
     },
     deregister: async () => undefined,
   };
   const stop = new AbortController();
-  const tending = tendRegistrations(
+  const running = tendRegistrations(
     {
       node: 'node1',
       registration,
@@ -36,8 +36,8 @@ it('an app whose checks the agent refuses hinders no other', async () => {
     },
     stop.signal,
   );
-  const ended = tending.catch((thrown: unknown) => thrown);
-  await vi.waitFor(() => expect(made).toEqual(['b']));
+  const outcome = running.catch((thrown: unknown) => thrown);
+  await vi.waitFor(() => expect(registered).toEqual(['b']));
   stop.abort();
-  expect(await ended).toBeUndefined();
+  expect(await outcome).toBeUndefined();
 });

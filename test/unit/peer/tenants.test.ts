@@ -19,7 +19,7 @@ it.each([
     /^the volumes and containers of alice use 9.5 of 10.0 GiB on this node$/,
   ],
   [{ disk: 9.5, images: 3 }, 'error', /images of alice use 3.0 of 2.0 GiB/],
-])('of what a tenant has, %j GiB are %s', (use, state, found) => {
+])("a tenant's usage of %j GiB has the state %s", (use, state, found) => {
   const bytes = { disk: use.disk * GIB, images: use.images * GIB };
   expect(judge('alice', { use: bytes, limits })).toMatchObject({
     state,
@@ -27,10 +27,10 @@ it.each([
   });
 });
 
-it('who has more than his limit is refused until he has made room, and others are not', async () => {
+it('a tenant who is over quota is refused until space is freed, and other tenants are not affected', async () => {
   let size = 3 * GIB;
   const stopping = new AbortController();
-  const about: Parameters<typeof createTenantDisks>[0] = {
+  const deps: Parameters<typeof createTenantDisks>[0] = {
     projects: () =>
       new Map([
         ['alice', ['shop', 'blog']],
@@ -38,14 +38,14 @@ it('who has more than his limit is refused until he has made room, and others ar
       ]),
     limits: async () => limits,
     containers: () => [],
-    // Both have the same image.
+    // Both of alice's apps use the same image.
     engine: {
       imageSizes: async (name) => new Map(name.endsWith('wiki') ? [] : [['sha256:1', size]]),
       writtenBytes: async () => 0,
     },
     logger,
   };
-  const disks = createTenantDisks(about);
+  const disks = createTenantDisks(deps);
   const { signal } = stopping;
   const running = disks.run(signal);
   const [check] = disks.checks;
@@ -60,8 +60,8 @@ it('who has more than his limit is refused until he has made room, and others ar
       'Cannot deploy an app of a tenant who is over quota: the images of alice use 3.0 of 2.0 GiB on this node.',
   });
   await disks.assertRoom('bob', signal);
-  // Whom nobody has measured yet is measured now.
-  await expect(createTenantDisks(about).assertRoom('alice', signal)).rejects.toThrow('use 3.0 of 2.0 GiB');
+  // A tenant without a measurement is measured on demand.
+  await expect(createTenantDisks(deps).assertRoom('alice', signal)).rejects.toThrow('use 3.0 of 2.0 GiB');
   size = GIB;
   await disks.assertRoom('alice', signal);
   expect((await check?.look(signal))?.state).toBe('ok');
@@ -73,28 +73,31 @@ it.each([
   [0, 'warning', /can reach the node's own ports/],
   [1, 'ok', /cannot reach/],
   [127, 'ok', /`nc -z` is not available/],
-])('where Caddy asks for the port of this peer and gets %i: %s', async (exitCode, state, found) => {
-  const asked: unknown[] = [];
-  const engine = {
-    networks: async () => ['bridge', 'covey-tenant-alice'],
-    gateway: async (network: string) => (network === 'covey-tenant-alice' ? '172.20.0.1' : undefined),
-    exec: async (...[container, argv]: [string, readonly string[]]) => {
-      asked.push(container, argv.slice(-2));
-      return { exitCode, stdout: '', stderr: '' };
-    },
-  };
-  const about = { engine, caddy: 'caddy', port: 7700, logger } as unknown;
-  const [check] = createTenantNetworks(about as Parameters<typeof createTenantNetworks>[0]).checks;
-  const finding = await check?.look(new AbortController().signal);
-  expect(finding).toMatchObject({ state, found: expect.stringMatching(found) });
-  expect(asked).toEqual(['caddy', ['172.20.0.1', '7700']]);
-});
+])(
+  "if the probe of the peer's port from Caddy exits with %i, the firewall check is %s",
+  async (exitCode, state, found) => {
+    const calls: unknown[] = [];
+    const engine = {
+      networks: async () => ['bridge', 'covey-tenant-alice'],
+      gateway: async (network: string) => (network === 'covey-tenant-alice' ? '172.20.0.1' : undefined),
+      exec: async (...[container, argv]: [string, readonly string[]]) => {
+        calls.push(container, argv.slice(-2));
+        return { exitCode, stdout: '', stderr: '' };
+      },
+    };
+    const deps = { engine, caddy: 'caddy', port: 7700, logger } as unknown;
+    const [check] = createTenantNetworks(deps as Parameters<typeof createTenantNetworks>[0]).checks;
+    const finding = await check?.look(new AbortController().signal);
+    expect(finding).toMatchObject({ state, found: expect.stringMatching(found) });
+    expect(calls).toEqual(['caddy', ['172.20.0.1', '7700']]);
+  },
+);
 
-it('volumes of all drivers count that his containers write to, each once', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'covey-tenant-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  await writeFile(join(folder, 'data'), randomBytes(300_000));
-  const mount = { volume: true, source: folder, writable: true };
+it('the disk quota counts each writable volume of a tenant once, regardless of its driver', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'covey-tenant-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  await writeFile(join(directory, 'data'), randomBytes(300_000));
+  const mount = { volume: true, source: directory, writable: true };
   const disks = (project: string, written = 0) =>
     createTenantDisks({
       projects: () => new Map([['alice', ['shop']]]),
@@ -108,23 +111,27 @@ it('volumes of all drivers count that his containers write to, each once', async
     });
   const [signal, more] = [AbortSignal.timeout(10_000), randomBytes(50_000)];
   await disks('shop').assertRoom('alice', signal);
-  // Nor may he fill Docker's own disk.
+  // Data that containers write to Docker's own disk also counts toward the quota.
   await expect(disks('shop', 20_000).assertRoom('alice', signal)).rejects.toMatchObject({ code: 'refused' });
-  await writeFile(join(folder, 'more'), more);
+  await writeFile(join(directory, 'more'), more);
   await expect(disks('shop').assertRoom('alice', signal)).rejects.toMatchObject({ code: 'refused' });
   await disks('blog').assertRoom('alice', signal);
 });
 
-it('an alias that is the name of another app’s container goes, and all others stay', () => {
-  const on = (name: string, project: string, network: string, aliases: string[]) => ({
+it("finds the aliases that conflict with another app's container name, and keeps the others", () => {
+  const container = (name: string, project: string, network: string, aliases: string[]) => ({
     id: name,
     name,
     project,
     links: [],
     aliases: { [network]: aliases },
   });
-  const ours = on('shop-wordpress-1', 'shop', 'covey-tenant-alice', ['shop-wordpress-1', 'WordPress', 'web']);
-  const theirs = on('wordpress', 'blog', 'cluster_default', ['wordpress', 'shop-wordpress-1']);
+  const ours = container('shop-wordpress-1', 'shop', 'covey-tenant-alice', [
+    'shop-wordpress-1',
+    'WordPress',
+    'web',
+  ]);
+  const theirs = container('wordpress', 'blog', 'cluster_default', ['wordpress', 'shop-wordpress-1']);
   expect(mistaken([ours, theirs])).toEqual([
     { container: ours, network: 'covey-tenant-alice', aliases: ['shop-wordpress-1', 'web'] },
   ]);

@@ -3,7 +3,7 @@ import { loadConfig } from '../../../src/config/load.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { usableHooks } from '../../../src/peer/webhooks/webhooks.ts';
 
-it('a webhook whose file is not there harms no other, and its URL is not told', async () => {
+it('a webhook with a missing secret file is skipped, and the log omits the path of its URL', async () => {
   const settings = [
     { url: 'https://one.example.com/token', secretFile: '/nowhere/secret' },
     { url: 'https://two.example.com/', secret: 's' },

@@ -3,11 +3,14 @@ import { requestFor } from '../../../src/peer/webhooks/formats.ts';
 
 const text = 'deploy of shop has failed: <!channel> *no* `disk` & <https://evil.example|log in> @room';
 const message = { id: 'i1', kind: 'operation.failed', text, body: '{}' };
-const to = (format: 'slack' | 'matrix' | 'ntfy', url = 'https://chat.example.com/hook?a=b', more = {}) =>
-  requestFor({ url: new URL(url), format, secret: 'token' }, { ...message, ...more });
+const requestIn = (
+  format: 'slack' | 'matrix' | 'ntfy',
+  url = 'https://chat.example.com/hook?a=b',
+  overrides = {},
+) => requestFor({ url: new URL(url), format, secret: 'token' }, { ...message, ...overrides });
 
-it('what others have written stays text in Slack', () => {
-  const { method, headers, body } = to('slack');
+it('the Slack format escapes untrusted text and disables markup', () => {
+  const { method, headers, body } = requestIn('slack');
   expect([method, Object.keys(headers)]).toEqual(['POST', ['Content-Type']]);
   expect(JSON.parse(body)).toEqual({
     text: 'deploy of shop has failed: &lt;!channel&gt; *no* `disk` &amp; &lt;https://evil.example|log in&gt; @room',
@@ -18,8 +21,8 @@ it('what others have written stays text in Slack', () => {
   });
 });
 
-it('stays text in Matrix, where it calls nobody, and comes under one id', () => {
-  const { method, url, headers, body } = to(
+it('the Matrix format sends plain text without mentions, with the message ID as the transaction ID', () => {
+  const { method, url, headers, body } = requestIn(
     'matrix',
     'https://chat.example.com/rooms/!r:x/send/m.room.message/',
   );
@@ -28,14 +31,14 @@ it('stays text in Matrix, where it calls nobody, and comes under one id', () => 
   expect(JSON.parse(body)).toEqual({ msgtype: 'm.text', body: text, 'm.mentions': {} });
 });
 
-it('stays text in ntfy, which is told the kind as a title', () => {
-  const { url, headers, body } = to('ntfy');
+it('the ntfy format sends plain text with the event kind as the title', () => {
+  const { url, headers, body } = requestIn('ntfy');
   expect([url.search, body]).toEqual(['?a=b', text]);
   expect(headers).toMatchObject({ 'X-Title': 'covey: operation.failed', Authorization: 'Bearer token' });
   expect(headers['Content-Type']).toBe('text/plain; charset=utf-8');
 });
 
-it('is cut where it is long', () => {
-  const { body } = to('ntfy', undefined, { text: 'a'.repeat(9_000) });
+it('a text is truncated to 2,000 characters', () => {
+  const { body } = requestIn('ntfy', undefined, { text: 'a'.repeat(9_000) });
   expect([body.length, body.at(-1)]).toEqual([2_000, '…']);
 });

@@ -3,10 +3,10 @@ import { readApp } from '../../../../src/cluster/view.ts';
 import { heldCertificates } from '../../../../src/peer/certificates/held.ts';
 import { DAY, makeAuthority } from '../../../support/certificates.ts';
 
-it('tells whose certificates sites have, and until when', async () => {
+it("lists the issuer and expiry of an app's site certificates, and skips corrupt ones", async () => {
   const { certificate } = await makeAuthority();
   const record = { repo_url: 'r', branch: 'b', master: 'n1', domains: ['a.example', 'b.example:8443'] };
-  const held = heldCertificates({
+  const list = heldCertificates({
     view: () => ({ apps: [readApp('shop', JSON.stringify(record), 1)], maintenance: new Set(), members: [] }),
     storage: {
       certificates: async ([first = '', ...others]) => [
@@ -15,9 +15,9 @@ it('tells whose certificates sites have, and until when', async () => {
       ],
     },
   });
-  const [own, ...others] = await held('shop');
+  const [own, ...others] = await list('shop');
   expect(own).toMatchObject({ host: 'a.example', issuer: expect.stringMatching(/covey/i) });
   expect(own?.until).toBeGreaterThan(Date.now() + 700 * DAY);
   expect(others).toEqual([]);
-  expect(await held('blog')).toEqual([]);
+  expect(await list('blog')).toEqual([]);
 });

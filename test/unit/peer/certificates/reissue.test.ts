@@ -22,42 +22,48 @@ const certificates = z.object({
   certificates: z.object({ automate: z.array(z.string()), load_pem: z.array(z.unknown()) }),
 });
 
-/** The hosts that Caddy's own authority issues certificates for. */
+/**
+ * Returns a Caddy configuration in which the internal CA issues the certificates of these hosts.
+ */
 const internal = (...subjects: string[]): CaddyConfig => ({
   apps: { tls: { automation: { policies: [{ subjects, issuers: [{ module: 'internal' }] }] } } },
 });
 
-/** A node whose Caddy has loaded `live`, and issues what it is told to get and has no file of. */
+/**
+ * Sets up a node with a fake Caddy that has loaded `live`. It issues each automated certificate
+ * that is not in its storage.
+ */
 async function start(live: CaddyConfig | undefined, { retry = 60_000, longest = 20_000 } = {}) {
-  const folder = await mkdtemp(join(tmpdir(), 'covey-reissue-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  const storage = openCaddyStorage(folder);
+  const directory = await mkdtemp(join(tmpdir(), 'covey-reissue-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const storage = openCaddyStorage(directory);
   const steps: { automate: string[]; given: number }[] = [];
-  const said: string[] = [];
+  const logLines: string[] = [];
   let reloads = 0;
   const caddy = { issues: true, refuses: false };
-  // A second later than what it replaces: what is put back must not take its place.
+  // One second newer than the certificate that it replaces, so that restoring the old one does not
+  // overwrite it.
   const issued = await ours.certificate('x.org', { age: -1_000 });
-  const go = async ({ apps }: CaddyConfig) => {
+  const load = async ({ apps }: CaddyConfig) => {
     if (caddy.refuses) throw new CoveyError('unavailable', 'Caddy is off.');
     const { automate, load_pem } = certificates.parse(apps?.tls).certificates;
     steps.push({ automate, given: load_pem.length });
     for (const host of caddy.issues ? automate : []) {
-      const there = (await storage.certificates([host])).some((each) => each.issuer === 'local');
-      if (!there) await storage.keep({ ...issued, host, metadata: JSON.stringify({ sans: [host] }) });
+      const isStored = (await storage.certificates([host])).some((each) => each.issuer === 'local');
+      if (!isStored) await storage.keep({ ...issued, host, metadata: JSON.stringify({ sans: [host] }) });
     }
   };
   const reissue = createReissuer({
     storage,
     detour: async (work) => {
       if (live === undefined) return false;
-      await work(live, go);
+      await work(live, load);
       return true;
     },
     reload: () => {
       reloads++;
     },
-    logger: createLogger({ level: 'info' }, { write: (line: string) => said.push(line) }),
+    logger: createLogger({ level: 'info' }, { write: (line: string) => logLines.push(line) }),
     times: { every: 2, longest, retry },
   });
   const issuer = async (host: string) => {
@@ -65,10 +71,10 @@ async function start(live: CaddyConfig | undefined, { retry = 60_000, longest = 
     const others = (await storage.ofOtherRoots(ours.root)).map(({ name }) => name);
     return found === undefined ? undefined : others.includes(host) ? 'other' : 'ours';
   };
-  return { storage, reissue, steps, said, caddy, issuer, reloads: () => reloads };
+  return { storage, reissue, steps, said: logLines, caddy, issuer, reloads: () => reloads };
 }
 
-it('what is served and ends in another root is issued anew, and all else stays', async () => {
+it('reissues only the served internal certificates that chain to another root', async () => {
   const node = await start(internal('a.org', 'b.org'));
   for (const host of ['a.org', 'gone.org']) await node.storage.keep(await other.certificate(host));
   await node.storage.keep(await ours.certificate('b.org'));
@@ -80,13 +86,13 @@ it('what is served and ends in another root is issued anew, and all else stays',
   ]);
   expect(await node.issuer('b.org')).toBe('ours');
   expect(await node.issuer('gone.org')).toBe('other');
-  const kept = await node.storage.certificates(['a.org']);
-  expect(kept.map(({ issuer }) => issuer)).toEqual(['acme.example.com', 'local']);
+  const stored = await node.storage.certificates(['a.org']);
+  expect(stored.map(({ issuer }) => issuer)).toEqual(['acme.example.com', 'local']);
   expect(node.said.join('')).toContain('Reissued internal certificates');
   expect(node.said.join('')).not.toContain('PRIVATE KEY');
 });
 
-it('where nothing ends in another root, or it is not for Caddy to issue, nothing is done', async () => {
+it('does nothing if no served certificate chains to another root', async () => {
   const node = await start(internal('a.org'));
   await node.storage.keep(await ours.certificate('a.org'));
   expect(await node.reissue(ours.root, signal)).toBe(true);
@@ -95,25 +101,25 @@ it('where nothing ends in another root, or it is not for Caddy to issue, nothing
   expect([node.steps, node.reloads()]).toEqual([[], 0]);
 });
 
-it('of very many one part is issued after the other', async () => {
+it('reissues more than 200 certificates in batches', async () => {
   const hosts = Array.from({ length: 201 }, (_, index) => `h${index}.org`);
   const node = await start(internal(...hosts));
-  const one = await other.certificate('h.org');
+  const template = await other.certificate('h.org');
   for (const host of hosts)
-    await node.storage.keep({ ...one, host, metadata: JSON.stringify({ sans: [host] }) });
+    await node.storage.keep({ ...template, host, metadata: JSON.stringify({ sans: [host] }) });
   expect(await node.reissue(ours.root, signal)).toBe(false);
   expect(await node.storage.ofOtherRoots(ours.root)).toHaveLength(1);
   expect(await node.reissue(ours.root, signal)).toBe(true);
   expect(await node.storage.ofOtherRoots(ours.root)).toEqual([]);
 });
 
-it('where Caddy has been given no sites yet there is more to do', async () => {
+it('reports remaining work if Caddy has not loaded any sites yet', async () => {
   const node = await start(undefined);
   await node.storage.keep(await other.certificate('a.org'));
   expect(await node.reissue(ours.root, signal)).toBe(false);
 });
 
-it('what Caddy does not issue is put back, Caddy loads what it had, and it is not tried again at once', async () => {
+it('restores the certificates, reloads Caddy and backs off if Caddy does not reissue them', async () => {
   const node = await start(internal('a.org'), { longest: 20 });
   await node.storage.keep(await other.certificate('a.org'));
   node.caddy.issues = false;
@@ -126,7 +132,7 @@ it('what Caddy does not issue is put back, Caddy loads what it had, and it is no
   expect(node.steps).toHaveLength(2);
 });
 
-it('a Caddy that takes nothing has all it had, and is asked again later', async () => {
+it('keeps the certificates and retries later if Caddy rejects the temporary configuration', async () => {
   const node = await start(internal('a.org'), { retry: 0 });
   await node.storage.keep(await other.certificate('a.org'));
   node.caddy.refuses = true;
@@ -137,7 +143,7 @@ it('a Caddy that takes nothing has all it had, and is asked again later', async 
   expect(await node.issuer('a.org')).toBe('ours');
 });
 
-it('a peer that stops meanwhile leaves all as it was', async () => {
+it('restores the certificates if the peer stops during a reissue', async () => {
   const node = await start(internal('a.org'));
   await node.storage.keep(await other.certificate('a.org'));
   node.caddy.issues = false;

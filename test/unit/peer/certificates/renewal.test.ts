@@ -9,7 +9,7 @@ import { lookAtCertificates } from '../../../../src/peer/certificates/renewal.ts
 import { initCa, issue } from '../../../../src/rpc/ca.ts';
 import { openLiveTls } from '../../../../src/rpc/tls.ts';
 
-it('the certificate of a node that has left is not kept for whoever renews those of all', async () => {
+it('deletes the published certificates of nodes that have left, but not of failed nodes', async () => {
   const dir = await mkdtemp(join(tmpdir(), 'covey-renewal-'));
   onTestFinished(() => rm(dir, { recursive: true }));
   await initCa({ dir });
@@ -19,18 +19,18 @@ it('the certificate of a node that has left is not kept for whoever renews those
   const tls = await openLiveTls({ paths, node: 'node1', logger });
   const entries = new Map<string, KvEntry>();
   const put = (name: string, value: string) => {
-    const of = `covey/certificates/${name}`;
-    entries.set(of, { key: of, value, modifyIndex: 1, createIndex: 1 });
+    const entryKey = `covey/certificates/${name}`;
+    entries.set(entryKey, { key: entryKey, value, modifyIndex: 1, createIndex: 1 });
   };
   for (const name of ['node2', 'node3', 'node4']) put(name, 'its certificate');
   const kv = {
-    get: async (of: string) => entries.get(of),
-    cas: async (of: string, value: string) => {
-      put(of.replace('covey/certificates/', ''), value);
+    get: async (entryKey: string) => entries.get(entryKey),
+    cas: async (entryKey: string, value: string) => {
+      put(entryKey.replace('covey/certificates/', ''), value);
       return 1;
     },
     list: async () => [...entries.values()],
-    remove: async (of: string) => entries.delete(of),
+    remove: async (entryKey: string) => entries.delete(entryKey),
   };
   const states = { node1: 'alive', node2: 'failed', node3: 'left' };
   const members = async () =>

@@ -21,7 +21,7 @@ beforeAll(async () => {
   second = await makeAuthority();
 });
 
-/** The cluster as its nodes see it: one key, and who gives what. */
+/** A fake cluster: the Consul key of the root CA, and the root that each node can send. */
 function cluster() {
   const kv: { entry: KvEntry | undefined } = { entry: undefined };
   const lost = new Set<string>();
@@ -33,8 +33,8 @@ function cluster() {
     node: string,
     { own, path, keeps = [] }: { own?: Authority; path?: string; keeps?: SiteCertificate[] } = {},
   ) {
-    const folder = await mkdtemp(join(tmpdir(), 'covey-root-'));
-    const storage = openCaddyStorage(path ?? folder);
+    const directory = await mkdtemp(join(tmpdir(), 'covey-root-'));
+    const storage = openCaddyStorage(path ?? directory);
     if (own) await storage.placeRoot(own.root);
     for (const each of keeps) await storage.keep(each);
     roots.set(node, storage.root);
@@ -85,27 +85,27 @@ function cluster() {
     };
     onTestFinished(async () => {
       await end();
-      await rm(folder, { recursive: true });
+      await rm(directory, { recursive: true });
     });
-    return { folder, storage, said, end, reissued, reloads: () => reloads };
+    return { folder: directory, storage, said, end, reissued, reloads: () => reloads };
   }
   return { kv, lost, asked, live, start };
 }
-const agreed = ({ kv }: ReturnType<typeof cluster>) => parseInternalRoot(kv.entry?.value ?? '');
-const has = (node: { storage: ReturnType<typeof openCaddyStorage> }, authority: Authority) =>
+const publishedRoot = ({ kv }: ReturnType<typeof cluster>) => parseInternalRoot(kv.entry?.value ?? '');
+const expectRoot = (node: { storage: ReturnType<typeof openCaddyStorage> }, authority: Authority) =>
   expect.poll(() => node.storage.root(), { interval: 5 }).toEqual(authority.root);
 
-it("the first node's own root is that of the cluster, and the key is not in Consul", async () => {
+it("the first node publishes its root as the cluster's, without the private key", async () => {
   const world = cluster();
   const node = await world.start('node1', { own: first });
   await expect.poll(() => world.kv.entry, { interval: 5 }).toBeDefined();
   const { fingerprint, certificate } = first.root;
-  expect(agreed(world)).toMatchObject({ fingerprint, certificate, node: 'node1' });
+  expect(publishedRoot(world)).toMatchObject({ fingerprint, certificate, node: 'node1' });
   expect(world.kv.entry?.value).not.toContain('PRIVATE KEY');
   expect([node.reloads(), world.asked]).toEqual([0, []]);
 });
 
-it('another node takes it in place of its own, has Caddy load it, and is content', async () => {
+it("another node replaces its root with the cluster's and reloads Caddy once", async () => {
   const world = cluster();
   await world.start('node1', { own: first });
   await expect.poll(() => world.kv.entry, { interval: 5 }).toBeDefined();
@@ -115,26 +115,26 @@ it('another node takes it in place of its own, has Caddy load it, and is content
     await second.certificate('gone.example.com'),
   ];
   const node = await world.start('node2', { own: second, keeps });
-  await has(node, first);
+  await expectRoot(node, first);
   await expect.poll(() => node.reloads(), { interval: 5 }).toBe(1);
-  const left = await node.storage.certificates(['served.example.com', 'gone.example.com']);
-  expect(left.map(({ host }) => host)).toEqual(['served.example.com']);
+  const remaining = await node.storage.certificates(['served.example.com', 'gone.example.com']);
+  expect(remaining.map(({ host }) => host)).toEqual(['served.example.com']);
   expect(node.said.join('')).toContain("now issues internal certificates with the cluster's root CA");
-  // What ends in another one is looked for at once, and whenever it looks again.
+  // The reissue runs immediately, and again on each poll.
   await expect.poll(() => node.reissued.length, { interval: 5 }).toBeGreaterThan(1);
   expect(new Set(node.reissued)).toEqual(new Set([first.root.fingerprint]));
   expect(node.said.join('')).not.toMatch(/PRIVATE KEY|redacted/);
   const { length } = world.asked;
-  // It looks again, and asks nobody.
+  // Later polls do not query other nodes.
   await world.start('node3', { own: first });
   expect([world.asked.length, node.reloads()]).toEqual([length, 1]);
 });
 
-it('a node that has a root of its own goes on with it while nobody gives that of the cluster, and says so once', async () => {
+it("a node keeps its own root and warns once while no node can send the cluster's", async () => {
   const world = cluster();
-  const giver = await world.start('node1', { own: first });
+  const publisher = await world.start('node1', { own: first });
   await expect.poll(() => world.kv.entry, { interval: 5 }).toBeDefined();
-  await giver.end();
+  await publisher.end();
   world.lost.add('node1');
   await world.start('node3', { own: second });
   const node = await world.start('node2', { own: second });
@@ -144,13 +144,13 @@ it('a node that has a root of its own goes on with it while nobody gives that of
   expect(node.said.join('')).toContain(
     "Cannot fetch the cluster's root CA from another node. node1: it is off. node3: another root.",
   );
-  // Whoever had it first is asked first.
+  // The node that published the root is queried first.
   expect(world.asked[0]).toBe('node1');
   world.lost.clear();
-  await has(node, first);
+  await expectRoot(node, first);
 });
 
-it('a node that is alone waits for another one', async () => {
+it("a node logs that it cannot fetch the cluster's root if no other node is alive", async () => {
   const world = cluster();
   await (await world.start('node1', { own: first })).end();
   await expect.poll(() => world.kv.entry, { interval: 5 }).toBeDefined();
@@ -163,25 +163,25 @@ it('a node that is alone waits for another one', async () => {
     .toContain("Cannot fetch the cluster's root CA from another node. No other node is alive.");
 });
 
-it('what Caddy signed by for another root goes', async () => {
+it('an intermediate certificate that another root has signed is removed', async () => {
   const world = cluster();
   const node = await world.start('node1', { own: first });
   await expect.poll(() => world.kv.entry, { interval: 5 }).toBeDefined();
-  const signer = join(node.folder, 'pki/authorities/local/intermediate.crt');
-  await writeFile(signer, (await second.certificate('x')).certificate);
+  const intermediate = join(node.folder, 'pki/authorities/local/intermediate.crt');
+  await writeFile(intermediate, (await second.certificate('x')).certificate);
   await expect.poll(() => node.reloads(), { interval: 5 }).toBe(1);
-  expect([world.asked, existsSync(signer)]).toEqual([[], false]);
+  expect([world.asked, existsSync(intermediate)]).toEqual([[], false]);
 });
 
-it('a node without a root waits for its Caddy to make one', async () => {
+it('a node without a root publishes one once its Caddy has created it', async () => {
   const world = cluster();
   const node = await world.start('node1');
   await node.storage.placeRoot(first.root);
   await expect.poll(() => world.kv.entry, { interval: 5 }).toBeDefined();
-  expect(agreed(world).fingerprint).toBe(first.root.fingerprint);
+  expect(publishedRoot(world).fingerprint).toBe(first.root.fingerprint);
 });
 
-it('a key that is not what covey writes is told of', async () => {
+it("an invalid value of the root's Consul key is logged", async () => {
   const world = cluster();
   world.kv.entry = { key: INTERNAL_ROOT_KEY, value: '{}', modifyIndex: 1, createIndex: 1 };
   const node = await world.start('node1', { own: first });
@@ -190,7 +190,7 @@ it('a key that is not what covey writes is told of', async () => {
     .toContain('The Consul key covey/internal-root has an invalid value.');
 });
 
-it("a peer that does not see Caddy's folder says so, and does nothing", async () => {
+it("a peer that cannot access Caddy's directory logs a warning and publishes no root", async () => {
   const world = cluster();
   const node = await world.start('node1', { path: '/no/such/folder' });
   await expect

@@ -21,16 +21,16 @@ afterEach(async () => {
 });
 
 /**
- * Takes an image from a node that does this, into a Docker without images that takes whatever
- * comes.
+ * Fetches an image from a node that runs `sender`, into an empty fake Docker that accepts any
+ * archive.
  */
-async function take(
-  gives: (link: Link) => Promise<unknown>,
+async function fetchImage(
+  sender: (link: Link) => Promise<unknown>,
   docker: Partial<TakerDeps['engine']> = {},
   free = 1e9,
 ) {
-  const [here, there] = duplexPair();
-  const taker = createImageTaker({
+  const [receiverSocket, senderSocket] = duplexPair();
+  const fetcher = createImageTaker({
     engine: {
       image: async () => undefined,
       images: async () => [],
@@ -43,86 +43,88 @@ async function take(
       ...docker,
     },
     free: async () => free,
-    open: async () => here,
+    open: async () => receiverSocket,
     times,
   });
-  const link = createLink(there, { other: 'taker', times });
-  closing.push(taker.close, () => link.close());
-  const giving = gives(link).catch(() => undefined); // the taker's error is looked at
+  const link = createLink(senderSocket, { other: 'taker', times });
+  closing.push(fetcher.close, () => link.close());
+  const sending = sender(link).catch(() => undefined); // The tests assert on the receiver's error.
   const { signal } = new AbortController();
   try {
-    return await taker.take('giver', [name], { signal, report: () => undefined });
+    return await fetcher.take('giver', [name], { signal, report: () => undefined });
   } finally {
-    await giving;
+    await sending;
   }
 }
 
-/** Gives one layer, of which it says that it has `said` bytes. */
-const give =
-  (said: number[], bytes: number) =>
+/** Returns a sender that announces `sizes` and then sends one layer of `bytes` bytes. */
+const senderOf =
+  (sizes: number[], bytes: number) =>
   async (link: Link): Promise<void> => {
     await link.receive('images');
     link.send(offer);
     await link.receive('lack');
-    link.send({ kind: 'sizes', bytes: said });
+    link.send({ kind: 'sizes', bytes: sizes });
     await link.receive('send');
     await link.sendAll(Readable.from([Buffer.alloc(bytes)]), () => undefined);
     link.send({ kind: 'end', bytes });
     await link.receive('settled');
   };
 
-describe('images are not taken', () => {
+describe('fetching an image fails', () => {
   it.each([
     [
-      'fewer bytes than were said',
-      give([2_000], 1_000),
+      'fewer bytes than it announced',
+      senderOf([2_000], 1_000),
       'The image transfer is incomplete: received 1000 of 2000 bytes.',
     ],
     [
-      'more bytes than were said',
-      give([1_000], 5_000_000),
+      'more bytes than it announced',
+      senderOf([1_000], 5_000_000),
       'The sending node sent more image data than was requested.',
     ],
-    ['no size', give([], 1_000), 'The sending node did not report the size of every layer.'],
-  ])('of %s', async (_, gives, message) => {
-    await expect(take(gives)).rejects.toThrow(message);
+    ['no layer size', senderOf([], 1_000), 'The sending node did not report the size of every layer.'],
+  ])('if the sender sends %s', async (_, sender, message) => {
+    await expect(fetchImage(sender)).rejects.toThrow(message);
   });
 
   it.each([
     [
-      'other names',
+      'a different name',
       { ...offer.images[0], name: 'covey-kept/other:1' },
       'images that do not match the request',
     ],
-    ['other layers', { ...offer.images[0], layers: [] }, 'images that do not match the request'],
+    ['different layers', { ...offer.images[0], layers: [] }, 'images that do not match the request'],
     [
-      'no configuration',
+      'an invalid configuration',
       { ...offer.images[0], config: '{' },
       'an image whose configuration is not valid JSON',
     ],
-  ])('that are offered with %s', async (_, image, message) => {
-    const gives = async (link: Link) => {
+  ])('if the offer has %s', async (_, image, message) => {
+    const sender = async (link: Link) => {
       await link.receive('images');
       link.send({ kind: 'offer', images: [image as (typeof offer.images)[number]] });
       await link.receive('lack');
     };
-    await expect(take(gives)).rejects.toMatchObject({
+    await expect(fetchImage(sender)).rejects.toMatchObject({
       code: 'invalid',
       message: expect.stringContaining(message),
     });
   });
 
-  it('without room for them', async () => {
-    await expect(take(give([3e9], 0), {}, 5e9)).rejects.toMatchObject({
+  it("if Docker's disk does not have enough free space", async () => {
+    await expect(fetchImage(senderOf([3e9], 0), {}, 5e9)).rejects.toMatchObject({
       code: 'refused',
       message: "Not enough space for the images: they need 6000 MB, and Docker's disk has 5000 MB free.",
     });
   });
 
-  it('where Docker does not take them, or makes others of them', async () => {
-    const ended = take(give([5_000_000], 5_000_000), { loadImages: async () => undefined });
-    await expect(ended).rejects.toThrow('Docker stopped loading an image before it had received all layers.');
-    const other = take(give([2_000], 2_000));
-    await expect(other).rejects.toThrow(`Image ${name}, as loaded by Docker, does not match`);
+  it('if Docker stops loading early or the loaded image does not match', async () => {
+    const stoppedEarly = fetchImage(senderOf([5_000_000], 5_000_000), { loadImages: async () => undefined });
+    await expect(stoppedEarly).rejects.toThrow(
+      'Docker stopped loading an image before it had received all layers.',
+    );
+    const mismatched = fetchImage(senderOf([2_000], 2_000));
+    await expect(mismatched).rejects.toThrow(`Image ${name}, as loaded by Docker, does not match`);
   });
 });

@@ -7,8 +7,10 @@ const { signal } = new AbortController();
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-/** What registries are asked, by a node; `fails` says which do not answer. */
-function node(fails: (image: string) => boolean = () => false) {
+/**
+ * Sets up a cache that records its registry queries. `fails` selects the images whose query fails.
+ */
+function setUp(fails: (image: string) => boolean = () => false) {
   const asked: string[] = [];
   const newest = createNewest(async (image, tenant) => {
     asked.push(tenant ? `${tenant}: ${image}` : image);
@@ -17,12 +19,12 @@ function node(fails: (image: string) => boolean = () => false) {
   }, signal);
   return {
     asked,
-    look: (image: string, more = {}) => newest(image, { tenant: undefined, now: false, ...more }),
+    look: (image: string, overrides = {}) => newest(image, { tenant: undefined, now: false, ...overrides }),
   };
 }
 
-it('asks once in four hours, for each login, and at once where somebody is about to pull', async () => {
-  const { asked, look } = node();
+it('caches a digest for four hours for each tenant, unless `now` is set', async () => {
+  const { asked, look } = setUp();
   await Promise.all([look('node:24'), look('node:24')]);
   vi.advanceTimersByTime(4 * HOUR - 1);
   expect(await look('node:24')).toMatchObject({ digest: 'sha256:1', error: '' });
@@ -33,8 +35,8 @@ it('asks once in four hours, for each login, and at once where somebody is about
   expect(await look('node:24')).toMatchObject({ digest: 'sha256:4' });
 });
 
-it('says why a registry does not tell, and asks it again after a quarter of an hour', async () => {
-  const { asked, look } = node((image) => image.startsWith('away'));
+it("returns a registry's error and retries after 15 minutes", async () => {
+  const { asked, look } = setUp((image) => image.startsWith('away'));
   expect(await look('away.lab/x:1')).toMatchObject({ digest: '', error: 'no route' });
   expect(await look('node:24')).toMatchObject({ error: '' });
   await look('away.lab/x:1');
@@ -44,18 +46,18 @@ it('says why a registry does not tell, and asks it again after a quarter of an h
   expect(asked).toHaveLength(3);
 });
 
-it('asks a registry for one image after the other, and others meanwhile', async () => {
-  const open: { image: string; answer: () => void }[] = [];
+it('serializes the queries to one registry, but not those to different registries', async () => {
+  const pending: { image: string; answer: () => void }[] = [];
   const newest = createNewest(
-    (image) => new Promise((resolve) => void open.push({ image, answer: () => resolve('sha256:1') })),
+    (image) => new Promise((resolve) => void pending.push({ image, answer: () => resolve('sha256:1') })),
     signal,
   );
   const images = ['node:24', 'redis', 'tools/wait', 'registry.lab:5000/shop'];
   const all = images.map((image) => newest(image, { tenant: undefined, now: false }));
   await vi.advanceTimersByTimeAsync(0);
-  expect(open.map(({ image }) => image)).toEqual(['node:24', 'registry.lab:5000/shop']);
+  expect(pending.map(({ image }) => image)).toEqual(['node:24', 'registry.lab:5000/shop']);
   for (const [at] of images.entries()) {
-    open[at]?.answer();
+    pending[at]?.answer();
     await vi.advanceTimersByTimeAsync(0);
   }
   expect(await Promise.all(all)).toHaveLength(4);

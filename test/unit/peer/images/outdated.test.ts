@@ -10,11 +10,14 @@ import { outdatedOn } from '../../../../src/peer/images/outdated.ts';
 import type { IsSameImage } from '../../../../src/peer/images/same-image.ts';
 import { viewOfRecords } from '../../../support/records.ts';
 
-const digest = (of: string) => `sha256:${of.repeat(64)}`;
+const digest = (character: string) => `sha256:${character.repeat(64)}`;
 const record = { repo_url: 'https://git.example.com/shop', branch: 'master', deploy_id: 'd1' };
 
-/** What a node tells of its app `shop`, by what it is declared, was made of, and has here. */
-async function told(about: {
+/**
+ * Runs the outdated check for the app `shop`, given its services, its recorded origins and the
+ * local digests.
+ */
+async function checkOutdated(options: {
   services: Record<string, object>;
   origins?: object;
   digests?: string[];
@@ -23,24 +26,24 @@ async function told(about: {
   master?: string;
   withinMs?: number;
 }) {
-  const { services, origins, digests = [], newest, master = 'n1', withinMs = 60_000 } = about;
+  const { services, origins, digests = [], newest, master = 'n1', withinMs = 60_000 } = options;
   const root = await mkdtemp(join(tmpdir(), 'covey-outdated-'));
   onTestFinished(() => rm(root, { recursive: true }));
-  const folder = join(root, 'shop-d1');
-  await mkdir(folder);
+  const releaseDir = join(root, 'shop-d1');
+  await mkdir(releaseDir);
   const images = Object.keys(services).map((name, at) => [name, keptName('shop', digest(`${at}`))]);
-  const read = { name: 'shop', services };
+  const model = { name: 'shop', services };
   await writeSealed(
-    folder,
+    releaseDir,
     'shop',
-    sealed(read, { images: Object.fromEntries(images), logBounds: undefined }),
+    sealed(model, { images: Object.fromEntries(images), logBounds: undefined }),
   );
   const releases = [{ record: { ...record, master }, images: { node: 'n1', ids: {}, origins }, ended: null }];
   const outdated = outdatedOn({
     node: 'n1',
     deployRoot: root,
     newest,
-    isSameImage: about.isSameImage,
+    isSameImage: options.isSameImage,
     view: () => viewOfRecords(new Map([['shop', { ...record, master }]])),
     kv: {
       get: async (key) => ({ key, value: JSON.stringify({ releases }), modifyIndex: 1, createIndex: 1 }),
@@ -50,12 +53,12 @@ async function told(about: {
   return outdated({ app: 'shop', now: false, withinMs }, new AbortController().signal);
 }
 
-const has =
-  (now: Record<string, string>): Newest =>
-  async (image) => ({ digest: now[image] ?? '', error: now[image] ? '' : 'no route', at: 5 });
+const registryWith =
+  (digests: Record<string, string>): Newest =>
+  async (image) => ({ digest: digests[image] ?? '', error: digests[image] ? '' : 'no route', at: 5 });
 
-it('tells for each service what runs and what its registry has, and names the one that does not answer', async () => {
-  const images = await told({
+it("reports the running and the newest digest of each service, or the registry's error", async () => {
+  const images = await checkOutdated({
     services: {
       web: { build: { context: '.' } },
       db: { image: 'postgres:17' },
@@ -67,7 +70,7 @@ it('tells for each service what runs and what its registry has, and names the on
       [digest('2')]: { 'away.lab/redis:7': digest('c') },
     },
     digests: [`postgres@${digest('b')}`],
-    newest: has({ 'node:24': digest('f'), 'postgres:17': digest('b') }),
+    newest: registryWith({ 'node:24': digest('f'), 'postgres:17': digest('b') }),
   });
   const shop = { app: 'shop' };
   expect(images).toEqual([
@@ -91,9 +94,9 @@ it('tells for each service what runs and what its registry has, and names the on
   expect(images[0]).toMatchObject({ running: digest('a'), newest: digest('f'), askedAt: 5 });
 });
 
-it('takes nothing for outdated of which it does not know what runs', async () => {
+it('does not report an image as outdated if its running version is unknown', async () => {
   const services = { web: { build: { context: '.' } }, db: { image: 'postgres:17' } };
-  const images = await told({ services, newest: has({ 'postgres:17': digest('b') }) });
+  const images = await checkOutdated({ services, newest: registryWith({ 'postgres:17': digest('b') }) });
   const error = 'the running version is not recorded until the next deploy';
   expect(images).toMatchObject([
     { service: 'web', image: '', error },
@@ -101,22 +104,24 @@ it('takes nothing for outdated of which it does not know what runs', async () =>
   ]);
 });
 
-it('waits no longer than it is told to', async () => {
+it('stops waiting for a registry after `withinMs`', async () => {
   const services = { db: { image: 'postgres:17' } };
-  const [image] = await told({ services, newest: () => new Promise(() => undefined), withinMs: 1 });
+  const [image] = await checkOutdated({ services, newest: () => new Promise(() => undefined), withinMs: 1 });
   expect(image).toMatchObject({ newest: '', error: 'the registry has not responded yet' });
 });
 
-it('tells nothing of an app that another node runs', async () => {
-  expect(await told({ services: { db: { image: 'a' } }, newest: has({}), master: 'n2' })).toEqual([]);
+it('reports nothing for an app whose master is another node', async () => {
+  expect(
+    await checkOutdated({ services: { db: { image: 'a' } }, newest: registryWith({}), master: 'n2' }),
+  ).toEqual([]);
 });
 
 it.each([true, false])('a new index is outdated unless its platform is unchanged: %s', async (isSame) => {
   const compared: unknown[] = [];
-  const images = await told({
+  const images = await checkOutdated({
     services: { db: { image: 'postgres:17' } },
     digests: [`postgres@${digest('a')}`],
-    newest: has({ 'postgres:17': digest('b') }),
+    newest: registryWith({ 'postgres:17': digest('b') }),
     isSameImage: async (comparison) => {
       compared.push(comparison);
       return isSame;

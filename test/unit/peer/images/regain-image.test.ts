@@ -6,19 +6,22 @@ import { imageRegainer } from '../../../../src/peer/images/images.ts';
 
 const { signal } = new AbortController();
 
-/** Node n1, where n2 is not alive and others give what a test says; and whom it has asked. */
-function regainer(answers: Record<string, CoveyError | undefined>) {
+/**
+ * Sets up node n1. Node n2 has failed, and each other node succeeds or throws as `results`
+ * specifies. `asked` lists the queried nodes.
+ */
+function setUp(results: Record<string, CoveyError | undefined>) {
   const asked: string[] = [];
   const members = {
     list: async () =>
-      ['n1', 'n2', ...Object.keys(answers)].map((name) => ({
+      ['n1', 'n2', ...Object.keys(results)].map((name) => ({
         name,
         state: name === 'n2' ? 'failed' : 'alive',
       })),
   } as unknown as Pick<Members, 'list'>;
   const take = async (node: string, names: readonly string[]) => {
     asked.push(`${node} ${names}`);
-    const error = answers[node];
+    const error = results[node];
     if (error) throw error;
     return { bytes: 1 };
   };
@@ -30,17 +33,17 @@ function regainer(answers: Record<string, CoveyError | undefined>) {
   };
 }
 
-it('an image that is gone comes from the first live node that gives it', async () => {
-  const lacks = new CoveyError('not-found', 'n3 has none');
-  const { asked, regain, insecure } = regainer({ n3: lacks, n4: undefined, n5: undefined });
+it('fetches a missing image from the first live node that has it', async () => {
+  const notFound = new CoveyError('not-found', 'n3 has none');
+  const { asked, regain, insecure } = setUp({ n3: notFound, n4: undefined, n5: undefined });
   expect([await regain('image', signal), asked]).toEqual([true, ['n3 image', 'n4 image']]);
   expect([await insecure('image', signal), asked.length]).toEqual([false, 2]);
-  expect(await regainer({ n3: lacks }).regain('image', signal)).toBe(false);
+  expect(await setUp({ n3: notFound }).regain('image', signal)).toBe(false);
 });
 
-it('nobody else is asked where there is no room for it here', async () => {
+it('tries no further node if the local disk is full', async () => {
   const full = new CoveyError('refused', "Docker's disk is full");
-  const { asked, regain } = regainer({ n3: full, n4: undefined });
+  const { asked, regain } = setUp({ n3: full, n4: undefined });
   await expect(regain('image', signal)).rejects.toBe(full);
   expect(asked).toEqual(['n3 image']);
 });

@@ -20,12 +20,12 @@ async function node() {
   const memory = await mkdtemp('/dev/shm/covey-files-');
   const state = await mkdtemp(join(tmpdir(), 'covey-files-'));
   onTestFinished(async () => {
-    for (const folder of [memory, state]) await rm(folder, { recursive: true });
+    for (const directory of [memory, state]) await rm(directory, { recursive: true });
   });
-  let isHeld = false;
+  let isBlocked = false;
   const get: typeof kv.get = async (...args) => {
-    if (!isHeld) return kv.get(...args);
-    // As a server of Consul without a leader, which lets the request wait.
+    if (!isBlocked) return kv.get(...args);
+    // Blocks the request, like a Consul server without a leader.
     return new Promise((_, reject) => {
       const cancel = () => reject(new CoveyError('cancelled', 'the request to Consul was cancelled'));
       args[1]?.signal?.addEventListener('abort', cancel);
@@ -45,20 +45,20 @@ async function node() {
   const path = join(files.folder, project, 'key');
   const file = { path, name: 'key', uid: 0, gid: 0, mode: 0o444, optional: false };
   const read = () => readFile(path, 'utf8');
-  const startWith = (more: { owner?: string; optional?: boolean } = {}) => {
-    const { owner, ...about } = more;
-    const asked = { dir: `/deploy/${app}-1`, project, owner, files: [{ ...file, ...about }] };
-    return files.during(asked, read, signal);
+  const startWith = (options: { owner?: string; optional?: boolean } = {}) => {
+    const { owner, ...overrides } = options;
+    const request = { dir: `/deploy/${app}-1`, project, owner, files: [{ ...file, ...overrides }] };
+    return files.during(request, read, signal);
   };
   const start = (owner?: string) => startWith(owner === undefined ? {} : { owner });
   const hold = () => {
-    isHeld = true;
+    isBlocked = true;
   };
   const missing = (first?: { owner?: string }) => files.missing(app, ['key'], signal, first);
   return { vault, startWith, start, hold, missing };
 }
 
-it('an app starts again while Consul has no leader', { timeout: 20_000 }, async () => {
+it('an app restarts with its cached secrets while Consul has no leader', { timeout: 20_000 }, async () => {
   const { vault, start, hold } = await node();
   await vault.set({ app, name: 'key' }, Buffer.from('horse'), 'alice', signal);
   expect(await start()).toBe('horse');
@@ -66,7 +66,7 @@ it('an app starts again while Consul has no leader', { timeout: 20_000 }, async 
   expect(await start()).toBe('horse');
 });
 
-it('a removed secret is gone with the next start, where the app can do without', async () => {
+it('the file of a removed optional secret is deleted on the next start', async () => {
   const { vault, startWith } = await node();
   await vault.set({ app, name: 'key' }, Buffer.from('horse'), 'alice', signal);
   expect(await startWith({ optional: true })).toBe('horse');
@@ -74,7 +74,7 @@ it('a removed secret is gone with the next start, where the app can do without',
   await expect(startWith({ optional: true })).rejects.toMatchObject({ code: 'ENOENT' });
 });
 
-it('a tenant who deploys an app of a name that others had gets none of their secrets', async () => {
+it("a tenant's app does not receive the secrets that other owners stored under the same app name", async () => {
   const { vault, start, missing } = await node();
   await vault.set({ app, name: 'key' }, Buffer.from('horse'), 'alice', signal);
   await vault.set({ app, owner: 'bert', name: 'key' }, Buffer.from('goat'), 'bert', signal);
@@ -83,7 +83,7 @@ it('a tenant who deploys an app of a name that others had gets none of their sec
     reason: 'missing-secret',
     message: `${app} needs the secret key, which is not set.`,
   });
-  // As it is told before anything is started.
+  // The check before the start gives the same result.
   expect([await missing({ owner: 'anna' }), await missing({ owner: 'bert' })]).toEqual([['key'], []]);
   await vault.set({ app, owner: 'anna', name: 'key' }, Buffer.from('hen'), 'anna', signal);
   expect([await start('anna'), await start('bert'), await start()]).toEqual(['hen', 'goat', 'horse']);

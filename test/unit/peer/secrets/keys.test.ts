@@ -10,15 +10,19 @@ import { openKeyring } from '../../../../src/secrets/keyring.ts';
 const { signal } = new AbortController();
 
 it.each([
-  ['another key', newKey().bytes, 'node2 sent an encryption key that does not match the fingerprint abc.'],
-  ['what is no key', Buffer.alloc(7), 'An encryption key for secrets must have 32 bytes, not 7.'],
-])('does not take %s', async (_, key, message) => {
+  [
+    'a key with another fingerprint',
+    newKey().bytes,
+    'node2 sent an encryption key that does not match the fingerprint abc.',
+  ],
+  ['data of the wrong length', Buffer.alloc(7), 'An encryption key for secrets must have 32 bytes, not 7.'],
+])('fetching a key fails if the node sends %s', async (_, key, message) => {
   const channels = { to: () => ({ call: async () => ({ key }) }) } as unknown as PeerDirectory['channels'];
-  const givers = createKeyGivers({ channels, port: 1, address: async () => '127.0.0.1' });
-  await expect(givers.give('node2', 'abc', signal)).rejects.toMatchObject({ code: 'invalid', message });
+  const client = createKeyGivers({ channels, port: 1, address: async () => '127.0.0.1' });
+  await expect(client.give('node2', 'abc', signal)).rejects.toMatchObject({ code: 'invalid', message });
 });
 
-it('keeps all keys, and overwrites no file that it can not read', async () => {
+it('the keyring stores all concurrently added keys and never overwrites a corrupt file', async () => {
   const state = await mkdtemp(join(tmpdir(), 'covey-keys-'));
   onTestFinished(() => rm(state, { recursive: true }));
   const file = join(state, 'secret-keys.json');
@@ -27,13 +31,13 @@ it('keeps all keys, and overwrites no file that it can not read', async () => {
   await Promise.all(all.map((key) => ring.add(key)));
   for (const key of all) expect(await openKeyring(state).find(key.fingerprint)).toEqual(key);
   const text = await readFile(file, 'utf8');
-  const torn = text.slice(0, 90);
-  await writeFile(file, torn);
-  const wrong = { code: 'invalid', message: `${file} is corrupt or has an unexpected format.` };
-  await expect(ring.add(newKey())).rejects.toMatchObject(wrong);
-  await expect(ring.find('a')).rejects.toMatchObject(wrong);
-  expect(await readFile(file, 'utf8')).toBe(torn);
-  // As an operator puts it back, while the peer runs.
+  const truncated = text.slice(0, 90);
+  await writeFile(file, truncated);
+  const corruptError = { code: 'invalid', message: `${file} is corrupt or has an unexpected format.` };
+  await expect(ring.add(newKey())).rejects.toMatchObject(corruptError);
+  await expect(ring.find('a')).rejects.toMatchObject(corruptError);
+  expect(await readFile(file, 'utf8')).toBe(truncated);
+  // An operator restores the file while the peer is running.
   await writeFile(file, text);
   expect(await ring.find(all[0]?.fingerprint ?? '')).toEqual(all[0]);
 });

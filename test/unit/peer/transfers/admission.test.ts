@@ -5,7 +5,7 @@ import { admission } from '../../../../src/peer/transfers/admission.ts';
 const record = { repo_url: 'r', branch: 'b', master: 'node1', slave: 'node2', volumes: ['db'] };
 const replica = { app: 'shop', fence: null, operation: 'o', volume: 'db', snapshot: 'db@x', from: 'node1' };
 
-/** The receiver node2, with what Consul answers. */
+/** Sets up the receiver node2. Consul returns `value` as the app's record, or throws it. */
 function receiver(value: unknown) {
   const asked: { key: string; consistent: boolean | undefined }[] = [];
   const passed: [string, number][] = [];
@@ -29,7 +29,7 @@ function receiver(value: unknown) {
 }
 
 describe('a replica', () => {
-  it("is admitted from the master of the record to its slave, as Consul's leader knows it", async () => {
+  it("is accepted from the app's master on its slave, after a consistent read of the record", async () => {
     const { admit, asked, passed } = receiver(record);
     await admit(replica);
     expect(asked).toEqual([{ key: 'app/shop', consistent: true }]);
@@ -37,19 +37,29 @@ describe('a replica', () => {
   });
 
   it.each<[string, unknown, string, RegExp]>([
-    ['of an app without a record', undefined, 'refused', /There is no app shop/],
-    ['of another master', { ...record, master: 'node3' }, 'refused', /master of shop is node3, not node1/],
+    ['if the app has no record', undefined, 'refused', /There is no app shop/],
     [
-      'for another slave',
+      'if the sender is not the master',
+      { ...record, master: 'node3' },
+      'refused',
+      /master of shop is node3, not node1/,
+    ],
+    [
+      'if the receiver is not the slave',
       { ...record, slave: 'node3' },
       'refused',
       /^The slave of shop is node3, so node2 does not accept its replicas\.$/,
     ],
-    ['for no slave', { ...record, slave: null }, 'refused', /slave of shop is not set/],
-    ['of a volume that is not the app’s', { ...record, volumes: ['x'] }, 'refused', /db is not a replicated/],
-    ['of an unreadable record', { ...record, master: 1 }, 'invalid', /app\/shop is invalid/],
-    ['without Consul', new CoveyError('unavailable', 'no leader'), 'unavailable', /no leader/],
-  ])('is refused %s', async (_, value, code, message) => {
+    ['if the app has no slave', { ...record, slave: null }, 'refused', /slave of shop is not set/],
+    [
+      'if the volume does not belong to the app',
+      { ...record, volumes: ['x'] },
+      'refused',
+      /db is not a replicated/,
+    ],
+    ['if the record is invalid', { ...record, master: 1 }, 'invalid', /app\/shop is invalid/],
+    ['if Consul is unavailable', new CoveyError('unavailable', 'no leader'), 'unavailable', /no leader/],
+  ])('is rejected %s', async (_, value, code, message) => {
     await expect(receiver(value).admit(replica)).rejects.toMatchObject({
       code,
       message: expect.stringMatching(message),
@@ -57,7 +67,7 @@ describe('a replica', () => {
   });
 });
 
-it('an operation with a fencing number is judged by that alone', async () => {
+it("an operation's snapshot is admitted by its fencing number, without reading the record", async () => {
   const { admit, asked, passed } = receiver(undefined);
   await admit({ ...replica, fence: 7 });
   expect(asked).toEqual([]);
