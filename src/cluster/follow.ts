@@ -10,39 +10,40 @@ import type { Logger } from '../lib/logger.ts';
 import { loadState, mayBeLost } from '../lib/state-file.ts';
 import type { Sources } from './view.ts';
 
-/** What was last known of the cluster, for the time without Consul. */
+/** The last known cluster state, cached on disk for use while Consul is unreachable. */
 export interface LastKnown {
-  /** Undefined where nothing is known yet, and where the file cannot be read, which is told. */
+  /** Returns undefined if nothing is cached yet, or if the file is unreadable, which is logged. */
   load(): Promise<Sources | undefined>;
   save(sources: Sources): Promise<void>;
 }
 
-const entry = z.object({ key: z.string(), value: z.string(), modifyIndex: z.number() });
-const entries = z.array(entry);
-const stored = z.object({
-  apps: entries,
+const entrySchema = z.object({ key: z.string(), value: z.string(), modifyIndex: z.number() });
+const entriesSchema = z.array(entrySchema);
+const cachedSourcesSchema = z.object({
+  apps: entriesSchema,
   maintenance: z.array(z.string()),
-  mark: entry.optional(),
+  mark: entrySchema.optional(),
   members: z.array(z.object({ name: z.string(), address: z.string() })),
-  swarm: entries.optional(),
-  holds: entries.optional(),
+  swarm: entriesSchema.optional(),
+  holds: entriesSchema.optional(),
 });
 
-export function lastKnownIn(folder: string, logger: Pick<Logger, 'error'>): LastKnown {
-  const path = join(folder, 'routes.json');
+export function lastKnownIn(directory: string, logger: Pick<Logger, 'error'>): LastKnown {
+  const path = join(directory, 'routes.json');
   let writing = Promise.resolve();
   return {
-    // Without records a node lets no volume be mounted, so the file may be lost.
+    // Losing the file is safe, because a node without records refuses to mount replicated volumes.
     load: () =>
       loadState(path, {
-        schema: stored,
+        schema: cachedSourcesSchema,
         loss: mayBeLost(logger, 'no replicated volume can be mounted until the records are read from Consul'),
       }),
     save: async (sources) => {
       const write = async () => {
-        await writeIfChanged(path, JSON.stringify(stored.parse(sources)));
+        await writeIfChanged(path, JSON.stringify(cachedSourcesSchema.parse(sources)));
       };
-      // In turn: the newest must be the last, and none is compared with a file about to change.
+      // Writes run one at a time, so that the newest is written last and no write compares its
+      // content with a file that is about to change.
       writing = writing.then(write, write);
       return writing;
     },
@@ -50,18 +51,18 @@ export function lastKnownIn(folder: string, logger: Pick<Logger, 'error'>): Last
 }
 
 /**
- * Follows records and what is known besides, maintenance keys, swarm keys, holds and members, and
- * calls `onChange` with all of them after each change: first when each has been read once. Survives
- * the loss of Consul: what was last known holds. Ends by the signal.
+ * Watches the records, last known records, maintenance keys, swarm keys, holds and members until
+ * the signal aborts. Calls `onChange` with all of them once each has been read, and then after
+ * every change. While Consul is unreachable, the last values stay in effect.
  */
 export async function followSources(
   deps: { kv: Kv; members: Members; logger: Logger },
   signal: AbortSignal,
   onChange: (sources: Sources) => void,
 ): Promise<void> {
-  const read: Partial<Sources> = {};
-  const take = (part: Partial<Sources>) => {
-    const { apps, maintenance, mark, members, swarm, holds, known } = Object.assign(read, part);
+  const latest: Partial<Sources> = {};
+  const update = (part: Partial<Sources>) => {
+    const { apps, maintenance, mark, members, swarm, holds, known } = Object.assign(latest, part);
     if (apps && maintenance && members && swarm && holds && known)
       onChange({ apps, maintenance, mark, members, swarm, holds, known });
   };
@@ -72,26 +73,27 @@ export async function followSources(
       ),
     onRecover: () => deps.logger.info('Consul is reachable again'),
   };
-  const follow = async (
+  const watchPrefix = async (
     prefix: string,
-    part: (entries: KvEntry[]) => Partial<Sources>,
-    told?: typeof callbacks,
+    toSources: (entries: KvEntry[]) => Partial<Sources>,
+    connectionCallbacks?: typeof callbacks,
   ) => {
-    for await (const { entries } of deps.kv.watch(prefix, signal, told)) take(part(entries));
+    for await (const { entries } of deps.kv.watch(prefix, signal, connectionCallbacks))
+      update(toSources(entries));
   };
-  const followMembers = async () => {
+  const watchMembers = async () => {
     for await (const members of deps.members.watch(signal)) {
-      // Failed members stay: a node that is away for a moment must not cost a reload.
+      // Failed members stay in the list, so that a brief outage does not cause a proxy reload.
       const present = members.filter(({ state }) => state !== 'left');
-      take({ members: present.map(({ name, address }) => ({ name, address })) });
+      update({ members: present.map(({ name, address }) => ({ name, address })) });
     }
   };
   await Promise.all([
-    follow(APP_PREFIX, (apps) => ({ apps }), callbacks),
-    follow(MAINTENANCE_PREFIX, maintainedOf),
-    follow(SWARM_PREFIX, (swarm) => ({ swarm })),
-    follow(HOLD_PREFIX, (holds) => ({ holds })),
-    follow(KNOWN_PREFIX, (known) => ({ known })),
-    followMembers(),
+    watchPrefix(APP_PREFIX, (apps) => ({ apps }), callbacks),
+    watchPrefix(MAINTENANCE_PREFIX, maintainedOf),
+    watchPrefix(SWARM_PREFIX, (swarm) => ({ swarm })),
+    watchPrefix(HOLD_PREFIX, (holds) => ({ holds })),
+    watchPrefix(KNOWN_PREFIX, (known) => ({ known })),
+    watchMembers(),
   ]);
 }

@@ -21,66 +21,78 @@ import { type Dispute, readApp, type Sources } from './view.ts';
 
 type Entry = Pick<KvEntry, 'key' | 'value' | 'modifyIndex'>;
 
-/** What Consul says of all apps: the records, and what is known besides. */
-interface Said<E extends Entry = Entry> {
+/** Consul's entries for all apps: the records, and the last known records under `covey/known/`. */
+interface ConsulEntries<E extends Entry = Entry> {
   apps: readonly E[];
   known: readonly E[];
 }
 
 interface Reconciled<E extends Entry = Entry> {
-  /** The records that count, as entries of `app/…`, by their keys. */
+  /** The authoritative records, as `app/…` entries in key order. */
   apps: E[];
   disputes: Dispute[];
-  /** What has to be written for all nodes to know it too. */
-  untold: Untold[];
+  /** The records that must be published so that the other nodes use them too. */
+  untold: UnpublishedRecord[];
 }
 
-/** A record that counts, and that Consul does not say yet, nor what is known besides. */
-interface Untold extends Pick<Dispute, 'app' | 'known' | 'index'> {
-  /** Consul's index of what is known besides; 0: nothing is. */
+/** An authoritative record that Consul has neither under `app/` nor under `covey/known/`. */
+interface UnpublishedRecord extends Pick<Dispute, 'app' | 'known' | 'index'> {
+  /** The index of the app's `covey/known/` key, or 0 if that key does not exist. */
   beside: number;
 }
 
 /**
- * The one gate between what Consul says of apps and what this node goes by. Where Consul forgot
- * something, or got it back from an older backup, what serves stays.
- * @param remembered the records that this node went by until now
+ * Determines which records this node uses, given Consul's entries. If Consul has lost a record or
+ * was restored from an older backup, the newer record stays in effect.
+ * @param remembered the records that this node has used until now
  */
-function reconcile<E extends Entry>({ apps, known }: Said<E>, remembered: readonly E[] = []): Reconciled<E> {
-  const said = new Map(apps.map((entry) => [entry.key, entry]));
-  const besides = new Map(known.map((entry) => [entry.key.slice(KNOWN_PREFIX.length), entry]));
+function reconcile<E extends Entry>(
+  { apps, known }: ConsulEntries<E>,
+  remembered: readonly E[] = [],
+): Reconciled<E> {
+  const inConsul = new Map(apps.map((entry) => [entry.key, entry]));
+  const lastKnownEntries = new Map(known.map((entry) => [entry.key.slice(KNOWN_PREFIX.length), entry]));
   const before = new Map(remembered.map((entry) => [entry.key, entry]));
   const keys = new Set([
-    ...said.keys(),
+    ...inConsul.keys(),
     ...before.keys(),
-    ...[...besides.keys()].map((app) => APP_PREFIX + app),
+    ...[...lastKnownEntries.keys()].map((app) => APP_PREFIX + app),
   ]);
   const result: Reconciled<E> = { apps: [], disputes: [], untold: [] };
   for (const key of keys) {
     const app = key.slice(APP_PREFIX.length);
-    const own = said.get(key);
-    const beside = besides.get(app);
+    const consulEntry = inConsul.get(key);
+    const lastKnownEntry = lastKnownEntries.get(app);
     const last = before.get(key);
-    // The folder itself, as Consul's web page makes it, is no app.
-    if (app === '' || (own && !beside && (!last || last.value === own.value))) {
-      if (own) result.apps.push(own);
+    // An empty name is the `app/` folder key that Consul's web UI creates. It is not an app.
+    if (app === '' || (consulEntry && !lastKnownEntry && (!last || last.value === consulEntry.value))) {
+      if (consulEntry) result.apps.push(consulEntry);
       continue;
     }
-    const about: Known | undefined = beside && parseKnown(beside.value);
-    const by = judge(app, { said: own?.value, known: about, remembered: last?.value });
-    if (by === undefined) continue;
-    if (by === 'said' && own) {
-      result.apps.push(own);
+    const lastKnown: Known | undefined = lastKnownEntry && parseKnown(lastKnownEntry.value);
+    const source = judge(app, { said: consulEntry?.value, known: lastKnown, remembered: last?.value });
+    if (source === undefined) continue;
+    if (source === 'said' && consulEntry) {
+      result.apps.push(consulEntry);
       continue;
     }
-    const found =
-      by === 'known' && beside && about && 'record' in about ? { ...beside, key, value: about.record } : last;
-    if (!found) continue;
-    const index = own?.modifyIndex ?? 0;
-    result.apps.push(found);
-    result.disputes.push({ app, known: found.value, said: own?.value ?? null, index });
-    const isTold = by === 'known' && about && 'record' in about && about.instead === index;
-    if (!isTold) result.untold.push({ app, known: found.value, index, beside: beside?.modifyIndex ?? 0 });
+    const authoritative =
+      source === 'known' && lastKnownEntry && lastKnown && 'record' in lastKnown
+        ? { ...lastKnownEntry, key, value: lastKnown.record }
+        : last;
+    if (!authoritative) continue;
+    const index = consulEntry?.modifyIndex ?? 0;
+    result.apps.push(authoritative);
+    result.disputes.push({ app, known: authoritative.value, said: consulEntry?.value ?? null, index });
+    const isPublished =
+      source === 'known' && lastKnown && 'record' in lastKnown && lastKnown.instead === index;
+    if (!isPublished)
+      result.untold.push({
+        app,
+        known: authoritative.value,
+        index,
+        beside: lastKnownEntry?.modifyIndex ?? 0,
+      });
   }
   if (result.disputes.length > 0) {
     result.apps.sort((a, b) => (a.key < b.key ? -1 : 1));
@@ -89,103 +101,106 @@ function reconcile<E extends Entry>({ apps, known }: Said<E>, remembered: readon
   return result;
 }
 
-/** Tells what is known of the app; it fails where Consul says something else by now. */
-function telling({ app, index, beside }: Untold, known: Known): KvOp[] {
+/** Returns the writes that publish an app's state. They fail if Consul has changed meanwhile. */
+function publishWrites({ app, index, beside: lastKnownIndex }: UnpublishedRecord, known: Known): KvOp[] {
   const key = `${APP_PREFIX}${app}`;
   return [
     index === 0 ? { op: 'check-not-exists', key } : { op: 'check-index', key, index },
-    { op: 'cas', key: `${KNOWN_PREFIX}${app}`, value: formatKnown(known), index: beside },
+    { op: 'cas', key: `${KNOWN_PREFIX}${app}`, value: formatKnown(known), index: lastKnownIndex },
   ];
 }
 
-/** From one try to tell the others to the next, in milliseconds. */
-const RETRY = 5_000;
+/** The delay before a failed write to Consul is retried. */
+const RETRY_DELAY_MS = 5_000;
 
 /**
- * Makes of what Consul says what this node goes by, one after the other. What only this node knows
- * it writes into Consul, so that all come to the same, also who was away when the app was deployed
- * last.
- * @param remembered what it went by when it last ran
+ * Returns a function that turns each successive state of Consul into the state that this node uses.
+ * Anything that only this node knows is written to Consul, so that all nodes reach the same result,
+ * including those that were offline during the app's last deploy.
+ * @param remembered the state that this node used when it last ran
  */
 export function createGate(
   deps: { kv: Pick<Kv, 'get' | 'transaction'>; logger: Logger; signal: AbortSignal },
   remembered: Sources | undefined,
-  retry = RETRY,
-): (said: Sources) => Sources {
+  retryDelayMs = RETRY_DELAY_MS,
+): (inConsul: Sources) => Sources {
   const { kv, logger, signal } = deps;
   let last = remembered;
 
-  const toTell = createWatched<readonly (() => Promise<void>)[]>([]);
+  const pendingWrites = createWatched<readonly (() => Promise<void>)[]>([]);
 
-  async function tellRecord(untold: Untold): Promise<void> {
-    if (await tell(kv, untold, signal))
+  async function publishRecord(unpublished: UnpublishedRecord): Promise<void> {
+    if (await publishLastKnown(kv, unpublished, signal))
       logger.error(
-        { app: untold.app },
+        { app: unpublished.app },
         'Using the last known record of the app because its record in Consul is missing or outdated. ' +
           'Run `covey records` to resolve the conflict.',
       );
   }
 
-  async function tellMaintained(said: Maintained, known: Maintained): Promise<void> {
-    const apps = await writeMaintainedBack(kv, said, known, signal);
+  async function restoreMaintenance(inConsul: Maintained, known: Maintained): Promise<void> {
+    const apps = await writeMaintenanceBack(kv, inConsul, known, signal);
     if (apps.length > 0)
       logger.error({ apps }, 'Restored the maintenance state of apps because Consul had lost it');
   }
 
-  /** Never fails. */
-  async function untilHeard(telling: () => Promise<void>): Promise<void> {
+  /** Retries the write until it succeeds or the signal aborts. Never rejects. */
+  async function retryUntilWritten(write: () => Promise<void>): Promise<void> {
     while (!signal.aborted) {
       try {
-        return await telling();
+        return await write();
       } catch (thrown) {
         if (signal.aborted) return;
         logger.warn(
           `Cannot write the cached state back to Consul, will retry: ${asCoveyError(thrown).message}`,
         );
-        await sleep(retry, signal);
+        await sleep(retryDelayMs, signal);
       }
     }
   }
   void (async () => {
-    for await (const all of toTell.changes(signal)) for (const telling of all) await untilHeard(telling);
+    for await (const all of pendingWrites.changes(signal))
+      for (const writes of all) await retryUntilWritten(writes);
   })();
 
-  return ({ known = [], ...said }) => {
-    const { apps, disputes, untold } = reconcile({ apps: said.apps, known }, last?.apps);
-    const telling = untold.map((each) => () => tellRecord(each));
-    const newer = isForgotten(said, last) ? last : undefined;
-    if (newer) telling.push(() => tellMaintained(said, newer));
-    const { maintenance, mark } = newer ?? said;
-    last = { ...said, apps, maintenance, mark };
-    if (telling.length > 0) toTell.set(telling);
-    return { ...last, disputes, isUntold: untold.length > 0 };
+  return ({ known = [], ...inConsul }) => {
+    const { apps, disputes, untold: unpublished } = reconcile({ apps: inConsul.apps, known }, last?.apps);
+    const writes = unpublished.map((each) => () => publishRecord(each));
+    const newer = isForgotten(inConsul, last) ? last : undefined;
+    if (newer) writes.push(() => restoreMaintenance(inConsul, newer));
+    const { maintenance, mark } = newer ?? inConsul;
+    last = { ...inConsul, apps, maintenance, mark };
+    if (writes.length > 0) pendingWrites.set(writes);
+    return { ...last, disputes, isUntold: unpublished.length > 0 };
   };
 }
 
 /**
- * Has all nodes know of a record that counts, or that its app was destroyed. Whether it is the
- * former. What is not written another node or an operation has written: that comes as a change.
+ * Publishes an authoritative record to all nodes, or a tombstone if its app was destroyed. Returns
+ * whether a record was published. If the write is rejected, another node or an operation has
+ * written first, and the watch delivers that change.
  */
-async function tell(
+async function publishLastKnown(
   kv: Pick<Kv, 'get' | 'transaction'>,
-  untold: Untold,
+  unpublished: UnpublishedRecord,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
-  const { known: record, index: instead } = untold;
-  const destroyed = instead === 0 ? await destroyedUnmarked(kv, untold, signal) : undefined;
+  const { known: record, index: instead } = unpublished;
+  const destroyed = instead === 0 ? await findUnmarkedDestroy(kv, unpublished, signal) : undefined;
   const known = destroyed === undefined ? { record, instead } : { destroyed };
-  const { ok } = await kv.transaction(telling(untold, known), signal);
+  const { ok } = await kv.transaction(publishWrites(unpublished, known), signal);
   return ok && destroyed === undefined;
 }
 
 /**
- * The last revision of an app that a peer of version 0.1.0 has destroyed since. That leaves no mark
- * but the journal, and once all is done the history. Returns 0 for a stray key that never was an
- * app, so that deleting the key removes it for good.
+ * Returns the last revision of an app that a peer of version 0.1.0 has destroyed, or undefined if
+ * the app was not destroyed. That version writes no tombstone, so the only evidence is the journal
+ * and, once the destroy has finished, the history. Returns 0 for a stray key that never was an app,
+ * so that deleting the key removes it for good.
  */
-async function destroyedUnmarked(
+async function findUnmarkedDestroy(
   kv: Pick<Kv, 'get'>,
-  { app, known }: Untold,
+  { app, known }: UnpublishedRecord,
   signal = new AbortController().signal,
 ): Promise<number | undefined> {
   const last = readApp(app, known, 0);
@@ -196,97 +211,99 @@ async function destroyedUnmarked(
   const revision = lastRevision(last.record);
   const key = `${OPERATIONS_PREFIX}${app}`;
   const journal = await kv.get(`${JOURNAL_PREFIX}${app}`, { signal, consistent: true });
-  const { committed, draft } = (journal && readJson(journal.value, about)) ?? {};
-  // After the journal: it is written as soon as that has gone.
+  const { committed, draft } = (journal && readJson(journal.value, journalSummarySchema)) ?? {};
+  // Read the history after the journal: it is written as soon as the journal is deleted.
   const history = await kv.get(key, { signal, consistent: true });
-  const ended = history && pastOf(key, history.value).findLast(({ outcome }) => outcome === 'done');
+  const lastDone =
+    history && parseHistoryOrEmpty(key, history.value).findLast(({ outcome }) => outcome === 'done');
   const isDestroy = (one: { operation: string; begun: number } | undefined) =>
     one?.operation === 'destroy' && one.begun > revision;
-  return (committed && isDestroy(draft)) || isDestroy(ended) ? revision : undefined;
+  return (committed && isDestroy(draft)) || isDestroy(lastDone) ? revision : undefined;
 }
 
-/** What the journal of an operation says of the whole of it; its steps are for who ends it. */
-const about = z.object({ committed: z.boolean(), draft: operationDraft.optional() });
+/** The journal's fields that describe the operation as a whole. Only recovery needs its steps. */
+const journalSummarySchema = z.object({ committed: z.boolean(), draft: operationDraft.optional() });
 
-function pastOf(key: string, history: string): ReturnType<typeof parseOperations> {
+function parseHistoryOrEmpty(key: string, history: string): ReturnType<typeof parseOperations> {
   try {
     return parseOperations(key, history);
   } catch {
-    return []; // what can't be read says nothing
+    return []; // an unreadable history cannot show that the app was destroyed
   }
 }
 
-/** Consul's limit of a transaction, less the mark. */
-const MOST = 63;
+/** Consul's limit of 64 operations per transaction, minus one for the marker. */
+const MAX_KEYS_PER_TRANSACTION = 63;
 
 /**
- * Writes what Consul has forgotten of maintenance back, unless it has changed meanwhile: that comes
- * as a change, as does the rest of what is too much at once. The apps whose state it had forgotten.
+ * Writes the maintenance state that Consul has lost back to it, and returns the affected apps.
+ * Writes nothing if the state has changed meanwhile. The watch then delivers that change, which
+ * triggers another attempt. The same happens if the keys do not fit into one transaction.
  */
-async function writeMaintainedBack(
+async function writeMaintenanceBack(
   kv: Pick<Kv, 'transaction'>,
-  said: Maintained,
-  known: Maintained,
+  inConsul: Maintained,
+  cached: Maintained,
   signal: AbortSignal | undefined,
 ): Promise<string[]> {
-  const missing = known.maintenance.filter((key) => !said.maintenance.includes(key));
-  const ended = said.maintenance.filter((key) => !known.maintenance.includes(key));
+  const missing = cached.maintenance.filter((key) => !inConsul.maintenance.includes(key));
+  const ended = inConsul.maintenance.filter((key) => !cached.maintenance.includes(key));
   const all: KvOp[] = [
     ...missing.map((key) => ({ op: 'set', key, value: '{}' }) as const),
     ...ended.map((key) => ({ op: 'delete', key }) as const),
   ];
-  const ops = all.slice(0, MOST);
+  const ops = all.slice(0, MAX_KEYS_PER_TRANSACTION);
   const apps = ops.map(({ key }) => key.slice(MAINTENANCE_PREFIX.length));
-  const value = markOfReturn(ops.length < all.length ? said : known, apps);
-  const index = said.mark?.modifyIndex ?? 0;
+  const value = markOfReturn(ops.length < all.length ? inConsul : cached, apps);
+  const index = inConsul.mark?.modifyIndex ?? 0;
   const { ok } = await kv.transaction([{ op: 'cas', key: MAINTENANCE_MARK, value, index }, ...ops], signal);
   return ok ? apps : [];
 }
 
 /**
- * Consul's store, with the records that count in the place of those that it has: for all who decide
- * by them.
- * @param remembered the records that this node goes by. Who follows Consul hears of a restored
- * backup up to half a minute later, and nothing may be decided by it meanwhile: so what this node
- * knows better is told first.
- * @param maintained the same of maintenance
+ * Wraps the KV store so that reads return the authoritative records instead of Consul's. Use it for
+ * all decisions that depend on records.
+ * @param remembered returns the records that this node uses. A watch may notice a restored backup
+ * up to 30 s late, and no decision may be based on the backup meanwhile. A read therefore first
+ * publishes any newer record that this node has.
+ * @param maintained the same for the maintenance state
  */
 export function withKnown(
   kv: Kv,
   remembered: () => Sources['apps'] = () => [],
-  maintained: () => Maintained | undefined = () => undefined,
+  cachedMaintenance: () => Maintained | undefined = () => undefined,
 ): Kv {
-  const counting = async (
-    read: () => Promise<Said<KvEntry>>,
+  const readAuthoritative = async (
+    read: () => Promise<ConsulEntries<KvEntry>>,
     before: Sources['apps'],
     signal?: AbortSignal,
   ): Promise<KvEntry[]> => {
-    const said = await read();
-    const { untold } = reconcile<Entry>(said, before);
-    for (const each of untold) await tell(kv, each, signal);
-    // One that is refused was wrong: an operation has written meanwhile.
-    return reconcile(untold.length === 0 ? said : await read()).apps;
+    const inConsul = await read();
+    const { untold: unpublished } = reconcile<Entry>(inConsul, before);
+    for (const each of unpublished) await publishLastKnown(kv, each, signal);
+    // Read again: a rejected write was outdated, because an operation has written meanwhile.
+    return reconcile(unpublished.length === 0 ? inConsul : await read()).apps;
   };
-  const tellMaintained = async (signal: AbortSignal | undefined): Promise<void> => {
-    for (let known = maintained(); known; known = maintained()) {
-      const said = maintainedOf(await kv.list(MAINTENANCE_PREFIX, { signal, consistent: true }));
-      if (!isForgotten(said, known)) return;
-      await writeMaintainedBack(kv, said, known, signal);
+  const restoreMaintenance = async (signal: AbortSignal | undefined): Promise<void> => {
+    for (let known = cachedMaintenance(); known; known = cachedMaintenance()) {
+      const inConsul = maintainedOf(await kv.list(MAINTENANCE_PREFIX, { signal, consistent: true }));
+      if (!isForgotten(inConsul, known)) return;
+      await writeMaintenanceBack(kv, inConsul, known, signal);
     }
   };
-  // What is known besides is read first: who writes a record removes that by the same transaction.
+  // Read `covey/known/` first, because a record's commit deletes that key in the same transaction.
   return {
     ...kv,
     get: async (key, options) => {
-      if (key.startsWith(MAINTENANCE_PREFIX)) await tellMaintained(options?.signal);
+      if (key.startsWith(MAINTENANCE_PREFIX)) await restoreMaintenance(options?.signal);
       if (!key.startsWith(APP_PREFIX)) return kv.get(key, options);
       const read = async () => {
         const known = await kv.get(`${KNOWN_PREFIX}${key.slice(APP_PREFIX.length)}`, options);
-        const own = await kv.get(key, options);
-        return { known: known ? [known] : [], apps: own ? [own] : [] };
+        const consulEntry = await kv.get(key, options);
+        return { known: known ? [known] : [], apps: consulEntry ? [consulEntry] : [] };
       };
       const before = remembered().filter((entry) => entry.key === key);
-      return (await counting(read, before, options?.signal))[0];
+      return (await readAuthoritative(read, before, options?.signal))[0];
     },
     list: async (prefix, options) => {
       if (prefix !== APP_PREFIX) return kv.list(prefix, options);
@@ -294,7 +311,7 @@ export function withKnown(
         const known = await kv.list(KNOWN_PREFIX, options);
         return { known, apps: await kv.list(prefix, options) };
       };
-      return counting(read, remembered(), options?.signal);
+      return readAuthoritative(read, remembered(), options?.signal);
     },
   };
 }

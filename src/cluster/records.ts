@@ -5,7 +5,7 @@ import type { Kv } from '../consul/kv.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { readApp, readApps, type ViewedApp } from './view.ts';
 
-/** A record, its key and its version in Consul. */
+/** An app's name and record, with the record's version in Consul. */
 export interface Existing {
   name: string;
   record: AppRecord;
@@ -13,18 +13,18 @@ export interface Existing {
   index: number;
 }
 
-/** All records; one that cannot be read hinders no other. */
+/** The records of all apps. An unreadable record does not affect the others. */
 export interface Records {
   readable: Existing[];
   unreadable: { name: string; index: number; error: string }[];
 }
 
-/** Reads the records from Consul, never from a memory of ours: for what is decided by them. */
+/** Reads the records from Consul's leader, never from a cache. Use it for decisions. */
 export async function loadRecords(kv: Kv, signal: AbortSignal): Promise<Records> {
   return recordsOf(readApps(await kv.list(APP_PREFIX, { signal, consistent: true })));
 }
 
-/** One of them, as `loadRecords`; undefined where there is none, or none that can be read. */
+/** Reads one record, like `loadRecords`. Returns undefined if it is missing or unreadable. */
 export async function loadRecord(
   kv: Pick<Kv, 'get'>,
   app: string,
@@ -35,7 +35,7 @@ export async function loadRecord(
   return found && 'record' in found ? found : undefined;
 }
 
-/** Those of a view: for answers, which have to be there without Consul too. */
+/** Returns the records of a view. Use it for queries that must also work without Consul. */
 export function recordsOf(apps: readonly ViewedApp[]): Records {
   const records: Records = { readable: [], unreadable: [] };
   for (const app of apps) {
@@ -46,8 +46,8 @@ export function recordsOf(apps: readonly ViewedApp[]): Records {
 }
 
 /**
- * The app of that name.
- * @throws CoveyError `not-found`, or `invalid` with what is wrong with its record
+ * Returns the app with that name.
+ * @throws CoveyError `not-found`, or `invalid` if the app's record is unreadable
  */
 export function findApp(records: Records, app: string): Existing {
   const found = records.readable.find(({ name }) => name === app);
@@ -56,10 +56,10 @@ export function findApp(records: Records, app: string): Existing {
   throw noApp(app);
 }
 
-/** @throws CoveyError `invalid` with what is wrong with the app's record */
+/** @throws CoveyError `invalid` with the reason if the app's record is unreadable */
 export function assertReadable({ unreadable }: Records, app: string): void {
   const broken = unreadable.find(({ name }) => name === app);
-  // What is wrong with the app's record.
+  // The message describes the fault in the app's record.
   if (broken)
     throw new CoveyError('invalid', broken.error, { hint: `Correct the key \`app/${app}\` in Consul.` });
 }
@@ -71,25 +71,29 @@ export function noApp(app: string): CoveyError {
 }
 
 /**
- * The app of that repository and branch.
- * @throws CoveyError `not-found`, or `invalid` with what is wrong with its record, or with what is
- * asked for
+ * Returns the app of a repository and branch.
+ * @throws CoveyError `not-found`, or `invalid` if the app's record is unreadable or the repository
+ * or branch is not valid
  */
-export function findAppOf(records: Records, of: { repo: string; branch: string }): Existing {
-  const wanted = identify(of.repo, of.branch);
+export function findAppOf(records: Records, source: { repo: string; branch: string }): Existing {
+  const identity = identify(source.repo, source.branch);
   const found = records.readable.find(
     ({ name, record }) =>
-      name === wanted.name ||
-      (normaliseRepo(record.repo_url) === wanted.repoUrl && record.branch === wanted.branch),
+      name === identity.name ||
+      (normaliseRepo(record.repo_url) === identity.repoUrl && record.branch === identity.branch),
   );
   if (found) return found;
-  assertReadable(records, wanted.name);
-  throw new CoveyError('not-found', `There is no app ${wanted.name} (${wanted.repoUrl}, ${wanted.branch}).`, {
-    hint: 'Run `covey apps` to list the apps.',
-  });
+  assertReadable(records, identity.name);
+  throw new CoveyError(
+    'not-found',
+    `There is no app ${identity.name} (${identity.repoUrl}, ${identity.branch}).`,
+    {
+      hint: 'Run `covey apps` to list the apps.',
+    },
+  );
 }
 
-/** The records as `findIdentity` wants them. */
+/** Converts the records to the form that `findIdentity` expects. */
 export function known(records: Records): Known[] {
   return records.readable.map(({ name, record }) => ({
     name,

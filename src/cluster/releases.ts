@@ -7,7 +7,7 @@ import { asCoveyError } from '../lib/errors.ts';
 import type { Problem } from '../lib/problem.ts';
 import { createWarning } from '../lib/warnings.ts';
 
-/** The releases of an app, from Consul's leader. Errors: `invalid` for what can't be read. */
+/** Reads an app's releases from Consul's leader. Errors: `invalid` if the list is unreadable. */
 export async function loadReleases(
   kv: Pick<Kv, 'get'>,
   app: string,
@@ -18,7 +18,10 @@ export async function loadReleases(
   return found === undefined ? [] : parseReleases(key, found.value);
 }
 
-/** The same for a deploy, which must not fail by it: what can't be read begins anew. */
+/**
+ * Like `loadReleases`, but an unreadable list is a warning and starts a new list, so that it cannot
+ * fail a deploy.
+ */
 export async function releasesOrNew(
   kv: Pick<Kv, 'get'>,
   app: string,
@@ -38,7 +41,10 @@ export async function releasesOrNew(
   }
 }
 
-/** The folders of releases that one may go back to from the recorded one; null: not known. */
+/**
+ * Returns the directories of the releases that the recorded release can be rolled back to, or null
+ * if no releases are listed.
+ */
 export function pastFrom(
   app: string,
   { commit }: AppRecord,
@@ -48,7 +54,10 @@ export function pastFrom(
   return records.length === 0 ? null : pastFolders(app, records, commit);
 }
 
-/** The snapshots that a rollback may need; null: that can't be told, and no purge may guess. */
+/**
+ * Returns the snapshots that a rollback may need. Returns null if the releases cannot be read, in
+ * which case a purge must not guess.
+ */
 export async function namedByReleases(
   kv: Pick<Kv, 'get'>,
   app: string,
@@ -57,6 +66,6 @@ export async function namedByReleases(
   try {
     return snapshotsOfReleases(await loadReleases(kv, app, signal));
   } catch {
-    return null; // who asks says that nothing is purged, and a rollback says what is wrong
+    return null; // the caller reports that nothing is purged, and a rollback reports the cause
   }
 }

@@ -2,31 +2,32 @@ import { joinSentences } from '../lib/output-block.ts';
 import { createWatched } from '../lib/watched.ts';
 import { isEarly, type View } from './view.ts';
 
-/** What was refused, and why; the last good part stays live. */
+/** A rejected part of an app's configuration. The last working version of the part stays active. */
 export interface Quarantined {
-  /** Its name, or `swarm/<key>`. */
+  /** The app's name, or `swarm/<key>`. */
   app: string;
-  /** `swarm`: what a swarm key says cannot be served by any node. */
+  /** `swarm` means that no node can serve the content of a swarm key. */
   part: 'record' | 'caddy' | 'haproxy' | 'swarm';
   error: string;
 }
 
-/** What the node's proxies serve now. */
+/** Tracks which generations this node's proxies currently serve. */
 export interface Served {
   applied(view: View, quarantines: readonly Quarantined[]): void;
   /**
-   * Resolves once the node serves the app's record, or its hold, at `generation` or a later one (0:
-   * the record is gone), with what was refused of it, empty when all is served.
+   * Resolves once the node serves the app's record or hold at `generation` or later. Generation 0
+   * waits until the record is gone. The result describes the app's quarantined parts, and is empty
+   * if there are none.
    * @throws the signal's reason
    */
   await(app: string, generation: number, signal: AbortSignal): Promise<string>;
   quarantines(): readonly Quarantined[];
-  /** The highest generation of all apps that are served. */
+  /** Returns the highest generation among all served apps. */
   generation(): number;
 }
 
 export function createServed(): Served {
-  const now = createWatched<
+  const state = createWatched<
     { generations: ReadonlyMap<string, number>; quarantines: readonly Quarantined[] } | undefined
   >(undefined);
 
@@ -34,27 +35,31 @@ export function createServed(): Served {
     applied: (view, quarantines) => {
       const generationOf = ({ name, index }: View['apps'][number]) => {
         const hold = view.holds?.get(name);
-        // Until the record that was committed with it is here nothing of it is served.
+        // An open hold is not served until the record that was committed with it has arrived.
         return hold === undefined || isEarly(hold, index) ? index : Math.max(index, hold.index);
       };
       const generations = new Map(view.apps.map((app) => [app.name, generationOf(app)]));
-      now.set({ generations, quarantines });
+      state.set({ generations, quarantines });
     },
     await: (app, generation, signal) =>
-      now.until((served) => {
+      state.until((served) => {
         if (served === undefined) return undefined;
         const reached = served.generations.get(app);
         if (generation === 0 ? reached !== undefined : !(reached !== undefined && reached >= generation))
           return undefined;
-        const refused = served.quarantines.filter((each) => each.app === app);
-        return joinSentences(refused.map(({ error }) => error));
+        const quarantined = served.quarantines.filter((each) => each.app === app);
+        return joinSentences(quarantined.map(({ error }) => error));
       }, signal),
-    quarantines: () => now.get()?.quarantines ?? [],
-    generation: () => Math.max(0, ...(now.get()?.generations.values() ?? [])),
+    quarantines: () => state.get()?.quarantines ?? [],
+    generation: () => Math.max(0, ...(state.get()?.generations.values() ?? [])),
   };
 }
 
-/** What the parts show themselves, and what the proxies said; an unreadable record is told once. */
+/**
+ * Combines the unreadable records, the errors `found` in the parts themselves, and the parts that
+ * the proxies rejected. Each part is listed once, and an unreadable record hides the app's other
+ * parts.
+ */
 export function allRefused(
   { apps }: View,
   found: readonly Quarantined[],
@@ -75,25 +80,27 @@ export function allRefused(
   );
 }
 
-/** Counts what changes on this node beside the records, and tells when that is served. */
+/**
+ * Counts this node's local route changes, which are not in any record, and tracks which are served.
+ */
 export function createRevisions() {
   let newest = 0;
   const reached = createWatched(0);
   const marked = new WeakMap<View, number>();
 
   return {
-    /** Something is another way from the next view on. */
+    /** Registers a change that takes effect with the next view. */
     begin: (): void => {
       newest += 1;
     },
-    /** The view has all that was begun. */
+    /** Marks the view as containing all changes registered so far. */
     mark: (view: View) => void marked.set(view, newest),
-    /** Such a view is served. */
+    /** Reports that the proxies now serve a marked view. */
     applied: (view: View) => reached.set(Math.max(reached.get(), marked.get(view) ?? 0)),
-    /** Resolves once all is served that was begun by now. Errors: the signal's reason. */
+    /** Resolves once all changes registered so far are served. Errors: the signal's reason. */
     served: async (signal: AbortSignal): Promise<void> => {
-      const wanted = newest;
-      await reached.until((count) => count >= wanted || undefined, signal);
+      const target = newest;
+      await reached.until((count) => count >= target || undefined, signal);
     },
   };
 }

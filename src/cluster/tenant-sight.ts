@@ -4,15 +4,15 @@ import type { Member } from '../consul/members.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { ViewedApp } from './view.ts';
 
-/** Converts an app for `createSight`. An unreadable record is treated as having no tenant. */
+/** Converts an app for `createTenantView`. An unreadable record is treated as having no tenant. */
 export function seenApp(app: ViewedApp): SeenApp {
   const { name } = app;
-  const of = { name, project: projectOf(name) };
+  const names = { name, project: projectOf(name) };
   if (!('record' in app))
-    return { ...of, owner: undefined, repo: '', master: '', slave: undefined, volumes: [] };
+    return { ...names, owner: undefined, repo: '', master: '', slave: undefined, volumes: [] };
   const { owner, repo_url: repo, master, slave, volumes } = app.record;
   return {
-    ...of,
+    ...names,
     owner: owner ?? undefined,
     repo: normaliseRepo(repo),
     master,
@@ -22,10 +22,10 @@ export function seenApp(app: ViewedApp): SeenApp {
 }
 
 /** Returns the error redacted for a tenant. Its cause is the original error. */
-export function seenError(thrown: unknown, text: (text: string) => string): CoveyError {
+export function seenError(thrown: unknown, redact: (redact: string) => string): CoveyError {
   const { code, message, hint } = asCoveyError(thrown);
-  const shown = hint === undefined ? {} : { hint: text(hint) };
-  return new CoveyError(code, text(message), { cause: thrown, ...shown });
+  const shown = hint === undefined ? {} : { hint: redact(hint) };
+  return new CoveyError(code, redact(message), { cause: thrown, ...shown });
 }
 
 /** A tenant who reads the output of an operation. */

@@ -10,10 +10,10 @@ import type { Member } from '../consul/members.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { isIdentifier } from '../render/haproxy/line.ts';
 
-/** One app as its record says, or why its record cannot be read. */
+/** An app with either its record or the reason why the record is unreadable. */
 export type ViewedApp = { name: string; index: number } & ({ record: AppRecord } | { error: string });
 
-/** One whose record can be read. */
+/** An app whose record is readable. */
 export type RecordedApp = Extract<ViewedApp, { record: AppRecord }>;
 
 /** Returns the names of the members that are alive. */
@@ -29,7 +29,7 @@ export const recordedIn = ({ apps }: { apps: readonly ViewedApp[] }): readonly R
 export const appIn = (view: Apps | undefined, name: string): ViewedApp | undefined =>
   view && indexOf(view.apps).byName.get(name);
 
-/** Undefined also where it can't be read. */
+/** Returns undefined if the app does not exist or its record is unreadable. */
 export function recordOf(view: Apps | undefined, name: string): AppRecord | undefined {
   const app = appIn(view, name);
   return app && 'record' in app ? app.record : undefined;
@@ -40,7 +40,7 @@ interface Index {
   byName: ReadonlyMap<string, ViewedApp>;
 }
 
-/** Who looks at each of thousands of apps asks for one of them, or for all, each time. */
+/** Cached per list, because callers that loop over thousands of apps do a lookup for each one. */
 const indexes = new WeakMap<readonly ViewedApp[], Index>();
 
 function indexOf(apps: readonly ViewedApp[]): Index {
@@ -52,82 +52,93 @@ function indexOf(apps: readonly ViewedApp[]): Index {
   return found;
 }
 
-/** One swarm key as it is written, or why it cannot be read. */
+/** A swarm key with either its value or the reason why the value is unreadable. */
 type ViewedSwarm = { key: string; index: number } & ({ value: SwarmKey } | { error: string });
 
-/** A hold, and the version of its key in Consul. */
+/** A hold, with the version of its key in Consul. */
 export type ViewedHold = Hold & { index: number };
 
-/** Whether the record that was committed with an open hold is not here yet. */
-export const isEarly = ({ state, index }: Pick<ViewedHold, 'state' | 'index'>, record: number): boolean =>
-  state === 'open' && record < index;
+/** Returns whether a hold is open but the record that was committed with it has not arrived yet. */
+export const isEarly = (
+  { state, index }: Pick<ViewedHold, 'state' | 'index'>,
+  recordIndex: number,
+): boolean => state === 'open' && recordIndex < index;
 
 /**
- * What this node knows better than generation `index` of an app's record: that it is being taken
- * out, or which release runs here before that is recorded.
+ * Local state that overrides the record of a multi-node app. Either this node is being taken out of
+ * load balancing, or it already runs a release that is not committed yet and will replace
+ * generation `index` of the record.
  */
 export type BalanceState =
   | { readonly out: 'leaving' | 'gone' }
   | { readonly record: AppRecord; readonly index: number };
 
-/** Containers to which requests go that are for others by their names. */
+/** Containers that receive the requests that the routes address to other containers. */
 export interface StandIns {
-  /** Container -> the hosts that stand in for it. */
+  /** Container name -> the hosts that replace it. */
   names: Readonly<Record<string, readonly string[]>>;
-  /** The generation of the app's record after which they do. */
+  /** The replacements apply to generations of the app's record that are later than this one. */
   after: number;
 }
 
-/** An app of which Consul has another record than the one that counts, or none. */
+/** An app whose record in Consul is missing or differs from the authoritative one, `known`. */
 export interface Dispute {
   app: string;
   known: string;
-  /** Consul's; null: it has none. */
+  /** The record in Consul, or null if Consul has none. */
   said: string | null;
-  /** Consul's index of that; 0: it has none. */
+  /** The index of the record in Consul, or 0 if Consul has none. */
   index: number;
 }
 
-/** All that the routes of a node follow from. */
+/** The cluster state from which a node derives its routes. */
 export interface View {
   apps: ViewedApp[];
   maintenance: ReadonlySet<string>;
   members: readonly Pick<Member, 'name' | 'address'>[];
-  /** Absent: none. */
+  /** Absent if there are no swarm keys. */
   swarm?: ViewedSwarm[];
-  /** What this node knows better than the records of apps that run on several nodes, by app. */
+  /** This node's overrides of the records of multi-node apps, by app name. */
   balance?: ReadonlyMap<string, BalanceState>;
-  /** What stands in on this node for containers of apps, by app. Absent: nothing. */
+  /** The replacement containers on this node, by app name. Absent if there are none. */
   standIns?: ReadonlyMap<string, StandIns>;
-  /** How many containers services of apps have on this node, where they have several, by app. */
+  /** The container count of each service that has several containers on this node, by app name. */
   replicas?: ReadonlyMap<string, Readonly<Record<string, number>>>;
-  /** By the app's name. Absent: none. */
+  /** The holds by app name. Absent if there are none. */
   holds?: ReadonlyMap<string, ViewedHold>;
-  /** Apps of which Consul says something else than `apps`. Absent: none. */
+  /** The apps whose record in Consul differs from the one in `apps`. Absent if there are none. */
   disputes?: readonly Dispute[];
-  /** Apps whose maintenance, or its end, Consul had forgotten. Absent: none. */
+  /** The apps whose maintenance state (on or off) Consul had lost. Absent if there are none. */
   kept?: readonly string[];
 }
 
-/** The raw entries of a view, as they are kept on disk for the time without Consul. */
+/** The raw entries of a view. They are cached on disk for use while Consul is unreachable. */
 export interface Sources extends Maintained {
   apps: readonly Pick<KvEntry, 'key' | 'value' | 'modifyIndex'>[];
   members: readonly Pick<Member, 'name' | 'address'>[];
-  /** Absent in what an older version kept: none. */
+  /** Absent in a cache that an older version wrote, which means that there are no swarm keys. */
   swarm?: readonly Pick<KvEntry, 'key' | 'value' | 'modifyIndex'>[] | undefined;
   holds?: readonly Pick<KvEntry, 'key' | 'value' | 'modifyIndex'>[] | undefined;
-  /** What Consul says besides, before the gate has made `apps` those that count. Not kept. */
+  /**
+   * The `covey/known/` entries, from which the gate determines the authoritative `apps`. Not
+   * cached.
+   */
   known?: readonly Pick<KvEntry, 'key' | 'value' | 'modifyIndex'>[] | undefined;
-  /** Once they are. Not kept either. */
+  /** The conflicts that the gate has found. Not cached. */
   disputes?: readonly Dispute[] | undefined;
-  /** Not all nodes know them: one of these apps may turn out to be destroyed. Not kept. */
+  /**
+   * True while some conflicts are not published to all nodes yet. One of those apps may still turn
+   * out to be destroyed. Not cached.
+   */
   isUntold?: boolean | undefined;
 }
 
-/** @param read and `readKey` give an app, or a swarm key, of its name, value and index */
+/**
+ * Builds a view. `read` parses an app and `readKey` a swarm key, from its name, value and index.
+ */
 export function viewOf(sources: Sources, read = readApp, readKey = readSwarm): View {
   const apps = readApps(sources.apps, read);
-  const kept = keptIn(sources);
+  const restoredMaintenance = keptIn(sources);
   return {
     apps,
     maintenance: new Set(sources.maintenance.map((key) => key.slice(MAINTENANCE_PREFIX.length))),
@@ -138,17 +149,17 @@ export function viewOf(sources: Sources, read = readApp, readKey = readSwarm): V
     }),
     holds: new Map((sources.holds ?? []).flatMap(readHold)),
     ...(sources.disputes?.length && { disputes: sources.disputes }),
-    ...(kept.length > 0 && { kept }),
+    ...(restoredMaintenance.length > 0 && { kept: restoredMaintenance }),
   };
 }
 
-/** What cannot be read holds nothing. */
+/** An unreadable hold is ignored, so it holds no requests. */
 function readHold({ key, value, modifyIndex }: Sources['apps'][number]): [string, ViewedHold][] {
   const hold = parseHold(value);
   return hold === undefined ? [] : [[key.slice(HOLD_PREFIX.length), { ...hold, index: modifyIndex }]];
 }
 
-/** What the entries below `app/` say; the folder itself, as Consul's web page makes it, is none. */
+/** Parses the entries under `app/`. Skips the folder key that Consul's web UI creates. */
 export function readApps(entries: Sources['apps'], read = readApp): ViewedApp[] {
   return entries.flatMap(({ key, value, modifyIndex }) => {
     const name = key.slice(APP_PREFIX.length);
@@ -156,7 +167,10 @@ export function readApps(entries: Sources['apps'], read = readApp): ViewedApp[] 
   });
 }
 
-/** The replicated volumes that records name; undefined: one can't be read, and may name any. */
+/**
+ * Returns the replicated volumes that the records name. Returns undefined if a record is
+ * unreadable, because that record could name any volume.
+ */
 export function volumesIn(view: Pick<View, 'apps'>): ReadonlySet<string> | undefined {
   const apps = recordedIn(view);
   return apps.length < view.apps.length
@@ -164,15 +178,18 @@ export function volumesIn(view: Pick<View, 'apps'>): ReadonlySet<string> | undef
     : new Set(apps.flatMap(({ record }) => snapshotted(record)));
 }
 
-/** A node that boots hears of members one by one; the masters of apps it knows at once. */
+/**
+ * Adds the apps' masters to the members. A booting node discovers members one by one, but has the
+ * masters from the records immediately.
+ */
 function withMasters(members: View['members'], apps: readonly ViewedApp[]): View['members'] {
-  const known = new Map(members.map(({ name, address }) => [name, address]));
+  const addresses = new Map(members.map(({ name, address }) => [name, address]));
   for (const { record } of recordedIn({ apps })) {
     const { master, ip } = record;
-    // what is no node and no address is that app's own fault, and no part of the view of others
-    if (!known.has(master) && isIP(ip) !== 0 && isIdentifier(master)) known.set(master, ip);
+    // An invalid node name or address is a fault of that app, and must not affect other apps.
+    if (!addresses.has(master) && isIP(ip) !== 0 && isIdentifier(master)) addresses.set(master, ip);
   }
-  return [...known].map(([name, address]) => ({ name, address }));
+  return [...addresses].map(([name, address]) => ({ name, address }));
 }
 
 export function readApp(name: string, value: string, index: number): ViewedApp {
@@ -192,29 +209,32 @@ function readSwarm(key: string, value: string, index: number): ViewedSwarm {
 }
 
 /**
- * As `viewOf`, view after view: an app or a swarm key whose entry has not changed is the same
- * object as before, so nothing is read, judged or made of it anew.
+ * Returns a function like `viewOf` for successive views. An app or swarm key whose entry is
+ * unchanged keeps its object identity, so it is not parsed, validated or rendered again.
  */
 export function createViewer(): (sources: Sources) => View {
-  const apps = remembering(readApp);
-  const keys = remembering(readSwarm);
+  const apps = memoizeByEntry(readApp);
+  const keys = memoizeByEntry(readSwarm);
   return (sources) => viewOf(sources, apps(), keys());
 }
 
 type Read<T> = (name: string, value: string, index: number) => T;
 
-/** Gives what reads the entries of one view, and knows those of the view before. */
-function remembering<T extends { index: number }>(read: Read<T>): () => Read<T> {
-  let now = new Map<string, { value: string; made: T }>();
+/**
+ * Returns a function that creates the reader for one view. Each reader reuses the results of the
+ * previous view's reader.
+ */
+function memoizeByEntry<T extends { index: number }>(read: Read<T>): () => Read<T> {
+  let current = new Map<string, { value: string; made: T }>();
   return () => {
-    const known = now;
-    now = new Map();
+    const previous = current;
+    current = new Map();
     return (name, value, index) => {
-      const before = known.get(name);
+      const before = previous.get(name);
       const isSame = before?.value === value && before.made.index === index;
       const made = isSame ? before.made : read(name, value, index);
-      // the newest text, of which others know too: not two of each
-      now.set(name, { value, made });
+      // Store the newest string, which other code also references, to avoid two copies in memory.
+      current.set(name, { value, made });
       return made;
     };
   };

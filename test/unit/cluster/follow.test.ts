@@ -17,28 +17,28 @@ const sources = (...values: string[]): Sources => ({
   members: [{ name: 'n1', address: '10.0.0.1' }],
 });
 
-describe('lastKnownIn', () => {
-  let folder: string;
+describe('openSourcesCache', () => {
+  let directory: string;
   beforeEach(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'covey-routes-'));
+    directory = await mkdtemp(join(tmpdir(), 'covey-routes-'));
   });
-  afterEach(() => rm(folder, { recursive: true }));
+  afterEach(() => rm(directory, { recursive: true }));
 
-  it('knows nothing at first', async () => {
-    expect(await lastKnownIn(folder, logger).load()).toBeUndefined();
+  it('loads undefined if nothing was saved', async () => {
+    expect(await lastKnownIn(directory, logger).load()).toBeUndefined();
   });
 
-  it('keeps what it was given, and no more', async () => {
+  it('loads the saved sources without their unused fields', async () => {
     const entry = { ...sources('a').apps[0], createIndex: 1, session: 's' } as KvEntry;
-    await lastKnownIn(folder, logger).save({ ...sources(), apps: [entry] });
-    expect(await lastKnownIn(folder, logger).load()).toEqual(sources('a'));
+    await lastKnownIn(directory, logger).save({ ...sources(), apps: [entry] });
+    expect(await lastKnownIn(directory, logger).load()).toEqual(sources('a'));
   });
 
-  it('keeps the newest of those that come at once, whatever their size', async () => {
-    const known = lastKnownIn(folder, logger);
+  it('stores the last of several concurrent saves, regardless of their sizes', async () => {
+    const known = lastKnownIn(directory, logger);
     await known.save(sources('before'));
-    // the second is what is on disk already: it must not be taken for written while the first is on
-    // its way
+    // The second value equals the file on disk, but must not be skipped while the first write is
+    // pending.
     await Promise.all([known.save(sources('x'.repeat(1_000_000))), known.save(sources('before'))]);
     expect(await known.load()).toEqual(sources('before'));
     const sizes = [900_000, 10, 500_000, 1];
@@ -46,16 +46,16 @@ describe('lastKnownIn', () => {
     expect(await known.load()).toEqual(sources('y'));
   });
 
-  it('keeps swarm keys too, and reads what a version kept that knew none', async () => {
+  it('stores swarm keys, and reads a file from a version without them', async () => {
     const swarm = [{ key: 'swarm/k', value: '{}', modifyIndex: 9 }];
-    await lastKnownIn(folder, logger).save({ ...sources('a'), swarm });
-    expect(await lastKnownIn(folder, logger).load()).toEqual({ ...sources('a'), swarm });
-    await writeFile(join(folder, 'routes.json'), JSON.stringify(sources('a')));
-    expect(await lastKnownIn(folder, logger).load()).toEqual(sources('a'));
+    await lastKnownIn(directory, logger).save({ ...sources('a'), swarm });
+    expect(await lastKnownIn(directory, logger).load()).toEqual({ ...sources('a'), swarm });
+    await writeFile(join(directory, 'routes.json'), JSON.stringify(sources('a')));
+    expect(await lastKnownIn(directory, logger).load()).toEqual(sources('a'));
   });
 
-  it('goes on after a failed write', async () => {
-    const state = join(folder, 'state');
+  it('saves again after a failed write', async () => {
+    const state = join(directory, 'state');
     const known = lastKnownIn(state, logger);
     await writeFile(state, 'a file where the folder should be');
     await expect(known.save(sources('a'))).rejects.toMatchObject({ code: 'failed' });
@@ -64,12 +64,12 @@ describe('lastKnownIn', () => {
     expect(await known.load()).toEqual(sources('b'));
   });
 
-  it.each(['', '{', '{}'])('begins anew where the file holds %j, and says what is lost', async (text) => {
-    const told: string[] = [];
-    const known = lastKnownIn(folder, { error: (message: string) => told.push(message) });
-    await writeFile(join(folder, 'routes.json'), text);
+  it.each(['', '{', '{}'])('starts empty and logs the consequence if the file contains %j', async (text) => {
+    const logged: string[] = [];
+    const known = lastKnownIn(directory, { error: (message: string) => logged.push(message) });
+    await writeFile(join(directory, 'routes.json'), text);
     expect(await known.load()).toBeUndefined();
-    expect(told).toEqual([
+    expect(logged).toEqual([
       expect.stringMatching(/routes\.json is corrupt .* As a result, no replicated volume can be mounted/),
     ]);
     await known.save(sources('a'));
@@ -77,7 +77,7 @@ describe('lastKnownIn', () => {
   });
 });
 
-describe('followSources', () => {
+describe('watchSources', () => {
   const entry = (key: string): KvEntry => ({ key, value: `value of ${key}`, modifyIndex: 3, createIndex: 1 });
   const member = (name: string, state: Member['state']): Member => ({
     name,
@@ -86,7 +86,7 @@ describe('followSources', () => {
     server: true,
   });
 
-  function follow() {
+  function startWatching() {
     const apps = createFeed<{ index: number; entries: KvEntry[] }>();
     const maintenance = createFeed<{ index: number; entries: KvEntry[] }>();
     const swarm = createFeed<{ index: number; entries: KvEntry[] }>();
@@ -130,8 +130,8 @@ describe('followSources', () => {
     };
   }
 
-  it('tells nothing before each source was read once, then each change with all that is known', async () => {
-    const { apps, maintenance, swarm, holds, known, members, seen, turn, stop, ended } = follow();
+  it('emits nothing until every source was read once, then all sources after each change', async () => {
+    const { apps, maintenance, swarm, holds, known, members, seen, turn, stop, ended } = startWatching();
     apps.put({ index: 1, entries: [entry('app/foo')] });
     members.put([member('n1', 'alive')]);
     await turn();
@@ -169,8 +169,8 @@ describe('followSources', () => {
     await ended;
   });
 
-  it('keeps a failed member, and forgets one that has left', async () => {
-    const { apps, maintenance, swarm, holds, known, members, seen, turn, stop, ended } = follow();
+  it('lists a failed member, but not one that has left', async () => {
+    const { apps, maintenance, swarm, holds, known, members, seen, turn, stop, ended } = startWatching();
     apps.put({ index: 1, entries: [] });
     swarm.put({ index: 1, entries: [] });
     holds.put({ index: 1, entries: [] });

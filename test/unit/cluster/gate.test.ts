@@ -10,7 +10,7 @@ const { signal } = new AbortController();
 const record = (revision: number, master: string) =>
   JSON.stringify({ repo_url: 'r', branch: 'b', master, revision });
 
-/** A cluster: each node hears what Consul has whenever it looks. */
+/** A fake cluster. Calling a node makes it read Consul's current state through its gate. */
 function cluster() {
   const kv = plainKv();
   const read = async (): Promise<Sources> => ({
@@ -28,52 +28,52 @@ function cluster() {
 
 const mastersOf = ({ apps }: Sources) =>
   Object.fromEntries(apps.map(({ key, value }) => [key, JSON.parse(value).master]));
-const told = (kv: ReturnType<typeof plainKv>, count: number) =>
+const expectPublished = (kv: ReturnType<typeof plainKv>, count: number) =>
   vi.waitFor(async () => expect(await kv.list('covey/known/')).toHaveLength(count));
 
-it('after an older backup all nodes go by the last known record, also one that only knows the older', async () => {
+it('all nodes use the last known record after a Consul restore, even a node that only saw the older one', async () => {
   const { kv, node } = cluster();
   kv.write('app/shop', record(3, 'n1'));
-  const away = node();
-  expect(mastersOf(await away())).toEqual({ 'app/shop': 'n1' });
+  const offlineNode = node();
+  expect(mastersOf(await offlineNode())).toEqual({ 'app/shop': 'n1' });
   kv.write('app/shop', record(5, 'n2'));
-  const there = node();
-  await there();
+  const onlineNode = node();
+  await onlineNode();
   kv.write('app/shop', record(3, 'n1'));
-  const seen = await there();
+  const seen = await onlineNode();
   expect(mastersOf(seen)).toEqual({ 'app/shop': 'n2' });
   expect(seen.disputes).toMatchObject([{ app: 'shop', said: record(3, 'n1'), index: 3 }]);
-  await told(kv, 1);
-  expect(mastersOf(await away())).toEqual({ 'app/shop': 'n2' });
+  await expectPublished(kv, 1);
+  expect(mastersOf(await offlineNode())).toEqual({ 'app/shop': 'n2' });
   expect(mastersOf(await node()())).toEqual({ 'app/shop': 'n2' });
-  // what decides asks Consul, and hears the same
+  // Reads for decisions go to Consul, and return the same record.
   expect((await withKnown(kv).get('app/shop'))?.value).toBe(record(5, 'n2'));
-  // a record that covey writes then wins everywhere
+  // A record that covey writes afterwards takes effect on all nodes.
   await kv.transaction([
     { op: 'set', key: 'app/shop', value: record(6, 'n3') },
     { op: 'delete', key: 'covey/known/shop' },
   ]);
-  for (const look of [away, there]) {
-    const now = await look();
+  for (const poll of [offlineNode, onlineNode]) {
+    const now = await poll();
     expect([mastersOf(now), now.disputes]).toEqual([{ 'app/shop': 'n3' }, []]);
   }
   expect((await withKnown(kv).get('app/shop'))?.value).toBe(record(6, 'n3'));
 });
 
-it('keeps all records when they are gone at once, over a restart too, and lets a destroyed app go', async () => {
+it('keeps all records if they vanish at once, also across a restart, but drops a destroyed app', async () => {
   const { kv, node } = cluster();
   for (const app of ['blog', 'shop', 'wiki']) kv.write(`app/${app}`, record(5, 'n1'));
-  const look = node();
-  await look();
+  const poll = node();
+  await poll();
   await kv.transaction([
     { op: 'delete', key: 'app/wiki' },
     { op: 'set', key: 'covey/known/wiki', value: formatKnown({ destroyed: 5 }) },
   ]);
-  const before = await look();
+  const before = await poll();
   expect(before).toMatchObject({ disputes: [], apps: [{ key: 'app/blog' }, { key: 'app/shop' }] });
   for (const app of ['blog', 'shop']) await kv.remove(`app/${app}`);
   const restarted = node(before);
-  for (const each of [look, restarted]) {
+  for (const each of [poll, restarted]) {
     const now = await each();
     expect(mastersOf(now)).toEqual({ 'app/blog': 'n1', 'app/shop': 'n1' });
     expect(now.disputes).toMatchObject([
@@ -81,37 +81,37 @@ it('keeps all records when they are gone at once, over a restart too, and lets a
       { app: 'shop', said: null },
     ]);
   }
-  await told(kv, 3);
+  await expectPublished(kv, 3);
   expect((await withKnown(kv).list('app/')).map(({ key }) => key)).toEqual(['app/blog', 'app/shop']);
-  // the last app of a cluster goes as any other
+  // The last app of a cluster can be destroyed like any other.
   for (const app of ['blog', 'shop']) kv.write(`covey/known/${app}`, formatKnown({ destroyed: 5 }));
-  expect(await look()).toMatchObject({ apps: [], disputes: [] });
+  expect(await poll()).toMatchObject({ apps: [], disputes: [] });
 });
 
-it('tells nothing on the word of a server that lags behind', async () => {
+it('publishes nothing if the older record comes from a lagging Consul server', async () => {
   const { kv } = cluster();
   kv.write('app/shop', record(3, 'n1'));
   const old = await kv.list('app/');
   kv.write('app/shop', record(5, 'n2'));
   const rest = { known: [], maintenance: [], members: [] };
-  const asked = vi.spyOn(kv, 'transaction');
+  const transaction = vi.spyOn(kv, 'transaction');
   const gate = createGate({ kv, logger, signal }, { ...rest, apps: await kv.list('app/') });
   expect(mastersOf(gate({ ...rest, apps: old }))).toEqual({ 'app/shop': 'n2' });
-  await vi.waitFor(() => expect(asked).toHaveBeenCalledOnce());
-  expect(await asked.mock.results[0]?.value).toMatchObject({ ok: false });
+  await vi.waitFor(() => expect(transaction).toHaveBeenCalledOnce());
+  expect(await transaction.mock.results[0]?.value).toMatchObject({ ok: false });
   expect(await kv.list('covey/')).toEqual([]);
 });
 
-it('tells it once Consul takes it', async () => {
+it('retries publishing the last known record after a Consul error', async () => {
   const { kv } = cluster();
   vi.spyOn(kv, 'transaction').mockRejectedValueOnce(new Error('no leader'));
   const apps = [{ key: 'app/shop', value: record(5, 'n1'), modifyIndex: 9 }];
   const rest = { known: [], maintenance: [], members: [] };
   createGate({ kv, logger, signal }, { ...rest, apps }, 1)({ ...rest, apps: [] });
-  await told(kv, 1);
+  await expectPublished(kv, 1);
 });
 
-it('lets nobody decide by an older backup that this node has not heard of yet, nor by its own memory', async () => {
+it("reads return the newest record, whether Consul's or this node's copy is outdated", async () => {
   const { kv } = cluster();
   kv.write('app/shop', record(5, 'n2'));
   kv.write('app/wiki', record(5, 'n2'));
@@ -120,7 +120,7 @@ it('lets nobody decide by an older backup that this node has not heard of yet, n
   kv.write('app/shop', record(3, 'n1'));
   expect((await reading.get('app/shop'))?.value).toBe(record(5, 'n2'));
   expect((await withKnown(kv).get('app/shop'))?.value).toBe(record(5, 'n2'));
-  // what covey has written since counts, and so does that an app is gone
+  // A later record takes effect, and so does a destroy.
   await kv.transaction([
     { op: 'set', key: 'app/shop', value: record(6, 'n3') },
     { op: 'delete', key: 'covey/known/shop' },
@@ -131,7 +131,7 @@ it('lets nobody decide by an older backup that this node has not heard of yet, n
   expect(await reading.get('app/wiki')).toBeUndefined();
 });
 
-it('lets an app go that a peer of version 0.1.0 has destroyed, which leaves no mark of it', async () => {
+it('drops an app that a peer of version 0.1.0 destroyed without writing a tombstone', async () => {
   const { kv, node } = cluster();
   const destroy = { operation: 'destroy', by: 'ann', begun: 6 };
   const history = (begun: number, ...after: object[]) =>
@@ -147,8 +147,8 @@ it('lets an app go that a peer of version 0.1.0 has destroyed, which leaves no m
     });
   const apps = ['blog', 'shop', 'wiki', 'news'];
   for (const app of apps) kv.write(`app/${app}`, record(5, 'n1'));
-  const look = node();
-  const remembered = (await look()).apps;
+  const poll = node();
+  const remembered = (await poll()).apps;
   for (const app of apps) await kv.remove(`app/${app}`);
   const journal = {
     operation: 'destroy',
@@ -163,16 +163,16 @@ it('lets an app go that a peer of version 0.1.0 has destroyed, which leaves no m
     JSON.stringify({ ...journal, committed: true, revision: 1, draft: destroy }),
   );
   kv.write('covey/history/shop', history(6));
-  // deployed again since, and then Consul has lost it
+  // These apps were deployed again after the destroy, and then Consul lost their records.
   kv.write('covey/history/wiki', history(4));
   kv.write('covey/history/news', history(6, { operation: 'deploy', by: 'ann', begun: 7 }));
-  // until that is known nothing is started by it
+  // The flag keeps a node from starting apps until the conflicts are published.
   expect(await node({ apps: remembered, maintenance: [], members: [] })()).toMatchObject({ isUntold: true });
   expect((await withKnown(kv, () => remembered).list('app/')).map(({ key }) => key)).toEqual([
     'app/news',
     'app/wiki',
   ]);
-  const now = await look();
+  const now = await poll();
   expect([mastersOf(now), now.isUntold]).toEqual([{ 'app/news': 'n1', 'app/wiki': 'n1' }, false]);
   expect((await kv.get('covey/known/blog'))?.value).toBe(formatKnown({ destroyed: 5 }));
 });
@@ -182,12 +182,12 @@ async function afterDeleting(value: string, otherKeys: string[] = []) {
   const { kv, node } = cluster();
   for (const key of otherKeys) kv.write(key, '{}');
   kv.write('app/shop', value);
-  const look = node();
-  expect((await look()).apps).toHaveLength(1);
+  const poll = node();
+  expect((await poll()).apps).toHaveLength(1);
   await kv.transaction([{ op: 'delete', key: 'app/shop' }]);
-  await look();
-  await told(kv, 1);
-  return look();
+  await poll();
+  await expectPublished(kv, 1);
+  return poll();
 }
 
 it('forgets a deleted key that never was a record', async () => {

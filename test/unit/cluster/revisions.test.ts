@@ -5,7 +5,7 @@ import type { View } from '../../../src/cluster/view.ts';
 const view = (): View => ({ apps: [], maintenance: new Set(), members: [] });
 const signal = () => AbortSignal.timeout(5_000);
 
-it('what has changed is served with a view that has it, not with an older one', async () => {
+it('a local change is served once a view that contains it is applied, not by an older view', async () => {
   const revisions = createRevisions();
   const [before, after] = [view(), view()];
   revisions.mark(before);
@@ -20,12 +20,12 @@ it('what has changed is served with a view that has it, not with an older one', 
   expect(isServed).toBe(false);
   revisions.applied(after);
   await waiting;
-  // An older view that comes late takes nothing back.
+  // An older view that is applied late does not reset the progress.
   revisions.applied(before);
   await revisions.served(signal());
 });
 
-it('is waited for no longer than is asked', async () => {
+it('waiting for a local change rejects if the signal aborts', async () => {
   const revisions = createRevisions();
   revisions.begin();
   await expect(revisions.served(AbortSignal.abort(new Error('enough')))).rejects.toThrow('enough');

@@ -9,21 +9,21 @@ const view = (apps: Record<string, number>): View => ({
 });
 const forever = new AbortController().signal;
 
-describe('served', () => {
-  it('answers those who wait once their generation is applied, and not before', async () => {
+describe('createServedRoutes', () => {
+  it('resolves a waiter once its generation is applied, and not before', async () => {
     const served = createServed();
-    let answered = false;
+    let isResolved = false;
     const waiting = served.await('a', 7, forever).then(() => {
-      answered = true;
+      isResolved = true;
     });
     served.applied(view({ a: 6 }), []);
     await Promise.resolve();
-    expect(answered).toBe(false);
+    expect(isResolved).toBe(false);
     served.applied(view({ a: 8 }), []);
     await waiting;
   });
 
-  it('counts a hold as well as the record, but an open one only with the record of its commit', async () => {
+  it('treats a hold as a generation, but an open hold only once its record has arrived', async () => {
     const served = createServed();
     const hold = { node: 'n2', from: 'n1', operation: 'r', state: 'held' as const, index: 7 };
     const open = { ...hold, state: 'open' as const, index: 9 };
@@ -40,14 +40,14 @@ describe('served', () => {
     await waiting;
   });
 
-  it('says what was refused', async () => {
+  it("returns the errors of the app's quarantined parts", async () => {
     const served = createServed();
     served.applied(view({ a: 7, b: 7 }), [{ app: 'a', part: 'caddy', error: 'unknown directive' }]);
     expect(await served.await('a', 7, forever)).toBe('unknown directive.');
     expect(await served.await('b', 7, forever)).toBe('');
   });
 
-  it('takes generation 0 for "the record is gone", and only from a view', async () => {
+  it('resolves generation 0 once an applied view no longer has the app', async () => {
     const served = createServed();
     const waiting = served.await('a', 0, forever);
     served.applied(view({ a: 3 }), []);
@@ -55,7 +55,7 @@ describe('served', () => {
     expect(await waiting).toBe('');
   });
 
-  it('ends with the signal', async () => {
+  it('rejects a waiter if its signal aborts', async () => {
     const controller = new AbortController();
     const waiting = createServed().await('a', 1, controller.signal);
     controller.abort(new Error('enough'));

@@ -18,7 +18,7 @@ it('reads records, maintenance keys and members', () => {
   expect(view.members).toEqual(members);
 });
 
-it('keeps a record that cannot be read as the error of that app alone', () => {
+it('reports an unreadable record as an error of that app only', () => {
   const view = viewOf({
     apps: [
       { key: 'app/bad', value: '{"repo_url":', modifyIndex: 8 },
@@ -33,7 +33,7 @@ it('keeps a record that cannot be read as the error of that app alone', () => {
   ]);
 });
 
-it('reads swarm keys; one that cannot be read is its own error alone', () => {
+it('reads swarm keys, and reports an unreadable one as an error of that key only', () => {
   const view = viewOf({
     apps: [],
     maintenance: [],
@@ -51,12 +51,12 @@ it('reads swarm keys; one that cannot be read is its own error alone', () => {
   expect(viewOf({ apps: [], maintenance: [], members: [] }).swarm).toEqual([]);
 });
 
-it('takes no app from the folder’s own key, as the web page of Consul makes it', () => {
+it("ignores the app/ folder key that Consul's web UI creates", () => {
   const apps = [{ key: 'app/', value: '', modifyIndex: 1 }];
   expect(viewOf({ apps, maintenance: [], members: [] }).apps).toEqual([]);
 });
 
-it('knows masters from records, but none that is no node or has no address', () => {
+it('adds masters from the records to the members, unless the name or address is invalid', () => {
   const entry = (name: string, master: string, ip: string) => ({
     key: `app/${name}`,
     value: JSON.stringify({ repo_url: 'r', branch: 'b', master, ip }),

@@ -8,21 +8,21 @@ const entry = (name: string, master: string, modifyIndex: number) => ({
 });
 const sources = (...apps: Sources['apps']): Sources => ({ apps, maintenance: [], members: [] });
 
-it('gives the view of the sources, whatever came before', () => {
+it('returns the same view as viewOf, regardless of earlier views', () => {
   const view = createViewer();
   const steps = [
     sources(entry('a', 'n1', 1), entry('b', 'n1', 2)),
     sources(entry('a', 'n2', 3), entry('b', 'n1', 2)),
     sources(entry('b', 'n1', 2)),
-    // written anew after it was gone: the same text, but another generation
+    // Recreated after a deletion: the same text with another generation.
     sources(entry('a', 'n2', 9), { key: 'app/b', value: '{', modifyIndex: 10 }),
-    // a store that was restored: the same index, but another text
+    // A restored Consul: the same index with another text.
     sources(entry('a', 'n1', 9), entry('b', 'n1', 10)),
   ];
   for (const each of steps) expect(view(each)).toEqual(viewOf(each));
 });
 
-it('keeps the object of an app that has not changed, and of no other', () => {
+it('reuses the object of an unchanged app, but not of a changed one', () => {
   const view = createViewer();
   const before = view(sources(entry('a', 'n1', 1), entry('b', 'n1', 2), entry('c', 'n1', 3))).apps;
   const after = view(sources(entry('a', 'n1', 1), entry('b', 'n2', 4), entry('c', 'n1', 5))).apps;
@@ -31,14 +31,14 @@ it('keeps the object of an app that has not changed, and of no other', () => {
   expect(after[2]).not.toBe(before[2]);
 });
 
-it('forgets an app that is gone', () => {
+it('does not reuse the object of an app that was removed in between', () => {
   const view = createViewer();
   const [before] = view(sources(entry('a', 'n1', 1))).apps;
   view(sources());
   expect(view(sources(entry('a', 'n1', 1))).apps[0]).not.toBe(before);
 });
 
-it('keeps a swarm key that has not changed, with what was found in it', () => {
+it('reuses the object of an unchanged swarm key, including its error', () => {
   const view = createViewer();
   const key = (name: string, value: string) => ({ key: `swarm/${name}`, value, modifyIndex: 1 });
   const keys = (...swarm: Sources['apps']) => view({ ...sources(), swarm }).swarm ?? [];
