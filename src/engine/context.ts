@@ -9,7 +9,7 @@ import type { joinObservers } from './operations/log.ts';
 import type { FencedOperation } from './operations/remote-steps.ts';
 import type { Performer } from './runner.ts';
 
-/** In milliseconds. */
+/** The engine's timeouts, in milliseconds. */
 export interface EngineTimeouts {
   /** For a live node to acknowledge a generation. A slower node is reported, and not awaited. */
   acknowledge: number;

@@ -7,7 +7,7 @@ import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { actionSchema, kindOf } from './actions/table.ts';
 import { operationName, type Plan, type Step } from './plan.ts';
 
-const step = z.object({
+const stepSchema = z.object({
   id: z.string(),
   node: z.string(),
   title: z.string(),
@@ -16,99 +16,119 @@ const step = z.object({
   app: z.string().optional(),
 });
 
-/** Longest wait for the journal itself, in milliseconds. */
-const READ_DEADLINE = 10_000;
+const READ_TIMEOUT_MS = 10_000;
 
-/** What has been done of an operation, for whoever holds the app's lock next. */
-const entry = z.object({
+/** The progress of an operation, stored for the next holder of the app's lock. */
+const entrySchema = z.object({
   operation: operationName,
   requestId: z.string(),
   coordinator: z.string(),
-  /** Of the whole operation, in order. */
-  steps: z.array(step),
-  /** Ids of the steps that have begun and are not undone. */
+  /** All steps of the operation, in order. */
+  steps: z.array(stepSchema),
+  /** The IDs of the steps that have started and are not undone. */
   begun: z.array(z.string()),
-  /** Results of the steps that have ended, by id. */
+  /** The results of the finished steps, by step ID. */
   results: z.record(z.string(), z.unknown()),
-  /** Set by the transaction that commits: before, the operation is undone; after, finished. */
+  /**
+   * Set by the commit transaction. Recovery finishes the operation if true, and undoes it
+   * otherwise.
+   */
   committed: z.boolean(),
-  /** Grows with every write: Consul gives no new index to a value that is the same. */
+  /** Increases with every write, because Consul keeps the old index if a value is unchanged. */
   revision: z.number(),
-  /** For the history, where another node ends the operation. */
+  /** The data for the history entry, in case another node recovers the operation. */
   draft: operationDraft.optional(),
-  /** Written once more after an older backup of Consul had come, which knew nothing of it. */
+  /**
+   * True if the journal was written again after Consul was restored from a backup that predates it.
+   */
   anew: z.boolean().optional(),
 });
 
-export type JournalEntry = z.output<typeof entry>;
+export type JournalEntry = z.output<typeof entrySchema>;
 
-/** An entry, and Consul's index of it (0: not written yet). */
+/** A journal entry with its index in Consul, which is 0 if it has not been written yet. */
 export interface Written {
   entry: JournalEntry;
   index: number;
 }
 
 /**
- * One operation's journal, under the app's lock: no write of who has lost it succeeds. Errors:
- * `conflict` when the lock is lost, and those of Kv.
+ * The journal of one operation. Every write is guarded by the app's lock, and fails if the lock is
+ * lost. Errors: `conflict` if the lock is lost, and those of `Kv`.
  */
 export interface Journal {
   /**
-   * A step before there is a plan: written where it leaves anything to undo. It replaces an earlier
-   * one of its kind on its node, since the folder is the same.
+   * Records a step that runs before the plan exists, if the step leaves anything to undo. It
+   * replaces an earlier step of the same kind on the same node, since both use the same directory.
    */
   prepare(step: Step): Promise<void>;
-  /** What was prepared and is not undone. */
+  /** Returns the prepared steps that are not undone. */
   prepared(): readonly Step[];
-  /** Of what was prepared: the next write says so, and a second undo would do no harm. */
+  /**
+   * Drops a prepared step that was undone. This is saved with the next write, which is safe because
+   * a second undo is harmless.
+   */
   forget(step: Step): void;
-  /** What comes next, behind what was prepared; by the plan more is known of the operation. */
+  /** Appends the plan's steps to the prepared ones, and updates the draft of the history entry. */
   plan(plan: Pick<Plan, 'operation' | 'steps'>, draft: OperationDraft): void;
-  /** With it begin the light ones that come next. */
+  /** Marks the step as started, together with the `light` steps that directly follow it. */
   begin(step: Step): Promise<void>;
-  /** One before the commit is written with what comes next: until then it may have ended. */
+  /**
+   * Records a step's result. Before the commit, the result is only saved with the next write, so
+   * recovery must assume that a started step may have finished.
+   */
   end(step: Step, result: unknown): Promise<void>;
   undone(step: Step): Promise<void>;
-  /** For the transaction that commits. */
+  /** Returns the journal's writes for the commit transaction. */
   commitOps(step: Pick<Step, 'id'>): KvOp[];
   /**
-   * Makes sure of a commit without an answer: true if it was made; false if not, and then it never
-   * will be, since what it compares has changed. Until this has resolved the journal is in doubt.
+   * Determines the outcome of a commit that got no response. Returns true if it was applied. If it
+   * returns false, the commit can never be applied, because the index that it compares has changed.
+   * The journal is in doubt until this resolves.
    */
   resolve(): Promise<boolean>;
-  /** Nothing may be undone while it is not known whether the commit was made. */
+  /** Returns whether the outcome of the commit is unknown. Nothing may be undone in that case. */
   inDoubt(): boolean;
-  /** Whether something of the plan is left to be undone, or, after the commit, to be done. */
+  /** Returns whether any planned step remains to be undone or, after the commit, to be run. */
   isPending(): boolean;
-  /** Nothing is left to be undone or finished. */
+  /** Deletes the journal. Call it once nothing remains to be undone or finished. */
   close(): Promise<void>;
   /**
-   * An older backup of Consul takes the lock and the journal alike, and nobody else knows then what
-   * has begun: writes it once more, unless somebody has had the lock since. Whether it did.
+   * Writes the journal again after Consul was restored from an older backup. A restore drops both
+   * the lock and the journal, so no other node knows which steps have started. Does nothing if
+   * another operation has held the lock since. Returns whether it wrote.
    */
   writeAnew(lock: Pick<Lock, 'key' | 'fence'>): Promise<boolean>;
 }
 
-/** The steps after the commit that have not ended. */
+/** Returns the steps after the commit that have not finished. */
 export function unfinished({ steps, results }: JournalEntry): Step[] {
   return steps.filter((each) => each.afterCommit && !(each.id in results));
 }
 
-/** The steps that have begun and are not undone, with their results where they have ended. */
+/**
+ * Returns the steps that have started and are not undone, with the results of the finished ones.
+ */
 export function begunOf({ steps, begun, results }: JournalEntry): { step: Step; result: unknown }[] {
   return steps
     .filter(({ id }) => begun.includes(id))
     .map((step) => ({ step, result: results[step.id] ?? undefined }));
 }
 
-/** Where an operation that is still to be undone may have started the app: nobody else may. */
+/**
+ * Returns the nodes on which an uncommitted operation may have started the app. No other node may
+ * start the app until those steps are undone.
+ */
 export function startersOf(entry: JournalEntry): string[] {
   if (entry.committed) return [];
-  const begun = begunOf(entry).filter(({ step }) => kindOf(step.action).app === 'starts');
-  return [...new Set(begun.map(({ step }) => step.node))];
+  const started = begunOf(entry).filter(({ step }) => kindOf(step.action).app === 'starts');
+  return [...new Set(started.map(({ step }) => step.node))];
 }
 
-/** What an earlier operation left, if anything. Errors: `invalid` if it cannot be read. */
+/**
+ * Returns the journal that an earlier operation left, if any. Errors: `invalid` if it is
+ * unreadable.
+ */
 export async function readJournal(
   kv: Pick<Kv, 'get'>,
   app: string,
@@ -117,7 +137,7 @@ export async function readJournal(
   const found = await kv.get(`${JOURNAL_PREFIX}${app}`, { signal, consistent: true });
   if (!found) return undefined;
   try {
-    return { entry: entry.parse(JSON.parse(found.value)), index: found.modifyIndex };
+    return { entry: entrySchema.parse(JSON.parse(found.value)), index: found.modifyIndex };
   } catch (cause) {
     throw new CoveyError('invalid', `The journal ${JOURNAL_PREFIX}${app} cannot be read.`, {
       cause,
@@ -127,141 +147,143 @@ export async function readJournal(
 }
 
 /**
- * The records that operations under way are about to commit, as text by the app's name: those
- * whose routes are being checked, or have been. A journal that can't be read tells none.
+ * Returns the records that running operations are about to commit, as text by app name. A record is
+ * included once its `check` step has started. Unreadable journals are skipped.
  */
 export async function comingRecords(kv: Pick<Kv, 'list'>, signal: AbortSignal): Promise<Map<string, string>> {
   const all = await kv.list(JOURNAL_PREFIX, { signal, consistent: true });
-  const coming = all.flatMap(({ value }) => {
-    const found = readable(value);
-    const begun = found && !found.committed ? begunOf(found) : [];
-    return begun.flatMap(({ step: { action } }) =>
+  const uncommitted = all.flatMap(({ value }) => {
+    const found = tryParseEntry(value);
+    const started = found && !found.committed ? begunOf(found) : [];
+    return started.flatMap(({ step: { action } }) =>
       action.kind === 'check' ? [[action.name, action.record] as const] : [],
     );
   });
-  return new Map(coming);
+  return new Map(uncommitted);
 }
 
-function readable(value: string): JournalEntry | undefined {
+function tryParseEntry(value: string): JournalEntry | undefined {
   try {
-    return entry.parse(JSON.parse(value));
+    return entrySchema.parse(JSON.parse(value));
   } catch {
-    return undefined; // whoever takes its app's lock is told
+    return undefined; // the next holder of that app's lock gets the error
   }
 }
 
-/** The entry of an operation that has not begun any step. */
-export function newEntry(about: {
+/** Returns the entry of an operation that has not started any step. */
+export function newEntry(options: {
   requestId: string;
   coordinator: string;
   plan: Pick<Plan, 'operation' | 'steps'>;
   draft?: OperationDraft;
 }): JournalEntry {
-  const { plan, ...rest } = about;
+  const { plan, ...rest } = options;
   const { operation, steps } = plan;
   return { operation, steps: [...steps], ...rest, begun: [], results: {}, committed: false, revision: 0 };
 }
 
-/** Goes on with an entry, be it a new one or what an earlier operation left. */
+/** Opens a journal on a new entry, or on one that an earlier operation left. */
 export function journalOf(kv: Kv, guard: KvOp, app: string, start: Written): Journal {
   const key = `${JOURNAL_PREFIX}${app}`;
   let { entry: current, index } = start;
   let isWritten = index > 0;
-  let doubtful = false;
-  /** Those that count as begun, and have not begun yet. */
-  let ahead: readonly string[] = [];
+  let isInDoubt = false;
+  /** The steps that are marked as started in advance, but have not run yet. */
+  let startedInAdvance: readonly string[] = [];
 
-  // Undoing must go on when whoever asked has gone: no signal but the lock's guard.
-  const writeOnce = async (wanted: JournalEntry): Promise<boolean> => {
-    const next = { ...wanted, revision: current.revision + 1 };
+  // Writes use no signal, only the lock's guard: an undo must continue after the caller has left.
+  const writeOnce = async (desired: JournalEntry): Promise<boolean> => {
+    const next = { ...desired, revision: current.revision + 1 };
     const value = JSON.stringify(next);
-    isWritten = true; // also where no answer comes
+    isWritten = true; // even if no response arrives
     const written = await kv.transaction([guard, { op: 'cas', key, value, index }]);
     if (!written.ok) return false;
     current = next;
     index = written.indexes.get(key) ?? index;
     return true;
   };
-  const tryWrite = async (wanted: JournalEntry): Promise<boolean> => {
-    if (await writeOnce(wanted)) return true;
-    // Consul may have made the write before this one, and its answer was lost. No commit is that
-    // one: it keeps the revision.
-    const found = await readJournal(kv, app, AbortSignal.timeout(READ_DEADLINE));
+  const tryWrite = async (desired: JournalEntry): Promise<boolean> => {
+    if (await writeOnce(desired)) return true;
+    // Consul may have applied the previous write although its response was lost. That write cannot
+    // be a commit, because a commit does not change the revision.
+    const found = await readJournal(kv, app, AbortSignal.timeout(READ_TIMEOUT_MS));
     if (found?.entry.revision !== current.revision + 1) return false;
     current = { ...current, revision: found.entry.revision };
     index = found.index;
-    return writeOnce(wanted);
+    return writeOnce(desired);
   };
   const write = async (next: JournalEntry): Promise<void> => {
     if (!(await tryWrite(next))) throw lost(app);
   };
 
-  /** What was written by the commit. */
+  /** Loads the entry that the commit has written. */
   const reread = async (): Promise<void> => {
-    const found = await readJournal(kv, app, AbortSignal.timeout(READ_DEADLINE));
+    const found = await readJournal(kv, app, AbortSignal.timeout(READ_TIMEOUT_MS));
     if (!found?.entry.committed) throw lost(app);
     current = found.entry;
     index = found.index;
-    doubtful = false;
+    isInDoubt = false;
   };
 
   return {
     prepare: async (step) => {
       if (!kindOf(step.action).beforePlan) return;
-      const prepared = { ...step, id: `${PREPARED}${step.id}` };
+      const prepared = { ...step, id: `${PREPARED_PREFIX}${step.id}` };
       const steps = [...current.steps.filter(({ id }) => id !== prepared.id), prepared];
       await write({ ...current, steps, begun: steps.map(({ id }) => id) });
     },
     prepared: () => current.steps.filter(({ id }) => isPrepared(id)),
     forget: ({ node, action }) => {
-      const isIt = (each: Step) =>
+      const matches = (each: Step) =>
         isPrepared(each.id) && each.node === node && each.action.kind === action.kind;
-      const gone = current.steps.filter(isIt).map(({ id }) => id);
-      const steps = current.steps.filter((each) => !isIt(each));
-      current = { ...current, steps, begun: current.begun.filter((id) => !gone.includes(id)) };
+      const dropped = current.steps.filter(matches).map(({ id }) => id);
+      const steps = current.steps.filter((each) => !matches(each));
+      current = { ...current, steps, begun: current.begun.filter((id) => !dropped.includes(id)) };
     },
     plan: ({ operation, steps }, draft) => {
       current = { ...current, operation, steps: [...current.steps, ...steps], draft };
     },
     begin: async ({ id }) => {
-      if (ahead.includes(id)) {
-        ahead = ahead.filter((each) => each !== id);
+      if (startedInAdvance.includes(id)) {
+        startedInAdvance = startedInAdvance.filter((each) => each !== id);
         return;
       }
-      const next = lightAfter(current.steps, id);
+      const next = lightStepsAfter(current.steps, id);
       await write({ ...current, begun: [...current.begun, id, ...next] });
-      ahead = next;
+      startedInAdvance = next;
     },
     end: async ({ id, action, afterCommit }, result) => {
-      // The commit was written by its own transaction.
+      // The commit transaction has already written its own result.
       if (action.kind === 'commit') return reread();
       const ended = { ...current, results: { ...current.results, [id]: result ?? null } };
       if (afterCommit) await write(ended);
-      // Visitors may wait, and the next step uses nothing that is not written by then.
+      // Skip the write, since clients may be waiting. The result is saved before the next step uses
+      // it.
       else current = ended;
     },
     undone: async ({ id }) => {
-      const begun = current.begun.filter((each) => each !== id && !ahead.includes(each));
+      const begun = current.begun.filter((each) => each !== id && !startedInAdvance.includes(each));
       await write({ ...current, begun }).catch((thrown) => {
         if (asCoveyError(thrown).code !== 'unavailable') throw thrown;
-        // What came before it is undone next, and people wait: a new leader of Consul soon answers.
+        // Retry once: clients are waiting for the remaining undos, and a new Consul leader responds
+        // soon.
         return write({ ...current, begun });
       });
-      ahead = [];
+      startedInAdvance = [];
     },
     commitOps: ({ id }) => {
-      doubtful = true;
+      isInDoubt = true;
       const results = { ...current.results, [id]: null };
       return [{ op: 'cas', key, value: JSON.stringify({ ...current, results, committed: true }), index }];
     },
     resolve: async () => {
       if (!(await tryWrite(current))) await reread();
-      doubtful = false;
+      isInDoubt = false;
       return current.committed;
     },
-    inDoubt: () => doubtful,
+    inDoubt: () => isInDoubt,
     isPending: () =>
-      doubtful ||
+      isInDoubt ||
       (current.committed ? unfinished(current).length > 0 : !current.begun.every((id) => isPrepared(id))),
     close: async () => {
       if (!isWritten) return;
@@ -269,29 +291,29 @@ export function journalOf(kv: Kv, guard: KvOp, app: string, start: Written): Jou
       if (!removed.ok) throw lost(app);
     },
     writeAnew: async ({ key: lock, fence }) => {
-      if (doubtful) return false;
-      const bounded = { signal: AbortSignal.timeout(READ_DEADLINE), consistent: true };
-      const [held, old] = [await kv.get(lock, bounded), await kv.get(key, bounded)];
-      // What is of a backup was written before this lock was taken.
+      if (isInDoubt) return false;
+      const readOptions = { signal: AbortSignal.timeout(READ_TIMEOUT_MS), consistent: true };
+      const [lockEntry, journalEntry] = [await kv.get(lock, readOptions), await kv.get(key, readOptions)];
+      // An entry from a backup was written before this lock was acquired.
       const isNew = (found: KvEntry | undefined) => found !== undefined && found.modifyIndex >= fence;
-      if (held?.session !== undefined || isNew(held) || isNew(old)) return false;
+      if (lockEntry?.session !== undefined || isNew(lockEntry) || isNew(journalEntry)) return false;
       const value = JSON.stringify({ ...current, anew: true });
       const written = await kv.transaction([
-        held
-          ? { op: 'check-index', key: lock, index: held.modifyIndex }
+        lockEntry
+          ? { op: 'check-index', key: lock, index: lockEntry.modifyIndex }
           : { op: 'check-not-exists', key: lock },
-        { op: 'cas', key, value, index: old?.modifyIndex ?? 0 },
+        { op: 'cas', key, value, index: journalEntry?.modifyIndex ?? 0 },
       ]);
       return written.ok;
     },
   };
 }
 
-/** A step of the same kind on the same node may stand in the plan too. */
-const PREPARED = 'prepare-';
-const isPrepared = (id: string): boolean => id.startsWith(PREPARED);
+/** Prefixes the IDs of prepared steps, because the plan may have the same kind on the same node. */
+const PREPARED_PREFIX = 'prepare-';
+const isPrepared = (id: string): boolean => id.startsWith(PREPARED_PREFIX);
 
-function lightAfter(steps: readonly Step[], id: string): string[] {
+function lightStepsAfter(steps: readonly Step[], id: string): string[] {
   const after = steps.slice(steps.findIndex((each) => each.id === id) + 1);
   const end = after.findIndex(({ action, afterCommit }) => afterCommit || !kindOf(action).light);
   return after.slice(0, end < 0 ? after.length : end).map((each) => each.id);

@@ -4,20 +4,23 @@ import type { AppRecord } from '../app/record.ts';
 import type { Problem } from '../lib/problem.ts';
 import type { actionSchema } from './actions/table.ts';
 
-/** What is to be done, as plain data: one of the kinds. */
+/** The work of a step, as plain data. Its `kind` selects the implementation. */
 export type Action = z.output<typeof actionSchema>;
 export type ActionKind = Action['kind'];
 
-/** A step of a plan: what is done, and where. */
+/** A step of a plan: an action and the node that runs it. */
 export interface Step {
   /** Unique in the plan, for example `build@node1`. */
   id: string;
   node: string;
-  /** One line for people. */
+  /** A one-line description for users. */
   title: string;
   afterCommit: boolean;
   action: Action;
-  /** The other app whose data it takes: that one's lock fences it, and nothing is undone. */
+  /**
+   * Set if the step reads another app's data. That app's lock fences the step, and it is never
+   * undone.
+   */
   app?: string | undefined;
 }
 
@@ -32,52 +35,63 @@ export const operationName = z.enum([
 ]);
 export type OperationName = z.output<typeof operationName>;
 
-/** An operation as data: it prints, it is streamed, it is undone from its end to its beginning. */
+/** An operation as data, so that it can be printed, streamed, and undone in reverse order. */
 export interface Plan {
   readonly app: string;
   readonly operation: OperationName;
   readonly steps: readonly Readonly<Step>[];
   readonly warnings: readonly Problem[];
-  /** Of a restore: the snapshots that it puts in place. */
+  /** For a restore: the snapshots that it restores. */
   readonly restores?: readonly string[];
-  /** Of a rollback: the deploy id of the release that it goes back to. */
+  /** For a rollback: the deploy ID of the target release. */
   readonly target?: string;
-  /** Of a rollback: the deploy id of the release that it goes back from. */
+  /** For a rollback: the deploy ID of the current release. */
   readonly current?: string;
   readonly expected?: Expected;
-  /** Of what commits a release: where what is kept of it gets the images and the data from. */
+  /**
+   * For a plan that commits a release: the sources of the images and snapshots in the release list.
+   */
   readonly sources?: ReleaseSources;
 }
 
-/** What a move is expected to take; absent: not known. */
+/** Estimates for a move. A value is absent if it is unknown. */
 export interface Expected {
-  /** Of volumes that go to the new master. */
+  /** The amount of volume data to send to the new master. */
   bytes?: number | undefined;
-  /** For which requests wait, in milliseconds. */
+  /** How long requests will be held, in milliseconds. */
   hold?: number | undefined;
 }
 
 export interface ReleaseSources {
-  /** Step whose result is a `buildResult`. */
+  /** The ID of the step whose result is a `buildResult`. */
   images: string;
-  /** What the former's volumes held: the step that gives a `snapshotResult`, or the snapshots. */
+  /**
+   * The previous release's data: the ID of a step with a `snapshotResult`, or the snapshots
+   * themselves.
+   */
   data: { from: string; snapshots: Readonly<Record<string, string>> };
 }
 
 export type Steps = ReturnType<typeof newSteps>;
 
-/** Steps in order; what comes after the commit is marked so. */
+/** Returns a builder that collects steps in order, and marks those that follow the commit. */
 export function newSteps(coordinator: string) {
   const list: Step[] = [];
   let committed = false;
-  /** Gives its id; `which` tells two of a kind on one node apart, `app` is whose data it takes. */
-  const add = (node: string, title: string, action: Action, which?: string, app?: string): string => {
-    const id = `${action.kind}${which ? `-${which}` : ''}@${node}`;
+  /**
+   * Adds a step and returns its ID. `suffix` distinguishes steps of the same kind on one node, and
+   * `app` names the source app whose data the step reads.
+   */
+  const add = (node: string, title: string, action: Action, suffix?: string, app?: string): string => {
+    const id = `${action.kind}${suffix ? `-${suffix}` : ''}@${node}`;
     if (list.some((step) => step.id === id)) throw new Error(`The plan has two steps with the ID ${id}.`);
     list.push({ id, node, title, afterCommit: committed, action, ...(app ? { app } : {}) });
     return id;
   };
-  /** From here on the operation is finished, not undone; the record stays as it is. */
+  /**
+   * Adds the commit alone, for operations that keep the record. After it, recovery finishes the
+   * operation instead of undoing it.
+   */
   const seal = (title: string): void => {
     add(coordinator, title, { kind: 'commit' });
     committed = true;
@@ -88,7 +102,7 @@ export function newSteps(coordinator: string) {
   return {
     list,
     add,
-    /** The record changes. */
+    /** Adds the commit of a changed record, and the wait for all nodes to apply it. */
     commit: (title: string) => {
       seal(title);
       acknowledge();
@@ -98,20 +112,23 @@ export function newSteps(coordinator: string) {
   };
 }
 
-/** Registers what the record `now` wants in the place of `before`; undefined: nothing. */
+/**
+ * Returns the action that replaces the Consul health checks of `before` with those of `next`. An
+ * undefined record has no checks.
+ */
 export function registerAction(
   name: string,
-  now: AppRecord | undefined,
+  next: AppRecord | undefined,
   before: AppRecord | undefined,
 ): Action {
-  const wanted = now && checksOf(now);
-  const was = before && checksOf(before);
+  const checks = next && checksOf(next);
+  const previousChecks = before && checksOf(before);
   return {
     kind: 'register',
     name,
-    urls: wanted?.urls ?? null,
-    definition: wanted?.definition ?? '',
-    before: was?.urls ?? null,
-    definitionBefore: was?.definition ?? '',
+    urls: checks?.urls ?? null,
+    definition: checks?.definition ?? '',
+    before: previousChecks?.urls ?? null,
+    definitionBefore: previousChecks?.definition ?? '',
   };
 }

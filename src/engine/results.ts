@@ -1,16 +1,16 @@
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
 
-/** What the steps before have resolved with, by their ids: plain data, which the journal keeps. */
+/** The results of earlier steps, by step ID. They are plain data, which the journal stores. */
 export type Results = ReadonlyMap<string, unknown>;
 
-/** Image reference -> image id. */
+/** Image reference -> image ID. */
 export const images = z.record(z.string(), z.string());
 
 /** Volume -> snapshot. */
 export const snapshotResult = z.object({ snapshots: z.record(z.string(), z.string()) });
 
-/** The snapshots that the step `from` gave. Errors: `failed` where it has not been done. */
+/** Returns the snapshots in the result of step `from`. Errors: `failed` if it has not finished. */
 export function snapshotsOf(results: Results, from: string): Record<string, string> {
   const parsed = snapshotResult.safeParse(results.get(from));
   if (parsed.success) return parsed.data.snapshots;

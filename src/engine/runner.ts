@@ -9,80 +9,86 @@ import type { Journal } from './journal.ts';
 import type { Plan, Step } from './plan.ts';
 import { type Results, snapshotResult } from './results.ts';
 
-/** One change in the life of a step, for whoever watches. */
+/** A change in a step's state or progress. */
 export interface StepChange {
   step: Step;
   state: 'RUNNING' | 'DONE' | 'FAILED' | 'UNDOING' | 'UNDONE';
-  /** 0 to 100 where known, else -1. */
+  /** 0 to 100, or -1 if unknown. */
   percent: number;
   detail: string;
   elapsedMs: number;
 }
 
-/** Does steps, wherever they are to be done. */
+/** Runs and undoes steps on whichever node they belong to. */
 export interface Performer {
-  /** Runs the step; twice does no harm. Resolves with its result, plain data. */
+  /** Runs the step and resolves with its result as plain data. Running it twice is harmless. */
   run(step: Step, options: { signal: AbortSignal; report: Report; results: Results }): Promise<unknown>;
-  /** Undoes the step, whether it had finished, begun or never run. Resolves for `remarksOf`. */
+  /**
+   * Undoes the step, whether it finished, only started, or never ran. The result may contain
+   * remarks for the user.
+   */
   undo(step: Step, result: unknown, options: { signal: AbortSignal; report: Report }): Promise<unknown>;
 }
 
 export interface RunOptions {
   performer: Performer;
   onChange: (change: StepChange) => void;
-  /** Aborts the plan before the commit: it is undone. */
+  /** Aborts the plan before the commit, which undoes it. */
   signal: AbortSignal;
-  /** Aborts what comes after the commit: whoever asked may go, but the lock must be held. */
+  /**
+   * The lock's signal. It aborts the steps after the commit, which continue if the caller
+   * disconnects.
+   */
   holding: AbortSignal;
-  /** How long an undo may take, in milliseconds: it must not hang where the step did. */
+  /** The timeout of each undo, so that an undo does not hang where the step did. */
   undoTimeoutMs: number;
-  /** What has begun is written down before it begins. */
+  /** Each step is recorded here before it starts. */
   journal: Pick<Journal, 'begin' | 'end' | 'undone' | 'inDoubt'>;
 }
 
 /**
- * Runs the steps in order. A failure before the commit undoes what had begun, and is thrown; one
- * after it does not stop the steps that follow, and is a warning.
+ * Runs the steps in order. A failure before the commit undoes the started steps and is thrown. A
+ * failure after the commit becomes a warning, and the remaining steps still run.
  */
 export async function runPlan(
   plan: Plan,
   options: RunOptions,
 ): Promise<{ warnings: Problem[]; results: Results }> {
   const { journal } = options;
-  const begun: Begun[] = [];
+  const started: Begun[] = [];
   const warnings: Problem[] = [];
   const results = new Map<string, unknown>();
   for (const step of plan.steps) {
     if (step.afterCommit) {
-      const ended = await finishStep(step, { ...options, signal: options.holding }, results);
-      warnings.push(...ended.warnings);
+      const outcome = await finishStep(step, { ...options, signal: options.holding }, results);
+      warnings.push(...outcome.warnings);
       continue;
     }
     const entry: Begun = { step, result: undefined };
     try {
       options.signal.throwIfAborted();
       await journal.begin(step);
-      begun.push(entry);
+      started.push(entry);
       entry.result = await runStep(step, options, results);
       results.set(step.id, entry.result);
       warnings.push(...warningsOf(step, entry.result));
       await journal.end(step, entry.result);
     } catch (thrown) {
       const error = asCoveyError(thrown);
-      if (journal.inDoubt()) throw failure(step, error, [COMMIT_UNKNOWN]);
-      throw failure(step, error, describeUndo(await undoAll(begun, options)));
+      if (journal.inDoubt()) throw stepFailureError(step, error, [COMMIT_UNKNOWN]);
+      throw stepFailureError(step, error, describeUndo(await undoAll(started, options)));
     }
   }
   return { warnings, results };
 }
 
-/** A step that has begun, and its result where it has ended. */
+/** A started step, with its result if it has finished. */
 export interface Begun {
   step: Step;
   result: unknown;
 }
 
-/** Runs a step after the commit, and adds its result. One that fails stays in the journal. */
+/** Runs a step after the commit, and adds its result. A failed step stays in the journal. */
 export async function finishStep(
   step: Step,
   options: Pick<RunOptions, 'performer' | 'onChange' | 'signal' | 'journal'>,
@@ -101,7 +107,8 @@ export async function finishStep(
     const failed = `The step "${title}" failed on ${node}${leftToOthers ? '' : ', and is retried later'}.`;
     const message = joinSentences([asCoveyError(thrown).message, failed]);
     warnings.push(createWarning('step-failed', { node, subject: id, message }));
-    if (leftToOthers) await options.journal.end(step, null).catch(() => undefined); // then it is tried once more, by who comes next
+    // if this write fails, recovery runs the step once more
+    if (leftToOthers) await options.journal.end(step, null).catch(() => undefined);
     return { failed: true, warnings };
   }
 }
@@ -111,71 +118,73 @@ export function warningsOf({ node, action }: Step, result: unknown): Problem[] {
   return kindOf(action).warnings?.(result, node) ?? [];
 }
 
-/** Runs one step, reporting its life. */
+/** Runs one step and reports its state changes. */
 export async function runStep(
   step: Step,
   options: Pick<RunOptions, 'performer' | 'onChange' | 'signal'>,
   results: Results = new Map(),
 ): Promise<unknown> {
-  const tell = teller(step, options.onChange);
-  tell('RUNNING', -1, '');
+  const reportState = createStateReporter(step, options.onChange);
+  reportState('RUNNING', -1, '');
   try {
     const result = await options.performer.run(step, {
       signal: options.signal,
-      report: (percent, detail) => tell('RUNNING', percent, detail),
+      report: (percent, detail) => reportState('RUNNING', percent, detail),
       results,
     });
-    tell('DONE', 100, '');
+    reportState('DONE', 100, '');
     return result;
   } catch (thrown) {
-    tell('FAILED', -1, asCoveyError(thrown).message);
+    reportState('FAILED', -1, asCoveyError(thrown).message);
     throw thrown;
   }
 }
 
 /** The result of an undo, as messages for `joinSentences`. */
 export interface Undone {
-  /** What could not be undone. */
+  /** The steps that could not be undone. */
   problems: string[];
-  /** What people have to know of what was, such as where the data is that came meanwhile. */
+  /**
+   * Notes for the user about undone steps, such as where data written in the meantime was saved.
+   */
   remarks: string[];
 }
 
 /**
- * Undoes from the last to the first. Where one fails, what came before it on that node waits for
- * another try, since the order there matters. The other nodes go on, and so do requests that wait
- * on one of them.
+ * Undoes the steps in reverse order. If an undo fails, the earlier steps on that node wait for a
+ * retry, because their order matters. The undo continues on the other nodes, and requests held on
+ * one of those are released.
  */
 export async function undoAll(
-  begun: readonly Begun[],
+  started: readonly Begun[],
   options: Omit<RunOptions, 'signal' | 'holding'>,
 ): Promise<Undone> {
   const problems: string[] = [];
   const remarks: string[] = [];
   const stuck = new Set<string>();
-  for (const { step, result } of begun.toReversed()) {
+  for (const { step, result } of started.toReversed()) {
     if (stuck.has(step.node) && !isUndoneAlone(step)) continue;
-    const tell = teller(step, options.onChange);
-    tell('UNDOING', -1, '');
+    const reportState = createStateReporter(step, options.onChange);
+    reportState('UNDOING', -1, '');
     try {
       const undone = await options.performer.undo(step, result, {
         signal: AbortSignal.timeout(options.undoTimeoutMs),
-        report: (percent, detail) => tell('UNDOING', percent, detail),
+        report: (percent, detail) => reportState('UNDOING', percent, detail),
       });
       remarks.push(...remarksOf(undone).map((remark) => `${step.node} ${remark}`));
       await options.journal.undone(step);
-      tell('UNDONE', -1, '');
+      reportState('UNDONE', -1, '');
     } catch (thrown) {
       const { message } = asCoveyError(thrown);
       problems.push(`Cannot undo the step "${step.title}" on ${step.node}: ${message}`);
       stuck.add(step.node);
-      tell('FAILED', -1, message);
+      reportState('FAILED', -1, message);
     }
   }
   return { problems, remarks };
 }
 
-/** Whether it is undone whatever becomes of its node's other steps. */
+/** Returns whether the step is undone even if the undo of its node's other steps fails. */
 export function isUndoneAlone({ node, action }: Step): boolean {
   return kindOf(action).undoneAlone?.(action, node) ?? false;
 }
@@ -190,7 +199,7 @@ function describeUndo({ problems, remarks }: Undone): string[] {
 }
 
 /** Returns the cause with its output, then the step, then the result of the undo. */
-function failure(step: Step, error: CoveyError, outcome: readonly string[]): CoveyError {
+function stepFailureError(step: Step, error: CoveyError, outcome: readonly string[]): CoveyError {
   const code = error.code === 'internal' ? 'failed' : error.code;
   const where = `The step "${step.title}" failed on ${step.node}.`;
   return new CoveyError(code, joinSentences([error.message, where, ...outcome]), {
@@ -199,13 +208,13 @@ function failure(step: Step, error: CoveyError, outcome: readonly string[]): Cov
   });
 }
 
-function teller(step: Step, onChange: RunOptions['onChange']) {
-  const started = Date.now();
+function createStateReporter(step: Step, onChange: RunOptions['onChange']) {
+  const startedAt = Date.now();
   return (state: StepChange['state'], percent: number, detail: string) =>
-    onChange({ step, state, percent, detail, elapsedMs: Date.now() - started });
+    onChange({ step, state, percent, detail, elapsedMs: Date.now() - startedAt });
 }
 
-/** The snapshots that people asked for, or that were put aside; not what is kept of a release. */
+/** Returns the snapshots that the user requested and the safety snapshots, but not a release's. */
 export function snapshotsMade(plan: Plan, results: Results): string[] {
   return plan.steps
     .filter(({ id, app, afterCommit }) => app === undefined && !afterCommit && id !== plan.sources?.data.from)
@@ -213,7 +222,7 @@ export function snapshotsMade(plan: Plan, results: Results): string[] {
     .flatMap(({ id }) => Object.values(snapshotResult.parse(results.get(id)).snapshots));
 }
 
-/** How much of volumes went from node to node; a step that failed counts as none. */
+/** Returns the bytes of volume data sent between nodes. A failed step contributes none. */
 export function sentBytes(plan: Plan, results: Results): number {
   return plan.steps.reduce((sum, { id, action }) => sum + (kindOf(action).bytes?.(results.get(id)) ?? 0), 0);
 }

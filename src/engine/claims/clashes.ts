@@ -26,12 +26,12 @@ interface App {
 }
 
 /**
- * What an app claims for itself alone may belong to no other: site addresses, frontends, backends,
- * bind ports, and names of volumes, containers and networks. `seen`: what has such names on the
- * node where it is to run, as Docker knows it. Gives what is to be said of volumes that both have
- * by now, and go on with.
- * @throws CoveyError `conflict` naming everything that is taken, and by whom; `refused` where two
- * apps that have one volume would be parted
+ * Checks that no other app has any of this app's exclusive claims: site addresses, frontends,
+ * backends, bind ports, and the names of volumes, containers and networks. Returns warnings about
+ * volumes that two apps share already and may keep sharing.
+ * @param seen the current users of those names on the app's new master, according to Docker
+ * @throws CoveyError `conflict` listing each claim and its owner; `refused` if two apps that share
+ * a volume would be separated
  */
 export function refuseClashes(
   app: App,
@@ -40,62 +40,71 @@ export function refuseClashes(
   course: Course = { before: undefined, isTakeover: false },
 ): Problem[] {
   const claims = others.flatMap((other) => claimsOf(other) ?? []);
-  const clashes = tellClashes(claimant(app), claims);
+  const proxyConflicts = describeProxyConflicts(claimant(app), claims);
   const recorded = takenNames(app, others, course.before);
-  const isPair = ({ kind, value }: Taken) => kind === 'volume' && hasAlready(app, course, value);
-  const fresh = recorded.filter((each) => !isPair(each));
-  const names = namesOfOthers(app, others, { fresh, seen, course });
-  const taken = [...clashes, ...names];
-  if (taken.length === 0) return goOn(app, recorded.filter(isPair), course);
-  const message = `${app.name} conflicts with another app: ${taken.join('; ')}.`;
-  const share = 'To share a volume or network, see "Sharing volumes and networks" in docs/reference/apps.md.';
+  const isAlreadyShared = ({ kind, value }: Taken) => kind === 'volume' && hasAlready(app, course, value);
+  const fresh = recorded.filter((each) => !isAlreadyShared(each));
+  const names = describeNameConflicts(app, others, { fresh, seen, course });
+  const conflicts = [...proxyConflicts, ...names];
+  if (conflicts.length === 0) return checkSharedVolumes(app, recorded.filter(isAlreadyShared), course);
+  const message = `${app.name} conflicts with another app: ${conflicts.join('; ')}.`;
+  const sharingHint =
+    'To share a volume or network, see "Sharing volumes and networks" in docs/reference/apps.md.';
   const hint =
     names.length > 0
-      ? `Remove or change the name in the compose file. ${share}`
+      ? `Remove or change the name in the compose file. ${sharingHint}`
       : 'Change CADDYFILE or HAPROXY in one of the apps. If this app replaces the other one (a renamed branch, a moved repository), copy the data before you destroy the old app. See "Replace an app" in docs/guides/move.md.';
   throw new CoveyError('conflict', message, { hint });
 }
 
-/** Whether a record may claim what the one before it does not. */
+/** Returns whether a record may claim anything that the previous record does not. */
 export function claimsAnew(record: AppRecord, old: AppRecord | undefined): boolean {
   const claims = ({ master, balanced, domains, urls, haproxy, ct, volumes, outside }: AppRecord) =>
     [master, balanced?.nodes, domains, urls, haproxy, ct, volumes, outside].map((each) => each ?? null);
   return old === undefined || !isDeepStrictEqual(claims(record), claims(old));
 }
 
-/** @throws CoveyError `refused` where they can't */
-function goOn(app: App, pairs: readonly Taken[], course: Course): Problem[] {
-  const apart = pairs.flatMap(({ value, other }) => whyApart(app, other, value, course) ?? []);
-  if (apart.length === 0) return pairs.flatMap((pair) => pairWarning(app, pair, course));
-  const message = `${app.name} cannot run on ${app.record.master}: ${apart.map(({ what }) => what).join('; ')}.`;
-  throw new CoveyError('refused', message, { hint: [...new Set(apart.map(({ cure }) => cure))].join(' ') });
+/**
+ * Returns warnings about volumes that the app already shares with other apps.
+ * @throws CoveyError `refused` if the apps cannot keep sharing them
+ */
+function checkSharedVolumes(app: App, shared: readonly Taken[], course: Course): Problem[] {
+  const obstacles = shared.flatMap(({ value, other }) => whyApart(app, other, value, course) ?? []);
+  if (obstacles.length === 0) return shared.flatMap((conflict) => pairWarning(app, conflict, course));
+  const message = `${app.name} cannot run on ${app.record.master}: ${obstacles.map(({ what }) => what).join('; ')}.`;
+  throw new CoveyError('refused', message, {
+    hint: [...new Set(obstacles.map(({ cure }) => cure))].join(' '),
+  });
 }
 
-/** The names that are taken, and by whom. A record of version 0.1.0 does not tell all of them. */
-function namesOfOthers(
+/**
+ * Describes each name that is in use and its owner. Docker's state is checked too, because a record
+ * of version 0.1.0 does not list all names.
+ */
+function describeNameConflicts(
   app: App,
   others: readonly App[],
-  about: { fresh: readonly Taken[]; seen: NonNullable<Survey['others']>; course: Course },
+  options: { fresh: readonly Taken[]; seen: NonNullable<Survey['others']>; course: Course },
 ): string[] {
-  const { fresh, seen, course } = about;
+  const { fresh, seen, course } = options;
   const recorded = fresh.map(({ kind, value, other }) => `${kind} ${value} belongs to ${other.name}`);
-  // Its own volume comes along to another node, where that one would lose what it has by that name.
-  const isPair = (volume: string) =>
+  // An app's own volume moves with it, and would replace the volume of that name on the new node.
+  const isAlreadyShared = (volume: string) =>
     hasAlready(app, course, volume) &&
     (course.before?.master === app.record.master || !ownVolumes(app).includes(volume));
   const found = seen.flatMap(({ kind, value, project }) => {
     const other = others.find(({ name }) => projectOf(name) === project);
-    // Who works on a volume by hand is no app, and a newer record says itself what is shared.
-    if (kind === 'volume' && (!other || other.record.outside || isPair(value))) return [];
-    const somebody = project ? `the compose project ${project}` : 'a container that was created manually';
-    return [`${kind} ${value} belongs to ${other?.name ?? somebody}`];
+    // A user's manual container is not an app, and a newer record lists its shared volumes itself.
+    if (kind === 'volume' && (!other || other.record.outside || isAlreadyShared(value))) return [];
+    const foreignOwner = project ? `the compose project ${project}` : 'a container that was created manually';
+    return [`${kind} ${value} belongs to ${other?.name ?? foreignOwner}`];
   });
   return [...new Set([...recorded, ...found])];
 }
 
 /**
- * What a record claims.
- * @throws CoveyError `invalid` where its HAPROXY or domains cannot be read
+ * Returns the proxy claims of a record.
+ * @throws CoveyError `invalid` if its HAPROXY or domains are unreadable
  */
 export function claimant({ name, record }: App): Claimant {
   return {
@@ -106,7 +115,10 @@ export function claimant({ name, record }: App): Claimant {
   };
 }
 
-/** Undefined where the record is broken: its own status tells it, and it may hinder nobody. */
+/**
+ * Returns undefined for a broken record, which that app's status reports and which must not block
+ * other apps.
+ */
 export function claimsOf(app: App): Claimant | undefined {
   try {
     return claimant(app);
@@ -116,7 +128,7 @@ export function claimsOf(app: App): Claimant | undefined {
   }
 }
 
-/** What the swarm keys claim, but for those that cannot be read, which `status` tells. */
+/** Returns the claims of the swarm keys. Skips unreadable keys, which `covey status` reports. */
 export async function loadSwarm(kv: Kv, signal: AbortSignal): Promise<Claimant[]> {
   const entries = await kv.list(SWARM_PREFIX, { signal, consistent: true });
   return entries.flatMap(({ key: path, value }) => {
@@ -133,25 +145,25 @@ export async function loadSwarm(kv: Kv, signal: AbortSignal): Promise<Claimant[]
 }
 
 /**
- * What an app claims anew may belong to no swarm key. For what it has already the key is at fault,
- * and a redeploy must not wait for that.
- * @throws CoveyError `conflict` naming everything that is taken, and by which key
+ * Checks that no swarm key has any of the app's new claims. A conflict with a claim that the app
+ * had before is the swarm key's fault, and must not block a redeploy.
+ * @throws CoveyError `conflict` listing each claim and the key that has it
  */
 export function refuseSwarmClashes(
   app: Claimant,
   before: Claimant | undefined,
   swarm: readonly Claimant[],
 ): void {
-  const had = new Set(before ? tellClashes(before, swarm) : []);
-  const taken = tellClashes(app, swarm).filter((clash) => !had.has(clash));
-  if (taken.length === 0) return;
-  throw new CoveyError('conflict', `${app.name} conflicts with a swarm key: ${taken.join('; ')}.`, {
+  const existing = new Set(before ? describeProxyConflicts(before, swarm) : []);
+  const conflicts = describeProxyConflicts(app, swarm).filter((conflict) => !existing.has(conflict));
+  if (conflicts.length === 0) return;
+  throw new CoveyError('conflict', `${app.name} conflicts with a swarm key: ${conflicts.join('; ')}.`, {
     hint: "Change the app's CADDYFILE or HAPROXY, or change the swarm key in Consul.",
   });
 }
 
-/** What an app claims that others have, and who. */
-function tellClashes(app: Claimant, others: readonly Claimant[]): string[] {
+/** Describes each of the app's proxy claims that others have too, and names the owners. */
+function describeProxyConflicts(app: Claimant, others: readonly Claimant[]): string[] {
   return findClashes([app, ...others])
     .filter(({ apps }) => apps.includes(app.name))
     .map(({ kind, value, apps }) => {

@@ -15,7 +15,7 @@ import { runningOn } from '../planner/release-steps.ts';
 import { type Results, snapshotResult } from '../results.ts';
 import { formerOwnerWrite, type QuotaUse } from './ownership.ts';
 
-/** What an operation does to the app's record: writes it, deletes it (null), or leaves it. */
+/** An operation's effect on the app's record: an update, a deletion (null), or none. */
 export type Change = RecordUpdate | null | 'unchanged';
 
 export interface RecordUpdate {

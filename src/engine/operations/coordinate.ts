@@ -21,10 +21,10 @@ import { maintained } from './maintenance.ts';
 import { recheckQuota } from './ownership.ts';
 
 /** The generation that nodes acknowledge when the record is gone. */
-const GONE = 0;
+const NO_RECORD_GENERATION = 0;
 
-/** Between two questions whether a commit was made, in milliseconds. */
-const RETRY = 500;
+/** The delay between two attempts to find out whether a commit was applied. */
+const COMMIT_RETRY_DELAY_MS = 500;
 
 /** The operation whose steps a coordinator runs. */
 export interface CoordinatedOperation {
@@ -33,47 +33,50 @@ export interface CoordinatedOperation {
   lock: Lock;
   existing: Existing | undefined;
   change: Change;
-  /** Does the steps of nodes. */
+  /** Runs the steps that belong to nodes. */
   performer: Performer;
   journal: Journal;
-  /** Gives back the lock of the app whose data was taken. */
+  /** Releases the lock of the source app, whose data was copied. */
   unlock?: () => Promise<void>;
-  /** The last revision of an app of this name that is gone. */
+  /** The last revision of a destroyed app of the same name. */
   destroyed?: number;
-  /** Where the commit was made before: what nodes are to acknowledge. */
+  /** The generation that nodes must acknowledge, if the operation was committed earlier. */
   generation?: number;
 }
 
-/** The steps that only the coordinator can do, in front of a performer that does the others. */
+/**
+ * Returns a performer that runs the coordinator's own steps and delegates all others, together with
+ * accessors for the outcome.
+ */
 export function coordinate(deps: EngineContext, context: CoordinatedOperation) {
   const { app, lock, existing, change, performer, journal } = context;
   const key = `${APP_PREFIX}${app}`;
   const quota = updateOf(change)?.quota;
-  let generation = context.generation ?? GONE;
-  let heldFor: number | undefined;
-  let silent: string[] = [];
+  let generation = context.generation ?? NO_RECORD_GENERATION;
+  let heldForMs: number | undefined;
+  let unreachable: string[] = [];
   const warnings: Problem[] = [];
   const warn = (warning: Problem) => void warnings.push(warning);
   const hold = newHold(deps, { app, lock, requestId: context.requestId, warn });
 
   const commit = async ({ step, signal, results }: CoordinatorOptions): Promise<void> => {
     const writes = commitWrites(context, results, deps.appKeyPrefixes);
-    const ended = hold.endOps(change === 'unchanged' ? 'returned' : 'open');
-    let made: number | undefined;
+    const holdWrites = hold.endOps(change === 'unchanged' ? 'returned' : 'open');
+    let committedIndex: number | undefined;
     try {
       const written = await write(
-        // Consul itself checks that we still hold the lock.
-        () => [lock.guard, ...writes, ...ended, ...journal.commitOps(step)],
+        // The guard makes Consul verify that the lock is still held.
+        () => [lock.guard, ...writes, ...holdWrites, ...journal.commitOps(step)],
         signal,
       );
-      made = written.ok ? written.indexes.get(key) : undefined;
-      if (!written.ok && !(await isCommitted())) throw taken(app);
+      committedIndex = written.ok ? written.indexes.get(key) : undefined;
+      if (!written.ok && !(await isCommitted())) throw commitConflictError(app);
     } catch (thrown) {
       if (!journal.inDoubt() || !(await isCommitted())) throw thrown;
     }
-    heldFor = hold.heldFor();
-    if (change === 'unchanged') generation = existing?.index ?? GONE;
-    else generation = change ? (made ?? (await indexOf(key))) : GONE;
+    heldForMs = hold.heldFor();
+    if (change === 'unchanged') generation = existing?.index ?? NO_RECORD_GENERATION;
+    else generation = change ? (committedIndex ?? (await indexOf(key))) : NO_RECORD_GENERATION;
   };
 
   /** Retries as long as only the quota's condition fails, because the tenant deployed another app. */
@@ -87,35 +90,40 @@ export function coordinate(deps: EngineContext, context: CoordinatedOperation) {
     }
   };
 
-  /** After a write without an answer, or refused: as long as the lock may still be ours. */
+  /**
+   * Resolves the outcome of a commit that was rejected or got no response. Retries for as long as
+   * the lock may still be held.
+   */
   const isCommitted = async (): Promise<boolean> => {
     for (;;) {
       try {
         return await journal.resolve();
       } catch (thrown) {
         if (lock.signal.aborted || asCoveyError(thrown).code === 'conflict') throw thrown;
-        await sleepOrThrow(RETRY, lock.signal);
+        await sleepOrThrow(COMMIT_RETRY_DELAY_MS, lock.signal);
       }
     }
   };
 
-  /** The record's index, for the nodes to acknowledge; the commit is made, whatever this says. */
+  /**
+   * Returns the record's index for the nodes to acknowledge. A failure does not affect the commit.
+   */
   const indexOf = async (path: string): Promise<number> => {
     try {
-      return (await deps.kv.get(path, { consistent: true }))?.modifyIndex ?? GONE;
+      return (await deps.kv.get(path, { consistent: true }))?.modifyIndex ?? NO_RECORD_GENERATION;
     } catch (thrown) {
       deps.logger.warn(`Cannot read the generation of the new record: ${asCoveyError(thrown).message}`);
-      return GONE;
+      return NO_RECORD_GENERATION;
     }
   };
 
   const acknowledge = async (signal: AbortSignal): Promise<void> => {
-    const bounded = AbortSignal.any([signal, AbortSignal.timeout(deps.bounds.acknowledge)]);
-    const about = { app, generation, nodes: liveNames(await deps.members()) };
-    const missing = await unserved(deps, about, () => bounded);
-    silent = missing.flatMap(({ node, isSilent }) => (isSilent ? [node] : []));
-    const problems = problemsOf(missing);
-    // The nodes that do not serve the new generation yet, each with its reason.
+    const deadline = AbortSignal.any([signal, AbortSignal.timeout(deps.bounds.acknowledge)]);
+    const expected = { app, generation, nodes: liveNames(await deps.members()) };
+    const unconfirmed = await unserved(deps, expected, () => deadline);
+    unreachable = unconfirmed.flatMap(({ node, isSilent }) => (isSilent ? [node] : []));
+    const problems = problemsOf(unconfirmed);
+    // The message lists the nodes that do not serve the new generation yet, each with its reason.
     if (problems !== '') throw new CoveyError('unavailable', problems);
   };
 
@@ -129,8 +137,8 @@ export function coordinate(deps: EngineContext, context: CoordinatedOperation) {
     }
   };
 
-  const own: CoordinatorDeps = {
-    hold: (ends, signal) => hold.begin(ends, existing?.index ?? GONE, signal),
+  const coordinatorDeps: CoordinatorDeps = {
+    hold: (ends, signal) => hold.begin(ends, existing?.index ?? NO_RECORD_GENERATION, signal),
     giveBack: hold.giveBack,
     maintained: (operation) => maintained(deps.kv, lock, app, operation),
     takeLease: (lease, signal) => takeLease(deps, lock, lease, signal),
@@ -143,20 +151,20 @@ export function coordinate(deps: EngineContext, context: CoordinatedOperation) {
     const { action } = step;
     const { signal, results, report } = options;
     const kind = kindOf(action);
-    if (kind.by === 'coordinator') return kind.run(own, action, { step, signal, results });
+    if (kind.by === 'coordinator') return kind.run(coordinatorDeps, action, { step, signal, results });
     const landsFor = step.app === undefined ? undefined : { app, fence: lock.fence };
-    const given = { results, waited: hold.waited(), heldFor: hold.heldFor(), landsFor };
-    const filled = kind.fill ? kind.fill(action, given) : action;
+    const fillContext = { results, waited: hold.waited(), heldFor: hold.heldFor(), landsFor };
+    const filled = kind.fill ? kind.fill(action, fillContext) : action;
     if (filled === undefined) return undefined;
-    const done = performer.run({ ...step, action: filled }, options);
-    return kind.optional ? ifKnown(done, report) : done;
+    const running = performer.run({ ...step, action: filled }, options);
+    return kind.optional ? skipIfUnsupported(running, report) : running;
   };
 
   return {
     generation: () => generation,
-    /** For how long requests were held back until the commit, in milliseconds. */
-    heldFor: () => heldFor,
-    silentNodes: () => silent,
+    /** Returns how long requests were held until the commit, in milliseconds. */
+    heldFor: () => heldForMs,
+    silentNodes: () => unreachable,
     warnings: (): readonly Problem[] => warnings,
     performer: {
       run: async (step, options) => {
@@ -167,8 +175,8 @@ export function coordinate(deps: EngineContext, context: CoordinatedOperation) {
       },
       undo: async (step, result, options) => {
         const kind = kindOf(step.action);
-        if (kind.by === 'coordinator') return kind.undo?.(own, step.action, options.signal);
-        // There is nothing to undo, and the node may not know the step, or be away.
+        if (kind.by === 'coordinator') return kind.undo?.(coordinatorDeps, step.action, options.signal);
+        // These steps leave nothing to undo, and the node may be down or may not support them.
         if (kind.optional || step.app !== undefined) return undefined;
         return performer.undo(step, result, options);
       },
@@ -176,7 +184,7 @@ export function coordinate(deps: EngineContext, context: CoordinatedOperation) {
   };
 }
 
-function taken(app: string): CoveyError {
+function commitConflictError(app: string): CoveyError {
   return new CoveyError(
     'conflict',
     `The record ${APP_PREFIX}${app} changed during the operation, or the operation lost its lock.`,
@@ -186,10 +194,12 @@ function taken(app: string): CoveyError {
   );
 }
 
-/** An older peer refuses a step that it does not know as `invalid`; what else fails fails. */
-async function ifKnown(done: Promise<unknown>, report: Report): Promise<unknown> {
+/**
+ * Tolerates the `invalid` error with which an older peer rejects an unknown step. Rethrows others.
+ */
+async function skipIfUnsupported(running: Promise<unknown>, report: Report): Promise<unknown> {
   try {
-    return await done;
+    return await running;
   } catch (thrown) {
     const { code, message } = asCoveyError(thrown);
     if (code !== 'invalid') throw thrown;
@@ -198,11 +208,12 @@ async function ifKnown(done: Promise<unknown>, report: Report): Promise<unknown>
 }
 
 /**
- * Takes a lease from its holder, under an app's lock, once its time has passed, if it is as it was
- * renewed last: Consul itself compares, so a renewal that is on its way either comes first, and
- * this fails, or never counts. Several apps of one holder may be taken over at once: what others
- * have taken counts as not renewed. Errors: `refused` where it was renewed, or where its holder was
- * seen alive after that, `conflict` where the app's lock is lost.
+ * Waits until `notBefore`, then revokes a node's lease under an app's lock, provided that the lease
+ * has not been renewed. Consul does the comparison, so a renewal in flight either arrives first and
+ * makes this fail, or never takes effect. Several apps of one holder may fail over at once, so a
+ * revocation by another node is not treated as a renewal.
+ * Errors: `refused` if the lease was renewed or its holder was seen alive afterwards; `conflict` if
+ * the app's lock is lost.
  */
 export async function takeLease(
   deps: Pick<EngineContext, 'kv' | 'node' | 'memory'> & { time?: Clock },
@@ -231,9 +242,9 @@ export async function takeLease(
       throw new CoveyError('refused', `${holder} has renewed its lease, so it is not lost.`, {
         hint: `No action is needed: the app keeps running on ${holder}.`,
       });
-    // Consul gives no new index to a value that is the same.
-    const taken = { ...lease, taken_by: node, takes: (lease.takes ?? 0) + 1 };
-    const write = { op: 'cas', key, value: formatLease(taken), index: found.modifyIndex } as const;
+    // `takes` changes the value, because Consul keeps the old index if a value is unchanged.
+    const revoked = { ...lease, taken_by: node, takes: (lease.takes ?? 0) + 1 };
+    const write = { op: 'cas', key, value: formatLease(revoked), index: found.modifyIndex } as const;
     const written = await kv.transaction([lock.guard, write], signal);
     if (written.ok) return;
     if (written.failures.some((failure) => failure.key !== key)) throw lost(lock.key);

@@ -12,91 +12,109 @@ import { lost } from '../journal.ts';
 /** How long a node's proxies may take to serve a generation. */
 const GENERATION_DEADLINE_MS = 60_000;
 
-/** One operation's hold of the requests for its app. */
+/** One operation's hold on the requests for its app. */
 export interface RequestHold {
   /**
-   * Lets requests wait on `node` instead of on `from`, and resolves once these two do as they
-   * should; another node that goes on sending to `from` is a warning, which may come later. Where
-   * one of the two cannot serve the app's present record either, nothing is held: that is what an
-   * operation may mend. Errors: `unavailable` where it did and now does not; `conflict` when the
-   * lock is lost; those of Kv.
+   * Starts holding requests on `node` instead of serving them on `from`, and resolves once both
+   * nodes have applied the hold. Any other node that keeps sending to `from` causes a warning,
+   * possibly later. If either node cannot even serve the app's current record, nothing is held,
+   * because the operation may be the fix for that.
+   * Errors: `unavailable` if a node that served the record does not apply the hold; `conflict` if
+   * the lock is lost; those of `Kv`.
    */
-  begin(ends: Ends, generation: number, signal: AbortSignal): Promise<void>;
-  /** For how long requests have waited beyond `longer`, in milliseconds; undefined: none wait. */
+  begin(masters: HoldEndpoints, generation: number, signal: AbortSignal): Promise<void>;
+  /**
+   * Returns how long requests have waited beyond `longer`, in milliseconds, or undefined if none
+   * are held.
+   */
   waited(): number | undefined;
-  /** For how long both nodes have held new ones back, in milliseconds; undefined: they do not. */
+  /** Returns the milliseconds since both nodes applied the hold, or undefined if none is active. */
   heldFor(): number | undefined;
   /**
-   * For the transaction that commits: they go on to the node of its record (`open`), or to where
-   * they came from. Where none wait, a new record ends what an earlier hold says of nodes.
+   * Returns the commit's writes that end the hold. Requests continue to the new record's master
+   * (`open`) or to the original node (`returned`). If no requests are held, a new record deletes
+   * any earlier hold, so that its nodes no longer affect the routes.
    */
   endOps(to: 'open' | 'returned'): KvOp[];
-  /** They go on to where they came from, whatever `begin` has done. Errors: `conflict`. */
+  /**
+   * Lets the requests continue to the original node, however far `begin` got. Errors: `conflict`.
+   */
   giveBack(signal: AbortSignal): Promise<void>;
 }
 
-/** Where an app is to be served (`node`), and is served now: the same where it does not move. */
-type Ends = Pick<Hold, 'node' | 'from' | 'longer'>;
+/**
+ * The node that will serve the app (`node`) and the one that serves it now (`from`). They are the
+ * same unless the app moves.
+ */
+type HoldEndpoints = Pick<Hold, 'node' | 'from' | 'longer'>;
 
 export function newHold(
   deps: EngineContext,
-  about: { app: string; lock: Lock; requestId: string; warn: (warning: Problem) => void },
+  options: { app: string; lock: Lock; requestId: string; warn: (warning: Problem) => void },
 ): RequestHold {
-  const { app, lock, requestId: operation, warn } = about;
+  const { app, lock, requestId: operation, warn } = options;
   const key = holdKey(app);
-  let held: (Ends & { since: number; ready: number }) | undefined;
+  let held: (HoldEndpoints & { since: number; ready: number }) | undefined;
 
-  /** Gives the index of what was written. */
-  const write = async (ends: Ends, state: HoldState, signal: AbortSignal): Promise<number> => {
-    const value = formatHold({ ...endsOf(ends), operation, state });
+  /** Writes the hold and returns its index. */
+  const write = async (endpoints: HoldEndpoints, state: HoldState, signal: AbortSignal): Promise<number> => {
+    const value = formatHold({ ...endpointsOf(endpoints), operation, state });
     const written = await deps.kv.transaction([lock.guard, { op: 'set', key, value }], signal);
     if (!written.ok) throw lost(app);
     return written.indexes.get(key) ?? 0;
   };
 
-  /** Only who has to serve it gets the time of an acknowledgement: somebody waits. */
-  const ask = async (
+  /**
+   * Returns the nodes that do not confirm the generation. Only the `required` nodes get the full
+   * acknowledgement timeout, because clients are waiting.
+   */
+  const findUnconfirmed = async (
     generation: number,
     nodes: readonly string[],
-    due: readonly string[],
+    required: readonly string[],
     signal: AbortSignal,
   ) => {
     const { acknowledge, hold } = deps.bounds;
-    const missing = await unserved(deps, { app, generation, nodes }, (node) =>
-      AbortSignal.any([signal, AbortSignal.timeout(due.includes(node) ? acknowledge : hold)]),
+    const unconfirmed = await unserved(deps, { app, generation, nodes }, (node) =>
+      AbortSignal.any([signal, AbortSignal.timeout(required.includes(node) ? acknowledge : hold)]),
     );
     signal.throwIfAborted();
-    return missing;
+    return unconfirmed;
   };
 
   return {
-    begin: async (wanted, generation, signal) => {
-      const { node, from } = wanted;
-      const ends = [...new Set([from, node])];
-      const before = (await ask(generation, ends, [], signal)).filter(({ isSilent }) => !isSilent);
-      if (before.length > 0) {
-        const message = joinSentences([`Requests are not held during this operation: ${problemsOf(before)}`]);
+    begin: async (endpoints, generation, signal) => {
+      const { node, from } = endpoints;
+      const masters = [...new Set([from, node])];
+      const failing = (await findUnconfirmed(generation, masters, [], signal)).filter(
+        ({ isSilent }) => !isSilent,
+      );
+      if (failing.length > 0) {
+        const message = joinSentences([
+          `Requests are not held during this operation: ${problemsOf(failing)}`,
+        ]);
         return warn(createWarning('requests-not-held', { message }));
       }
-      const ready = async (index: number) => {
-        const problems = problemsOf(await ask(index, ends, ends, signal));
+      const assertApplied = async (index: number) => {
+        const problems = problemsOf(await findUnconfirmed(index, masters, masters, signal));
         if (problems === '') return;
         throw new CoveyError('unavailable', `Cannot hold the requests for ${app}: ${problems}`, {
           hint: 'Run `covey doctor --all` to check that HAProxy and Caddy are running, then run the command again.',
         });
       };
-      // Who receives has to be ready before anybody sends, who passes on before anybody waits.
-      if (node !== from) await ready(await write(wanted, 'preparing', signal));
-      // Where the app stays nothing changes on the others.
-      const turning = node === from ? [] : liveNames(await deps.members());
+      // The new master must be ready to receive, and the old one to forward, before requests are
+      // held.
+      if (node !== from) await assertApplied(await write(endpoints, 'preparing', signal));
+      // If the app stays on its node, nothing changes on the other nodes.
+      const reroutingNodes = node === from ? [] : liveNames(await deps.members());
       const since = performance.now();
-      const index = await write(wanted, 'held', signal);
-      const isReady = ready(index);
-      // People wait by now, and not for these: what still comes by them is passed on.
-      const others = turning.filter((each) => !ends.includes(each));
-      ask(index, others, [], signal).then(
-        (missing) => {
-          for (const { node: late, problem } of missing) {
+      const index = await write(endpoints, 'held', signal);
+      const applied = assertApplied(index);
+      // Clients are waiting by now, so do not await the other nodes. Their requests are forwarded.
+      const others = reroutingNodes.filter((each) => !masters.includes(each));
+      findUnconfirmed(index, others, [], signal).then(
+        (unconfirmed) => {
+          for (const { node: late, problem } of unconfirmed) {
             const message = joinSentences([
               problem,
               `${late} still sends requests to ${from}, which forwards them.`,
@@ -104,15 +122,15 @@ export function newHold(
             warn(createWarning('requests-forwarded', { node: late, message }));
           }
         },
-        () => undefined, // the operation has ended, and nobody is told any more
+        () => undefined, // the operation has ended, so there is no caller left to warn
       );
-      await isReady;
-      held = { ...endsOf(wanted), since, ready: performance.now() };
+      await applied;
+      held = { ...endpointsOf(endpoints), since, ready: performance.now() };
     },
     waited: () => held && Math.max(0, performance.now() - held.since - (held.longer ?? 0) * 1_000),
     heldFor: () => held && performance.now() - held.ready,
     endOps: (state) => {
-      if (held) return [{ op: 'set', key, value: formatHold({ ...endsOf(held), operation, state }) }];
+      if (held) return [{ op: 'set', key, value: formatHold({ ...endpointsOf(held), operation, state }) }];
       return state === 'open' ? [{ op: 'delete', key }] : [];
     },
     giveBack: async (signal) => {
@@ -120,42 +138,45 @@ export function newHold(
       const hold = found && parseHold(found.value);
       if (hold?.operation !== operation || hasEnded(hold)) return;
       const { node, from, state } = hold;
-      // Nobody but a node that is to receive does anything about one that is prepared.
-      const hasTurned = node !== from && state !== 'preparing';
-      for (const next of hasTurned ? (['returning', 'returned'] as const) : (['returned'] as const)) {
+      // In the state `preparing`, only the receiving node has changed anything.
+      const hasRerouted = node !== from && state !== 'preparing';
+      for (const next of hasRerouted ? (['returning', 'returned'] as const) : (['returned'] as const)) {
         const index = await write(hold, next, signal);
-        // Those who wait must get an answer: a silent node is not waited for any longer.
-        await ask(index, [from], [], signal);
+        // Held requests must get a response, so the undo continues even if the node is unreachable.
+        await findUnconfirmed(index, [from], [], signal);
       }
     },
   };
 }
 
-function endsOf({ node, from, longer }: Ends): Ends {
+function endpointsOf({ node, from, longer }: HoldEndpoints): HoldEndpoints {
   return { node, from, ...(longer && { longer }) };
 }
 
-export const problemsOf = (missing: readonly Unserved[]): string =>
-  joinSentences(missing.map(({ problem }) => problem));
+export const problemsOf = (unconfirmed: readonly UnconfirmedNode[]): string =>
+  joinSentences(unconfirmed.map(({ problem }) => problem));
 
-/** A node that does not serve what it should, and why. */
-interface Unserved {
+/** A node that does not serve the expected generation, with the reason. */
+interface UnconfirmedNode {
   node: string;
   /** A message for `joinSentences` that starts with the name of the node. */
   problem: string;
-  /** It has not answered in time: nobody knows what it serves. */
+  /** True if the node did not respond in time, so that its routes are unknown. */
   isSilent: boolean;
 }
 
-/** The nodes that do not serve an app's generation, in the order given; all are asked at once. */
+/**
+ * Queries the nodes in parallel, and returns those that do not serve the app's generation, in the
+ * given order.
+ */
 export async function unserved(
   { peer }: Pick<EngineContext, 'peer'>,
-  about: { app: string; generation: number; nodes: readonly string[] },
+  options: { app: string; generation: number; nodes: readonly string[] },
   signalOf: (node: string) => AbortSignal,
-): Promise<Unserved[]> {
-  const { app, generation, nodes } = about;
-  const answers = await Promise.all(
-    nodes.map(async (node): Promise<Unserved[]> => {
+): Promise<UnconfirmedNode[]> {
+  const { app, generation, nodes } = options;
+  const responses = await Promise.all(
+    nodes.map(async (node): Promise<UnconfirmedNode[]> => {
       try {
         const { error } = await peer(node).AwaitGeneration(
           { app, generation },
@@ -170,5 +191,5 @@ export async function unserved(
       }
     }),
   );
-  return answers.flat();
+  return responses.flat();
 }

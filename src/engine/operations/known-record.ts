@@ -18,14 +18,14 @@ import { runningOn } from '../planner/release-steps.ts';
 import { runStep, warningsOf } from '../runner.ts';
 import { removalWrites } from './change.ts';
 
-type StoredKnown = { value: Known | undefined; index: number };
+type StoredLastKnown = { value: Known | undefined; index: number };
 
 /** Returns the value of `covey/known/APP`, in which nodes store what Consul has lost. */
 export async function loadKnown(
   { kv }: Pick<EngineContext, 'kv'>,
   app: string,
   signal: AbortSignal,
-): Promise<StoredKnown | undefined> {
+): Promise<StoredLastKnown | undefined> {
   const found = await kv.get(`${KNOWN_PREFIX}${app}`, { signal, consistent: true });
   return found && { value: parseKnown(found.value), index: found.modifyIndex };
 }
@@ -41,8 +41,8 @@ export async function lastDestroyed(
 }
 
 /** Returns whether the app's keys in Consul, including its journal, come from an older backup. */
-export const isOfBackup = (kept: StoredKnown | undefined): boolean =>
-  kept?.value !== undefined && 'record' in kept.value && kept.value.instead !== 0;
+export const isOfBackup = (lastKnown: StoredLastKnown | undefined): boolean =>
+  lastKnown?.value !== undefined && 'record' in lastKnown.value && lastKnown.value.instead !== 0;
 
 type RestoreDeps = Pick<EngineContext, 'kv' | 'members' | 'performerFor' | 'bounds' | 'logger'>;
 
@@ -53,14 +53,15 @@ type RestoreDeps = Pick<EngineContext, 'kv' | 'members' | 'performerFor' | 'boun
 export async function restoreKnownRecord(deps: RestoreDeps, app: string, lock: Lock): Promise<boolean> {
   const key = `${APP_PREFIX}${app}`;
   // Read the record first: that read publishes this node's known record if Consul lacks it.
-  const counts = await deps.kv.get(key, { signal: lock.signal, consistent: true });
-  const kept = await loadKnown(deps, app, lock.signal);
-  if (!kept?.value || !('record' in kept.value) || counts?.modifyIndex !== kept.index) return false;
-  const { record, instead } = kept.value;
+  const authoritative = await deps.kv.get(key, { signal: lock.signal, consistent: true });
+  const lastKnown = await loadKnown(deps, app, lock.signal);
+  if (!lastKnown?.value || !('record' in lastKnown.value) || authoritative?.modifyIndex !== lastKnown.index)
+    return false;
+  const { record, instead } = lastKnown.value;
   const releases = await releasesWith(deps, app, record, lock);
   await write(deps, app, lock, [
     { op: 'cas', key, value: record, index: instead },
-    { op: 'delete-cas', key: `${KNOWN_PREFIX}${app}`, index: kept.index },
+    { op: 'delete-cas', key: `${KNOWN_PREFIX}${app}`, index: lastKnown.index },
     ...(releases === undefined
       ? []
       : [{ op: 'set', key: `${RELEASES_PREFIX}${app}`, value: releases } as const]),
@@ -83,12 +84,12 @@ async function releasesWith(
   if (record?.commit === undefined) return undefined;
   const releases = await loadReleaseList(deps, app, lock);
   if (releases.some((each) => each.record.deploy_id === record.deploy_id)) return undefined;
-  const about = { name: app, project: projectOf(app), volumes: [], replicas: false };
-  const told = await runOnMaster(deps, { app, record, lock }, 'inspect the containers and volumes', {
+  const surveyFields = { name: app, project: projectOf(app), volumes: [], replicas: false };
+  const result = await runOnMaster(deps, { app, record, lock }, 'inspect the containers and volumes', {
     kind: 'survey',
-    ...about,
+    ...surveyFields,
   });
-  const survey = surveyResult.safeParse(told).data;
+  const survey = surveyResult.safeParse(result).data;
   if (survey === undefined) return undefined;
   const last = releases.at(-1);
   const at = parseDeployDate(record.deploy_date) ?? Date.now();
@@ -102,7 +103,7 @@ const loadReleaseList = ({ kv, logger }: Pick<RestoreDeps, 'kv' | 'logger'>, app
 
 /** Runs a step on the app's master. Returns undefined if that fails: the next deploy catches up. */
 async function runOnMaster(
-  { members, performerFor, bounds, logger }: RestoreDeps,
+  { members, performerFor, bounds: timeouts, logger }: RestoreDeps,
   { app, record: { master }, lock }: { app: string; record: AppRecord; lock: Lock },
   title: string,
   action: Action,
@@ -110,7 +111,7 @@ async function runOnMaster(
   if (!liveNames(await members()).includes(master)) return undefined;
   const step = { id: `${action.kind}@${master}`, node: master, title, afterCommit: false, action };
   const performer = performerFor({ app, id: randomUUID(), fence: lock.fence });
-  const signal = AbortSignal.any([lock.signal, AbortSignal.timeout(bounds.examine)]);
+  const signal = AbortSignal.any([lock.signal, AbortSignal.timeout(timeouts.examine)]);
   try {
     const result = await runStep(step, { performer, onChange: () => undefined, signal });
     for (const warning of warningsOf(step, result)) logger.warn({ app }, problemText(warning));
@@ -151,11 +152,11 @@ async function staleJournalRemoval(
   app: string,
   { signal }: Lock,
 ): Promise<[KvOp] | []> {
-  const left = await readJournal(kv, app, signal).catch((thrown: unknown) => {
+  const journal = await readJournal(kv, app, signal).catch((thrown: unknown) => {
     if (asCoveyError(thrown).code !== 'invalid') throw thrown;
     return undefined; // an unreadable journal is deleted too
   });
-  return left?.entry.anew ? [] : [{ op: 'delete', key: `${JOURNAL_PREFIX}${app}` }];
+  return journal?.entry.anew ? [] : [{ op: 'delete', key: `${JOURNAL_PREFIX}${app}` }];
 }
 
 async function write({ kv }: Pick<EngineContext, 'kv'>, app: string, lock: Lock, ops: KvOp[]): Promise<void> {

@@ -9,36 +9,37 @@ import type { Performer } from '../runner.ts';
 import { heard } from './progress.ts';
 import type { OperationRequest } from './request.ts';
 
-/** An app's lock, and what does steps under its fencing number. */
+/** An app's lock, with a performer that runs steps under the lock's fencing number. */
 interface AppLock {
   app: string;
   lock: Lock;
   performer: Performer;
 }
 
-/** The locks of the app, of the one whose data it takes, and of apps that are to wait. */
+/** The locks of an operation: its own app, the source app of its data, and any `alongside` apps. */
 export interface OperationLocks {
   own: AppLock;
   source: AppLock | undefined;
-  /** Does each step under the number of the app that it is about. */
+  /** Runs each step under the fencing number of the app that the step concerns. */
   performer: Performer;
-  /** Aborted when either is lost; once the source's is given back, that one no longer counts. */
+  /** Aborts if any lock is lost. The source's lock no longer affects it after being released. */
   signal: AbortSignal;
   release(): Promise<void>;
 }
 
 /**
- * Takes them in the order of the names: two operations that want the same two cannot each have one
- * and wait for the other. Errors: those of `acquire`; then none is held.
+ * Acquires the locks in name order, so that two operations that need the same apps cannot deadlock.
+ * Errors: those of `acquire`, in which case no lock is held.
  */
 export async function takeLocks(deps: EngineContext, request: OperationRequest): Promise<OperationLocks> {
   const { app, source, alongside = [] } = request;
   const held = new Map<string, AppLock>();
   try {
     for (const name of [app, ...(source === undefined ? [] : [source]), ...alongside].sort())
-      held.set(name, await take(deps, name, request));
+      held.set(name, await acquireAppLock(deps, name, request));
   } catch (thrown) {
-    for (const { lock } of held.values()) await lock.release().catch(() => undefined); // its session ends it; the first error says more
+    // the lock expires with its session, and the first error is more useful
+    for (const { lock } of held.values()) await lock.release().catch(() => undefined);
     throw thrown;
   }
   const own = held.get(app) as AppLock;
@@ -46,23 +47,23 @@ export async function takeLocks(deps: EngineContext, request: OperationRequest):
   return {
     own,
     source: other,
-    performer: fenced(own, other),
+    performer: fencedPerformer(own, other),
     signal: AbortSignal.any([...held.values()].map(({ lock }) => lock.signal)),
     release: async () => {
       for (const { lock } of [...held.values()].filter((each) => each !== own))
-        await lock.release().catch(() => undefined); // it is free when its session ends
+        await lock.release().catch(() => undefined); // the lock expires with its session
       await own.lock.release();
     },
   };
 }
 
-async function take(deps: EngineContext, app: string, request: OperationRequest): Promise<AppLock> {
+async function acquireAppLock(deps: EngineContext, app: string, request: OperationRequest): Promise<AppLock> {
   const { kind, requestId, by, emit } = request;
   let waiting: Problem | undefined;
-  const say = () => {
+  const reportWaiting = () => {
     if (waiting) emit(warningProgress(app, waiting));
   };
-  const lock = await heard(say, () =>
+  const lock = await heard(reportWaiting, () =>
     deps.acquire(
       lockKey(app),
       {
@@ -80,7 +81,7 @@ async function take(deps: EngineContext, app: string, request: OperationRequest)
         onWaiting: (holder) => {
           const message = `Waiting for ${app}, which is ${describeHolder(holder)}.`;
           waiting = createWarning('waiting-for-lock', { subject: holder?.requestId ?? '', message });
-          say();
+          reportWaiting();
         },
       },
     ),
@@ -88,11 +89,14 @@ async function take(deps: EngineContext, app: string, request: OperationRequest)
   return { app, lock, performer: deps.performerFor({ app, id: requestId, fence: lock.fence }) };
 }
 
-/** A node refuses whoever has lost the lock of the app that a step is about. */
-function fenced(own: AppLock, source: AppLock | undefined): Performer {
-  const of = ({ app }: Step) => (app !== undefined && source?.app === app ? source : own).performer;
+/**
+ * Picks the fencing number for each step, so that a node rejects the step if the lock of the step's
+ * app is lost.
+ */
+function fencedPerformer(own: AppLock, source: AppLock | undefined): Performer {
+  const performerOf = ({ app }: Step) => (app !== undefined && source?.app === app ? source : own).performer;
   return {
-    run: async (step, options) => of(step).run(step, options),
-    undo: async (step, result, options) => of(step).undo(step, result, options),
+    run: async (step, options) => performerOf(step).run(step, options),
+    undo: async (step, result, options) => performerOf(step).undo(step, result, options),
   };
 }

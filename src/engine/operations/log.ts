@@ -17,30 +17,31 @@ import type { Plan } from '../plan.ts';
 import type { OperationRequest } from './request.ts';
 
 /**
- * The log of one operation on one app, which its coordinator writes under the app's lock:
+ * The log of one operation on one app. The coordinator writes it under the app's lock:
  *
- * - The journal, `covey/journal/APP` in Consul: which steps have begun, each written before it
- *   begins. Whoever has the lock next reads it, and undoes or finishes the operation (`recover`).
- *   It goes when nothing is left to do.
- * - The history, `covey/history/APP` in Consul: how it ended, for `covey history`. Where the
- *   coordinator has died, who recovers the operation writes that, by the draft in the journal.
- * - Events, as it begins and when it has ended, for this peer's observers: metrics and webhooks.
+ * - The journal, `covey/journal/APP` in Consul, lists each step before it starts. The next holder
+ *   of the lock uses it to undo or finish the operation (`recoverOperation`). It is deleted once
+ *   nothing remains to be done.
+ * - The history, `covey/history/APP` in Consul, stores the outcome for `covey history`. If the
+ *   coordinator dies, the recovering peer writes the entry from the draft in the journal.
+ * - Events at the start and the end notify this peer's observers: metrics and webhooks.
  */
 export interface OperationLog {
-  /** What has begun, step by step. */
+  /** The progress of the operation, step by step. */
   journal: Journal;
-  /** The plan is known, and by it where the app is and is to be. */
-  plan(plan: Plan, places: Pick<OperationDraft, 'from' | 'to' | 'commit'>): void;
-  /** The commit was made; until then requests were held back for so long, in milliseconds. */
-  committed(generation: number, held: number | undefined): void;
+  /** Records the plan, and the app's placement before and after the operation. */
+  plan(plan: Plan, placement: Pick<OperationDraft, 'from' | 'to' | 'commit'>): void;
+  /** Records the commit, and how long requests were held until then. */
+  committed(generation: number, heldMs: number | undefined): void;
   /**
-   * Closes the journal if nothing is left to do, and tells how it ended. It never fails. `isLeft`:
-   * something that was prepared could not be undone. Whether the app had no history before.
+   * Closes the journal if nothing remains to be done, and reports the outcome. Never rejects.
+   * Returns whether this was the first entry in the app's history.
+   * @param hasLeftovers true if a prepared step could not be undone
    */
-  end(error: CoveyError | undefined, isLeft: boolean): Promise<boolean>;
+  end(error: CoveyError | undefined, hasLeftovers: boolean): Promise<boolean>;
 }
 
-/** @param begun when it was asked for, in unix milliseconds; it has the lock only now */
+/** @param begun when the operation was requested, in unix milliseconds, before it had the lock */
 export function openLog(
   deps: { kv: Kv; node: string; observer: ReturnType<typeof joinObservers>; logger: Logger },
   request: Omit<OperationRequest, 'signal' | 'emit'>,
@@ -49,16 +50,17 @@ export function openLog(
   const { kv, node, observer, logger } = deps;
   const { guard } = lock;
   const { app, source, kind, requestId, by, dryRun = false, isTakeover = false, isUpdate } = request;
-  const locked = Date.now();
-  // Journals keep the name of the plan, which older peers know.
-  const told = isUpdate ? 'update' : kind;
-  const asked = isTakeover ? 'takeover' : told;
-  const tell = (event: Pick<OperationEvent, 'kind' | 'phase' | 'durationMs' | 'error'>) => {
+  const lockedAt = Date.now();
+  // Only the history and events use the name `update`. Journals use the plan's name, for older
+  // peers.
+  const historyKind = isUpdate ? 'update' : kind;
+  const eventKind = isTakeover ? 'takeover' : historyKind;
+  const notify = (event: Pick<OperationEvent, 'kind' | 'phase' | 'durationMs' | 'error'>) => {
     if (!dryRun) observer.operation({ app, requestId, by, ...event });
   };
-  tell({ kind: asked, phase: 'started' });
+  notify({ kind: eventKind, phase: 'started' });
   let draft: OperationDraft = {
-    operation: told,
+    operation: historyKind,
     by,
     begun,
     ...(isTakeover && { takeover: true }),
@@ -66,11 +68,11 @@ export function openLog(
   };
   let isPlanned = false;
   let done: Pick<PastOperation, 'generation' | 'held'> = {};
-  // Only deploys and rollbacks prepare anything; the name is for messages.
+  // Only deploys and rollbacks prepare steps. The name is only used in messages.
   const unplanned = { operation: 'deploy' as const, steps: [] };
   const entry = newEntry({ requestId, coordinator: node, plan: unplanned, draft });
   const journal = journalOf(kv, guard, app, { entry, index: 0 });
-  const isClosed = () =>
+  const tryClose = () =>
     journal.close().then(
       () => true,
       (thrown: unknown) => {
@@ -81,21 +83,22 @@ export function openLog(
     );
   return {
     journal,
-    plan: (plan, places) => {
+    plan: (plan, placement) => {
       isPlanned = true;
-      draft = { ...draft, ...places };
+      draft = { ...draft, ...placement };
       journal.plan(plan, draft);
     },
-    committed: (generation, held) => {
-      done = { generation, ...(held !== undefined && { held: Math.round(held) }) };
+    committed: (generation, heldMs) => {
+      done = { generation, ...(heldMs !== undefined && { held: Math.round(heldMs) }) };
     },
-    end: async (failure, isLeft) => {
-      const pending = isLeft || journal.isPending() || !(await isClosed());
-      // Nobody waits for it: Consul may be what has failed.
-      if (pending) void rescue(journal, lock, logger);
+    end: async (failure, hasLeftovers) => {
+      const pending = hasLeftovers || journal.isPending() || !(await tryClose());
+      // Not awaited, because Consul itself may be the cause of the failure.
+      if (pending) void rescueJournal(journal, lock, logger);
       const outcome = failure === undefined ? 'done' : failure.code === 'cancelled' ? 'cancelled' : 'failed';
-      // What neither did anything nor failed was done under its id before, and is in the history.
-      const isTold = !dryRun && !isByItself(kind) && (isPlanned || failure !== undefined);
+      // An operation with neither a plan nor an error repeats a request ID that is in the history
+      // already.
+      const belongsInHistory = !dryRun && !isByItself(kind) && (isPlanned || failure !== undefined);
       const ended: PastOperation = {
         ...draft,
         id: requestId,
@@ -106,46 +109,47 @@ export function openLog(
         ...(failure && { error: { code: failure.code, message: failure.message, reason: failure.reason } }),
         ...done,
       };
-      const about = { kv, logger, app, guard };
-      const isFirst = isTold && (await noteOperation(about, (history) => withOperation(history, ended)));
+      const target = { kv, logger, app, guard };
+      const isFirst =
+        belongsInHistory && (await noteOperation(target, (history) => withOperation(history, ended)));
       const { from, to } = draft;
-      const isMove = asked === 'deploy' && from && to && from.master !== to.master;
-      const durationMs = Date.now() - locked;
+      const isMove = eventKind === 'deploy' && from && to && from.master !== to.master;
+      const durationMs = Date.now() - lockedAt;
       const error = failure && { error: failure };
-      tell({ kind: isMove ? 'move' : asked, phase: outcome, durationMs, ...error });
+      notify({ kind: isMove ? 'move' : eventKind, phase: outcome, durationMs, ...error });
       return isFirst;
     },
   };
 }
 
-/** A restored Consul has no leader for some seconds: so often it is asked, in milliseconds. */
-const RESCUE = { within: 30_000, again: 500 };
+/** A restored Consul has no leader for some seconds, so rewriting the journal is retried. */
+const RESCUE = { timeoutMs: 30_000, retryDelayMs: 500 };
 
-/** See `writeAnew` of the journal. Never fails: nobody can do more than say so. */
-async function rescue(
+/** Rewrites the journal if Consul has lost it (`Journal.rewriteIfLost`). Only logs a failure. */
+async function rescueJournal(
   journal: Pick<Journal, 'writeAnew'>,
   lock: Pick<Lock, 'key' | 'fence'>,
   logger: Logger,
 ): Promise<void> {
-  const end = performance.now() + RESCUE.within;
+  const deadline = performance.now() + RESCUE.timeoutMs;
   for (;;) {
     try {
       if (await journal.writeAnew(lock))
         logger.warn('Wrote the journal of an unfinished operation again, because Consul had lost it');
       return;
     } catch (thrown) {
-      if (performance.now() > end) {
+      if (performance.now() > deadline) {
         logger.error(
           `Cannot check that Consul still has the journal, so this operation may stay unfinished until the next one: ${asCoveyError(thrown).message}`,
         );
         return;
       }
-      await sleep(RESCUE.again, undefined, { ref: false });
+      await sleep(RESCUE.retryDelayMs, undefined, { ref: false });
     }
   }
 }
 
-/** What an operation may turn out to be. */
+/** The kinds that an operation can have in events. */
 export const OPERATION_KINDS = [
   'deploy',
   'move',
@@ -164,43 +168,53 @@ export const OPERATION_KINDS = [
 
 type OperationKind = (typeof OPERATION_KINDS)[number];
 
-/** What a node does of itself. The history has only the operation that `recover` ends by it. */
+/**
+ * Returns whether a node starts operations of this kind automatically. They are not listed in the
+ * history, although `recover` adds the operation that it has undone or finished.
+ */
 export const isByItself = (kind: OperationKind): boolean => ['recover', 'leave', 'follow'].includes(kind);
 
-/** What an operation tells of itself, on the node that coordinates it. */
+/** An event that an operation emits on its coordinator. */
 export interface OperationEvent {
   app: string;
   /**
-   * A deploy with `from_replica` is a `takeover`, one for newer images alone an `update`. One that
-   * names another master is a `move`, which only the end says: what runs where is not known before.
-   * `recover` ends what a coordinator left that has died, `leave` what another node has now, and
-   * `follow` brings services that a node has of another one's app to the release that came while it
-   * was away.
+   * Besides the requested kinds, these values occur:
+   * - `takeover`: a deploy with `from_replica`.
+   * - `update`: a deploy only for newer images.
+   * - `move`: a deploy to another master. Only the final event has this kind, because the placement
+   *   is unknown at the start.
+   * - `recover`: undoes or finishes the operation of a dead coordinator.
+   * - `leave`: cleans up an app that now runs on another node.
+   * - `follow`: updates this node's services of another master's app to a release that was deployed
+   *   while the node was down.
    */
   kind: OperationKind;
   requestId: string;
-  /** Who asked: the name in the certificate, "event ID", or a node. */
+  /** The requester: the name in the certificate, "event ID", or a node. */
   by: string;
-  /** `started`: it has the app's lock. Each that has started ends with one of the others. */
+  /** `started` means that the app's lock was acquired. One of the other phases always follows. */
   phase: 'started' | PastOperation['outcome'];
-  /** Since it has the lock, in milliseconds; once it has ended. */
+  /** The time since the lock was acquired. Only set in the final event. */
   durationMs?: number;
-  /** Why it failed or was cancelled. */
+  /** The reason why the operation failed or was cancelled. */
   error?: CoveyError;
 }
 
-/** Is told what happens: metrics, and whoever else wants to know. */
+/** A listener for operation events, such as the metrics. */
 export interface Observer {
-  /** In the order in which it happens. Nobody waits for it. */
+  /** Called in the order of the events. The operation does not await the result. */
   operation(event: OperationEvent): void | Promise<void>;
 }
 
-/** Several as one. What one throws is logged, and touches neither the others nor the operation. */
+/**
+ * Combines observers. An observer's error is logged, and affects neither the other observers nor
+ * the operation.
+ */
 export function joinObservers(
   observers: readonly Observer[],
   logger: Pick<Logger, 'warn'>,
 ): { operation(event: OperationEvent): void } {
-  const tell = async (observer: Observer, event: OperationEvent) => {
+  const notify = async (observer: Observer, event: OperationEvent) => {
     try {
       await observer.operation(event);
     } catch (thrown) {
@@ -211,36 +225,39 @@ export function joinObservers(
   };
   return {
     operation: (event) => {
-      for (const observer of observers) void tell(observer, event);
+      for (const observer of observers) void notify(observer, event);
     },
   };
 }
 
-/** Longest time that a history may keep an app's lock, in milliseconds. */
-const DEADLINE = 3_000;
+/** The longest time for which a history update may delay the release of an app's lock. */
+const HISTORY_TIMEOUT_MS = 3_000;
 
-/** Each failure is another's success, and hardly two write at a time: most hold the lock. */
-const TRIES = 5;
+/** A write only fails if another succeeds. Concurrent writes are rare, since most hold the lock. */
+const MAX_HISTORY_ATTEMPTS = 5;
 
-interface Noting {
+interface HistoryTarget {
   kv: Pick<Kv, 'get' | 'transaction'>;
   logger: Logger;
   app: string;
-  /** Of the app's lock: who has lost it leaves it to the next holder to say how it ended. */
+  /** The guard of the app's lock. If the lock is lost, the next holder records the outcome. */
   guard?: KvOp;
 }
 
-/** Changes an app's history; it never fails, nor takes long. Whether the app had none before. */
+/**
+ * Updates an app's history within a short timeout, and never rejects. Returns whether the app had
+ * no history before.
+ */
 export async function noteOperation(
-  { kv, logger, app, guard }: Noting,
+  { kv, logger, app, guard }: HistoryTarget,
   change: (history: readonly PastOperation[]) => PastOperation[],
 ): Promise<boolean> {
   const key = `${OPERATIONS_PREFIX}${app}`;
-  const signal = AbortSignal.timeout(DEADLINE);
+  const signal = AbortSignal.timeout(HISTORY_TIMEOUT_MS);
   try {
-    for (let tries = 1; tries <= TRIES; tries++) {
+    for (let attempt = 1; attempt <= MAX_HISTORY_ATTEMPTS; attempt++) {
       const found = await kv.get(key, { signal, consistent: true });
-      const value = formatOperations(change(found ? read(key, found.value, logger) : []));
+      const value = formatOperations(change(found ? parseHistoryOrEmpty(key, found.value, logger) : []));
       const write: KvOp = { op: 'cas', key, value, index: found?.modifyIndex ?? 0 };
       const written = await kv.transaction(guard ? [guard, write] : [write], signal);
       if (written.ok) return found === undefined;
@@ -253,8 +270,8 @@ export async function noteOperation(
   return false;
 }
 
-/** What is in the way of a history that begins anew is in the log. */
-function read(key: string, value: string, logger: Logger): PastOperation[] {
+/** Parses a history. An unreadable one is logged and replaced with an empty one. */
+function parseHistoryOrEmpty(key: string, value: string, logger: Logger): PastOperation[] {
   try {
     return parseOperations(key, value);
   } catch (thrown) {
@@ -264,11 +281,12 @@ function read(key: string, value: string, logger: Logger): PastOperation[] {
 }
 
 /**
- * Removes histories of apps that are long gone, when a new one has come. It needs no lock, for it
- * removes only what nobody has changed meanwhile. It never fails either.
+ * Removes the histories of apps that were destroyed long ago. Call it after a new history was
+ * created. It needs no lock, because it only removes keys that are unchanged since it read them.
+ * Never rejects.
  */
 export async function forgetOldHistories({ kv, logger }: { kv: Kv; logger: Logger }): Promise<void> {
-  const signal = AbortSignal.timeout(DEADLINE);
+  const signal = AbortSignal.timeout(HISTORY_TIMEOUT_MS);
   try {
     const histories = (await kv.list(OPERATIONS_PREFIX, { signal })).map(({ key, modifyIndex }) => ({
       app: key.slice(OPERATIONS_PREFIX.length),
@@ -278,10 +296,11 @@ export async function forgetOldHistories({ kv, logger }: { kv: Kv; logger: Logge
     const apps = new Set(records.map(({ key }) => key.slice(APP_PREFIX.length)));
     for (const { app, index } of outdatedHistories(histories, apps))
       await kv.remove(`${OPERATIONS_PREFIX}${app}`, index, signal);
-    // As long as somebody may come back who knows the app only.
-    const told = new Set([...apps, ...histories.map(({ app }) => app)]);
+    // Keep `covey/known/APP` while the app has a record or a history, since a node with an outdated
+    // record may still return.
+    const retained = new Set([...apps, ...histories.map(({ app }) => app)]);
     for (const { key, modifyIndex } of await kv.list(KNOWN_PREFIX, { signal }))
-      if (!told.has(key.slice(KNOWN_PREFIX.length))) await kv.remove(key, modifyIndex, signal);
+      if (!retained.has(key.slice(KNOWN_PREFIX.length))) await kv.remove(key, modifyIndex, signal);
   } catch (thrown) {
     logger.warn(`Cannot remove old histories now, and will retry later: ${asCoveyError(thrown).message}`);
   }

@@ -8,7 +8,7 @@ export function maintained(kv: Kv, lock: Lock, app: string, operation: string) {
   const key = `${MAINTENANCE_PREFIX}${app}`;
 
   /** Whether only the key's condition failed. The first operation is the lock's guard. */
-  const isTaken = (failures: readonly { op: number }[]) => failures.every(({ op }) => op > 0);
+  const isKeyConflict = (failures: readonly { op: number }[]) => failures.every(({ op }) => op > 0);
 
   return {
     /** Does nothing if the app is in maintenance. Errors: `conflict` if the lock is lost. */
@@ -16,16 +16,16 @@ export function maintained(kv: Kv, lock: Lock, app: string, operation: string) {
       const value = JSON.stringify({ by: 'migrate', operation, since: new Date().toISOString() });
       const ops = [lock.guard, { op: 'check-not-exists', key }, { op: 'set', key, value }] as const;
       const written = await kv.transaction(ops, signal);
-      if (!written.ok && !isTaken(written.failures)) throw lost(app);
+      if (!written.ok && !isKeyConflict(written.failures)) throw lost(app);
     },
     /** Removes the key if this operation has set it. Errors: as `begin`. */
     end: async (signal: AbortSignal): Promise<void> => {
       const found = await kv.get(key, { signal, consistent: true });
-      if (!found || !isOf(operation, found.value)) return;
+      if (!found || !isSetBy(operation, found.value)) return;
       const ops = [lock.guard, { op: 'delete-cas', key, index: found.modifyIndex }] as const;
       const removed = await kv.transaction(ops, signal);
       // If the key has changed since it was read, an operator owns it now.
-      if (!removed.ok && !isTaken(removed.failures)) throw lost(app);
+      if (!removed.ok && !isKeyConflict(removed.failures)) throw lost(app);
     },
   };
 }
@@ -35,10 +35,10 @@ export async function isMaintained(kv: Pick<Kv, 'get'>, app: string, signal: Abo
   return (await kv.get(`${MAINTENANCE_PREFIX}${app}`, { signal, consistent: true })) !== undefined;
 }
 
-function isOf(operation: string, value: string): boolean {
+function isSetBy(operation: string, value: string): boolean {
   try {
     return (JSON.parse(value) as { operation?: unknown } | null)?.operation === operation;
   } catch {
-    return false; // set by hand
+    return false; // a key that was set manually need not be JSON
   }
 }

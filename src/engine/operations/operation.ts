@@ -23,86 +23,91 @@ import { type Emit, emitPlan, emitStep } from './progress.ts';
 import { recover } from './recover.ts';
 import type { OperationRequest } from './request.ts';
 
-/** One operation on one app, from its lock to its outcome. */
+/** One operation on one app, from acquiring the lock to the outcome. */
 export interface Operation {
   app: string;
   requestId: string;
-  /** Aborted when the caller goes, and when the lock is lost. */
+  /** Aborts if the caller disconnects or the lock is lost. */
   signal: AbortSignal;
   emit: Emit;
-  /** Only the plan is asked for. */
+  /** True if only the plan was requested. */
   dryRun: boolean;
-  /** Who asked, as the record keeps it; absent: nobody did. */
+  /** The requester, as stored in the record. Absent if no user requested the operation. */
   caller?: OperationRequest['caller'] | undefined;
-  /** Who asked, if he is a tenant. */
+  /** Set if the requester is a tenant. */
   tenant?: Tenant | undefined;
-  /** Runs one step before there is a plan; `app` where it is about the source. */
+  /** Runs one step before the plan exists. Pass `app` if the step concerns the source app. */
   prepare(node: string, title: string, action: Action, app?: string): Promise<unknown>;
-  /** Undoes what `prepare` did; where that fails it is logged, and tried again later. */
+  /** Undoes a step of `prepare`. A failure is logged, and the undo is retried later. */
   forget(node: string, title: string, action: Action): Promise<void>;
-  /** Shows the plan; unless it is a dry run also runs it, or undoes it, and tells the outcome. */
+  /**
+   * Emits the plan. Unless this is a dry run, also runs it, undoes it on failure, and emits the
+   * outcome.
+   */
   execute(plan: Plan, existing: Existing | undefined, change: Change, deployId: string): Promise<void>;
-  /** It was done before, under the same request id. */
+  /** Emits the outcome of an earlier operation that had the same request ID. */
   repeated(deployId: string, generation: number): void;
 }
 
-/** Runs `body` under the app's lock, and the source's. To lose one aborts the operation. */
+/**
+ * Runs `body` under the locks of the app and the source app. Losing a lock aborts the operation.
+ */
 export async function operate(
   deps: EngineContext,
   request: OperationRequest,
   body: (operation: Operation) => Promise<void>,
 ): Promise<void> {
   const { app, kind, requestId, emit, dryRun = false, isMasterLost = false } = request;
-  const begun = Date.now();
+  const requestedAt = Date.now();
   const logger = deps.logger.child({ app, operation: kind, request: requestId });
   const locks = await takeLocks(deps, request);
   const { own, source, performer: remote } = locks;
   const { lock } = own;
-  const log = openLog({ ...deps, logger }, request, { lock, begun });
+  const log = openLog({ ...deps, logger }, request, { lock, begun: requestedAt });
   const { journal } = log;
   const signal = AbortSignal.any([request.signal, locks.signal]);
   const onChange = emitStep(emit);
-  const step = (node: string, title: string, action: Action, of?: string): Step => ({
+  const step = (node: string, title: string, action: Action, sourceApp?: string): Step => ({
     id: `${action.kind}@${node}`,
     node,
     title,
     afterCommit: false,
     action,
-    app: of,
+    app: sourceApp,
   });
-  /** Whether something was prepared that could not be undone. */
-  let isLeft = false;
+  /** Whether a prepared step could not be undone. */
+  let hasLeftovers = false;
   let failure: CoveyError | undefined;
-  const tell = (warnings: readonly Problem[]) => {
+  const reportWarnings = (warnings: readonly Problem[]) => {
     for (const warning of groupWarnings(warnings)) {
       logger.warn(problemText(warning));
       emit(warningProgress(app, warning));
     }
   };
-  const forget = async (prepared: Step): Promise<void> => {
+  const undoPrepared = async (prepared: Step): Promise<void> => {
     try {
-      const bounded = AbortSignal.timeout(deps.bounds.undo);
-      const undone = await remote.undo(prepared, undefined, { signal: bounded, report: () => {} });
+      const deadline = AbortSignal.timeout(deps.bounds.undo);
+      const undone = await remote.undo(prepared, undefined, { signal: deadline, report: () => {} });
       const { node } = prepared;
       const notes = remarksOf(undone).map((remark) => joinSentences([`${node} ${remark}`]));
-      tell(notes.map((message) => createWarning('undo-note', { node, message })));
+      reportWarnings(notes.map((message) => createWarning('undo-note', { node, message })));
       journal.forget(prepared);
     } catch (thrown) {
       const { node, title } = prepared;
       logger.warn({ err: thrown, node }, `Cannot undo the step "${title}" now, and will retry later`);
-      isLeft = true;
+      hasLeftovers = true;
     }
   };
   try {
-    const isAll = kind === 'recover';
+    const waitsForAllNodes = kind === 'recover';
     for (const each of dryRun ? [] : [own, ...(source ? [source] : [])])
-      await recover(deps, { ...each, isMasterLost, isAll, onChange, logger });
+      await recover(deps, { ...each, isMasterLost, isAll: waitsForAllNodes, onChange, logger });
     if (!dryRun && !isByItself(kind) && (await restoreKnownRecord(deps, app, lock))) {
       const message = `The record of ${app} in Consul was missing or outdated, so the last known record was restored first.`;
-      tell([createWarning('record-restored', { message })]);
+      reportWarnings([createWarning('record-restored', { message })]);
     }
     const { tenant } = request;
-    // Somebody else may have got it while he waited for the lock.
+    // Another owner may have claimed the app while the tenant was waiting for the lock.
     if (tenant)
       for (const each of [own, ...(source ? [source] : [])])
         await assertOwn(deps.kv, each.app, tenant, signal);
@@ -116,47 +121,49 @@ export async function operate(
       dryRun,
       caller: request.caller,
       tenant,
-      prepare: async (node, title, action, of) => {
-        const prepared = step(node, title, action, of);
-        // What the record wants of a node is not undone: it may have been there before, and run.
+      prepare: async (node, title, action, sourceApp) => {
+        const prepared = step(node, title, action, sourceApp);
+        // `follow` is never undone: the record requires its state, which may have been running
+        // before.
         if (!dryRun && kind !== 'follow') await journal.prepare(prepared);
         const result = await runStep(prepared, { performer: remote, onChange, signal });
-        tell(warningsOf(prepared, result));
+        reportWarnings(warningsOf(prepared, result));
         return result;
       },
-      forget: (node, title, action) => forget(step(node, title, action)),
+      forget: (node, title, action) => undoPrepared(step(node, title, action)),
       repeated: (deployId, generation) =>
         emit({ outcome: { app, deployId, generation, elapsedMs: 0, silentNodes: [], snapshots: [] } }),
       execute: async (plan, existing, change, deployId) => {
         emitPlan(emit, plan);
         if (dryRun) return;
-        log.plan(plan, placesOf(existing, change));
+        log.plan(plan, placementOf(existing, change));
         const unlock = async () => source?.lock.release();
-        const about = { app, requestId, lock, existing, change, destroyed };
+        const commitInput = { app, requestId, lock, existing, change, destroyed };
         const { claims, unnamed } = updateOf(change) ?? {};
         const performer = claims ? withClaimsRecheck(remote, deps.kv, claims) : remote;
-        const ending = coordinate(deps, { ...about, performer, journal, unlock });
+        const coordinator = coordinate(deps, { ...commitInput, performer, journal, unlock });
         const { warnings, results } = await runPlan(plan, {
-          performer: ending.performer,
+          performer: coordinator.performer,
           onChange,
           signal,
           holding: lock.signal,
           undoTimeoutMs: deps.bounds.undo,
           journal,
         }).catch(async (error: unknown) => {
-          // Else whoever comes next needs it, to undo the rest or to finish.
-          if (!journal.isPending()) for (const prepared of journal.prepared()) await forget(prepared);
+          // If the journal is pending, recovery needs the prepared state to undo or finish the
+          // rest.
+          if (!journal.isPending()) for (const prepared of journal.prepared()) await undoPrepared(prepared);
           throw error;
         });
-        log.committed(ending.generation(), ending.heldFor());
-        const found = unnamed ? findUnnamedVolumes(unnamed, results).warnings : [];
-        tell([...ending.warnings(), ...warnings, ...found]);
+        log.committed(coordinator.generation(), coordinator.heldFor());
+        const volumeWarnings = unnamed ? findUnnamedVolumes(unnamed, results).warnings : [];
+        reportWarnings([...coordinator.warnings(), ...warnings, ...volumeWarnings]);
         const outcome = {
           app,
           deployId,
-          generation: ending.generation(),
-          elapsedMs: Date.now() - begun,
-          silentNodes: ending.silentNodes(),
+          generation: coordinator.generation(),
+          elapsedMs: Date.now() - requestedAt,
+          silentNodes: coordinator.silentNodes(),
           snapshots: snapshotsMade(plan, results),
           sentBytes: sentBytes(plan, results),
           formerSlave: formerSlave(existing, change),
@@ -164,50 +171,53 @@ export async function operate(
         emit({ outcome });
       },
     });
-    logger.info({ elapsedMs: Date.now() - begun }, `The ${kind} operation finished`);
+    logger.info({ elapsedMs: Date.now() - requestedAt }, `The ${kind} operation finished`);
   } catch (thrown) {
     failure = asCoveyError(thrown);
     logger.error(
-      { err: failure, elapsedMs: Date.now() - begun },
+      { err: failure, elapsedMs: Date.now() - requestedAt },
       `The ${kind} operation failed: ${failure.message}`,
     );
     throw failure;
   } finally {
-    const isFirst = await log.end(failure, isLeft);
+    const isFirst = await log.end(failure, hasLeftovers);
     await locks.release();
     if (isFirst) await forgetOldHistories({ kv: deps.kv, logger });
   }
 }
 
 /**
- * An operation that no operator asked for: it waits for no other one, and nobody is told how far it
- * is. Errors: `locked` while an operation works on the app; those of `body`.
+ * Runs an operation that no user requested. It does not wait for the lock and reports no progress.
+ * Errors: `locked` if another operation is running on the app; those of `body`.
  */
 export function operateByItself(
   deps: EngineContext,
   request: Pick<OperationRequest, 'app' | 'kind' | 'signal'>,
   body: (operation: Operation) => Promise<void>,
 ): Promise<void> {
-  const alone = { requestId: randomUUID(), by: deps.node, emit: () => undefined };
-  return operate(deps, { ...request, ...alone }, body);
+  const defaults = { requestId: randomUUID(), by: deps.node, emit: () => undefined };
+  return operate(deps, { ...request, ...defaults }, body);
 }
 
-/** Where the app runs, and is to run; nothing of either for what has nothing to do with it. */
-function placesOf(
+/**
+ * Returns the app's placement before and after the operation, or nothing if the record is
+ * unchanged.
+ */
+function placementOf(
   existing: Existing | undefined,
   change: Change,
 ): Pick<OperationDraft, 'from' | 'to' | 'commit'> {
   if (change === 'unchanged') return {};
-  const placeOf = ({ master, slave }: AppRecord) => ({ master, slave });
+  const nodesOf = ({ master, slave }: AppRecord) => ({ master, slave });
   const commit = change?.record.commit;
   return {
-    ...(existing && { from: placeOf(existing.record) }),
-    ...(change && { to: placeOf(change.record) }),
+    ...(existing && { from: nodesOf(existing.record) }),
+    ...(change && { to: nodesOf(change.record) }),
     ...(commit !== undefined && { commit }),
   };
 }
 
-/** The slave that the app has had, where it has none any more. */
+/** Returns the previous slave if the app no longer has one, otherwise an empty string. */
 function formerSlave(existing: Existing | undefined, change: Change): string {
   return change && change !== 'unchanged' && !change.record.slave ? (existing?.record.slave ?? '') : '';
 }

@@ -73,6 +73,6 @@ export async function assertOwn(
     if ((await loadRecord(kv, app, signal))?.record.owner !== tenant.name) throw appNameTaken(app);
     return;
   }
-  const left = await kv.get(`${LEFT_PREFIX}${projectOf(app)}`, options);
-  if (left && left.value !== tenant.name) throw appNameTaken(app);
+  const formerOwner = await kv.get(`${LEFT_PREFIX}${projectOf(app)}`, options);
+  if (formerOwner && formerOwner.value !== tenant.name) throw appNameTaken(app);
 }

@@ -5,14 +5,15 @@ import type { EngineContext } from '../context.ts';
 import type { Action } from '../plan.ts';
 import { runStep } from '../runner.ts';
 
-/** Does one step on the node, and gives its result. */
+/** Runs one step on this node and returns its result. */
 export type StepHere = (title: string, action: Action) => Promise<unknown>;
 
 /**
- * What a node gets ready of itself, which may take hours. It holds no lock: others, such as a
- * master that boots, let an app be whose lock is held. An operation that does anything for the app
- * here ends this. Errors: `locked` while one works on the app, `cancelled` where one has begun
- * since; those of `body`.
+ * Runs preparatory steps that a node starts automatically, and that may take hours. It holds no
+ * lock, because others, such as a booting master, skip an app that is locked. Any operation that
+ * runs a step for the app on this node aborts the preparation.
+ * Errors: `locked` if an operation is running on the app; `cancelled` if one has started since;
+ * those of `body`.
  */
 export async function prepareByItself<T>(
   { node, fenceOfNobody, performerFor }: Pick<EngineContext, 'node' | 'fenceOfNobody' | 'performerFor'>,
@@ -30,9 +31,9 @@ export async function prepareByItself<T>(
       runStep({ id: `${action.kind}@${node}`, node, title, afterCommit: false, action }, options),
     );
   } catch (thrown) {
-    // Without an answer what has failed says more.
-    const now = await fenceOfNobody(key, signal).catch(() => fence);
-    if (now === fence) throw thrown;
+    // If the lock cannot be read, the original error is more useful.
+    const currentFence = await fenceOfNobody(key, signal).catch(() => fence);
+    if (currentFence === fence) throw thrown;
     throw new CoveyError('cancelled', `Cancelled: another operation on ${app} has started.`, {
       cause: thrown,
     });

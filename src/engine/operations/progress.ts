@@ -4,7 +4,7 @@ import { createWatched } from '../../lib/watched.ts';
 import type { Plan } from '../plan.ts';
 import type { StepChange } from '../runner.ts';
 
-/** Takes what an operation says of itself. */
+/** Receives the progress messages of an operation. */
 export type Emit = (progress: Progress) => void;
 
 export const emitPlan = (emit: Emit, plan: Plan): void =>
@@ -28,32 +28,39 @@ export const emitStep =
   ({ step, state, percent, detail, elapsedMs }: StepChange): void =>
     emit({ step: { id: step.id, node: step.node, title: step.title, state, percent, detail, elapsedMs } });
 
-/** A callback's messages as a stream. It is the signal that ends the operation, not who reads. */
+/**
+ * Turns a callback's messages into a stream. If the reader stops, the operation continues: only its
+ * signal aborts it.
+ */
 export async function* streamed<T>(
   operation: (emit: (message: T) => void) => Promise<void>,
 ): AsyncGenerator<T> {
-  const waiting: T[] = [];
-  const said = createWatched<void>(undefined);
-  const over = new AbortController();
-  const ended = operation((message) => {
-    waiting.push(message);
-    said.set();
-  }).finally(() => over.abort());
-  ended.catch(() => {}); // thrown below to who reads on; for who does not, the operation itself logs it
-  for await (const _ of said.changes(over.signal)) yield* waiting.splice(0);
-  yield* waiting;
-  await ended;
+  const queue: T[] = [];
+  const queued = createWatched<void>(undefined);
+  const finished = new AbortController();
+  const outcome = operation((message) => {
+    queue.push(message);
+    queued.set();
+  }).finally(() => finished.abort());
+  outcome.catch(() => {}); // rethrown below; if the reader has stopped, the operation logs the error itself
+  for await (const _ of queued.changes(finished.signal)) yield* queue.splice(0);
+  yield* queue;
+  await outcome;
 }
 
-/** From one sign of life to the next, in milliseconds: who listens gives up after 15 minutes. */
-const BEAT = 5 * 60_000;
+/** Clients give up after 15 minutes without a message. */
+const HEARTBEAT_INTERVAL_MS = 5 * 60_000;
 
 /**
- * Does `work`, and calls `say` when it has been silent for long: a script may be so for hours.
- * @param work is given what it calls when it has said something itself
+ * Runs `work`, and calls `sendHeartbeat` whenever it has been quiet for too long. A script may
+ * print nothing for hours.
+ * @param work receives a function to call whenever it has sent a message itself
  */
-export async function heard<T>(say: () => void, work: (said: () => void) => Promise<T>): Promise<T> {
-  const timer = setInterval(say, BEAT);
+export async function heard<T>(
+  sendHeartbeat: () => void,
+  work: (resetHeartbeat: () => void) => Promise<T>,
+): Promise<T> {
+  const timer = setInterval(sendHeartbeat, HEARTBEAT_INTERVAL_MS);
   try {
     return await work(() => timer.refresh());
   } finally {

@@ -22,11 +22,11 @@ interface Recovery {
   app: string;
   lock: Lock;
   /**
-   * What is left waits for all nodes. Before a new operation it waits for the master alone: the
-   * others leave the app to it by themselves when they are back.
+   * If true, recovery waits for all nodes. Before a new operation, it waits only for the master,
+   * because the other nodes clean up automatically when they return.
    */
   isAll: boolean;
-  /** Not even for the master: another node takes over from its replica. */
+  /** If true, recovery does not even wait for the master, since a failover replaces its data. */
   isMasterLost: boolean;
   performer: Performer;
   onChange: (change: StepChange) => void;
@@ -34,22 +34,23 @@ interface Recovery {
 }
 
 /**
- * Under the app's lock, before anything new: undoes what an earlier operation had begun, or
- * finishes what it had committed. Errors: `unavailable` where not all could be; it is tried again.
+ * Undoes the started steps of an interrupted operation, or finishes it if it was committed. Runs
+ * under the app's lock, before any new operation. Errors: `unavailable` if recovery is incomplete,
+ * in which case it is retried later.
  */
 export async function recover(
   deps: EngineContext,
-  { app, lock, isAll, isMasterLost, performer, onChange, logger }: Recovery,
+  { app, lock, isAll: waitsForAllNodes, isMasterLost, performer, onChange, logger }: Recovery,
 ): Promise<void> {
-  const left = await readJournal(deps.kv, app, lock.signal);
-  if (!left) return;
-  const { entry } = left;
-  const journal = journalOf(deps.kv, lock.guard, app, left);
+  const interrupted = await readJournal(deps.kv, app, lock.signal);
+  if (!interrupted) return;
+  const { entry } = interrupted;
+  const journal = journalOf(deps.kv, lock.guard, app, interrupted);
   const { requestId, coordinator, committed } = entry;
-  // First, since it has what this node knows told where Consul does not know it yet.
+  // Read the record first: that read publishes this node's last known record if Consul lacks it.
   const stored = await deps.kv.get(`${APP_PREFIX}${app}`, { signal: lock.signal, consistent: true });
   if (!entry.anew && isOfBackup(await loadKnown(deps, app, lock.signal))) {
-    // What it had begun was ended before the app was deployed as it runs now.
+    // That operation ended before the current release was deployed.
     logger.warn(
       { request: requestId },
       `Discarding the journal of a ${entry.operation}, because it comes from an older backup of Consul`,
@@ -63,7 +64,7 @@ export async function recover(
   );
   const generation = stored?.modifyIndex ?? 0;
   const members = await deps.members();
-  const hasGone = goneFrom(app, stored?.value, members);
+  const hasLeft = departedNodeFilter(app, stored?.value, members);
   const context = { app, requestId, lock, existing: undefined, change: null, performer, journal, generation };
   const options = {
     performer: coordinate(deps, context).performer,
@@ -72,16 +73,18 @@ export async function recover(
     journal,
     signal: lock.signal,
   };
-  let told: string[] = [];
+  let undoRemarks: string[] = [];
   if (committed) {
     let isFinished = true;
     const results = new Map(Object.entries(entry.results));
-    for (const step of unfinished(entry).filter((each) => isOurs(each) || !hasGone(each.node))) {
+    for (const step of unfinished(entry).filter(
+      (each) => isUndoneByCoordinator(each) || !hasLeft(each.node),
+    )) {
       const { failed, warnings } = await finishStep(step, options, results);
       for (const warning of warnings) logger.warn(problemText(warning));
       if (failed) isFinished = false;
     }
-    if (!isFinished && isAll)
+    if (!isFinished && waitsForAllNodes)
       throw new CoveyError('unavailable', `An earlier ${entry.operation} of ${app} is not finished yet.`, {
         hint: "Check this peer's log for the remaining steps and their nodes. covey retries them automatically.",
       });
@@ -89,21 +92,24 @@ export async function recover(
     const live = liveNames(members);
     const master = stored && masterOf(app, stored.value);
     const isAwaited = (node: string) =>
-      !hasGone(node) &&
-      (isAll || live.includes(node) || (!isMasterLost && (master === undefined || node === master)));
-    const begun = begunOf(entry).filter(({ step }) => isOurs(step) || isAwaited(step.node));
-    const { problems, remarks } = await undoAll(begun, options);
+      !hasLeft(node) &&
+      (waitsForAllNodes ||
+        live.includes(node) ||
+        (!isMasterLost && (master === undefined || node === master)));
+    const started = begunOf(entry).filter(({ step }) => isUndoneByCoordinator(step) || isAwaited(step.node));
+    const { problems, remarks } = await undoAll(started, options);
     for (const remark of remarks) logger.warn(remark);
-    told = remarks;
+    undoRemarks = remarks;
     if (problems.length > 0) {
       const message = `An earlier ${entry.operation} of ${app} is not fully undone yet. ${joinSentences(problems)}`;
       const hint = 'Bring these nodes back, or fix the cause on them. covey retries the undo automatically.';
       throw new CoveyError('unavailable', message, { hint });
     }
   }
-  // Before the journal goes: who dies in between leaves it to the next, who says the same.
+  // Update the history before deleting the journal. After a crash in between, the next recovery
+  // writes the same entry.
   const { operation, draft = null } = entry;
-  const ended = { id: requestId, coordinator, committed, operation, draft, remarks: told };
+  const ended = { id: requestId, coordinator, committed, operation, draft, remarks: undoRemarks };
   await noteOperation({ kv: deps.kv, logger, app, guard: lock.guard }, (history) =>
     withSettled(history, { ...ended, endedBy: deps.node, at: Date.now() }),
   );
@@ -111,72 +117,75 @@ export async function recover(
 }
 
 /**
- * What the coordinator did for a node, as a hold, is ended here though the node is given up: nobody
- * else would. Where the node is awaited, `undoAll` says what waits with it.
+ * Returns whether the coordinator ran the step on a node's behalf and can undo it, such as a hold.
+ * Such a step is undone even if recovery skips the node, because nothing else would undo it. If
+ * recovery waits for the node, `undoSteps` decides which steps wait with it.
  */
-function isOurs({ action }: Step): boolean {
+function isUndoneByCoordinator({ action }: Step): boolean {
   const { by, undo } = kindOf(action);
   return by === 'coordinator' && undo !== null;
 }
 
 /**
- * Which nodes have left the cluster: nobody waits for them, since they do not come back, or with
- * nothing. Never the app's master, nor any node while that is not known: it would have the data.
+ * Returns a predicate for nodes that have left the cluster. Recovery skips them, because they never
+ * return, or return empty. The app's master is never skipped, because it has the data. If the
+ * master is unknown, no node is skipped.
  */
-function goneFrom(
+function departedNodeFilter(
   app: string,
   record: string | undefined,
   members: readonly Member[],
 ): (node: string) => boolean {
   const master = record === undefined ? '' : masterOf(app, record);
-  const left = members.filter(({ state }) => state === 'left').map(({ name }) => name);
-  return (node) => master !== undefined && node !== master && left.includes(node);
+  const departed = members.filter(({ state }) => state === 'left').map(({ name }) => name);
+  return (node) => master !== undefined && node !== master && departed.includes(node);
 }
 
-/** Undefined for a record that cannot be read: then its nodes are not known either. */
+/** Returns undefined if the record is unreadable, in which case its nodes are unknown. */
 function masterOf(app: string, value: string): string | undefined {
   try {
     return parseRecord(app, value).master;
   } catch {
-    return undefined; // whoever deploys it next is told
+    return undefined; // the next deploy of the app reports the error
   }
 }
 
 /**
- * Between two looks, and between two tries to end one, in milliseconds: visitors may wait for what
- * a dead coordinator left, but what cannot be ended yet is not tried all the time.
+ * Polling is frequent, because clients may be waiting on a dead coordinator's operation. An
+ * operation that cannot be recovered yet is retried less often.
  */
-const PACE = { look: 1_000, again: 5_000 };
+const RECOVERY_INTERVALS = { pollMs: 1_000, retryMs: 5_000 };
 
 /**
- * Ends, again and again, what dead coordinators left. All peers do so, and the lock decides.
- * @param pace changed by tests
+ * Continuously recovers the operations of dead coordinators. Every peer runs this loop, and the
+ * app's lock decides which one recovers an operation.
+ * @param intervals overridden by tests
  */
 export async function recoverAbandoned(
   deps: Pick<EngineContext, 'kv' | 'members' | 'logger'> & { locks: Pick<Locks, 'holder'> },
-  operate: (app: string, signal: AbortSignal) => Promise<void>,
+  recoverApp: (app: string, signal: AbortSignal) => Promise<void>,
   signal: AbortSignal,
-  pace = PACE,
+  intervals = RECOVERY_INTERVALS,
 ): Promise<void> {
-  /** When this node has tried an app last, on the clock of `performance.now()`. */
-  const tried = new Map<string, number>();
+  /** When this node last tried to recover each app, as a `performance.now()` value. */
+  const lastAttempts = new Map<string, number>();
   while (!signal.aborted) {
-    await sleepOrThrow(pace.look, signal);
+    await sleepOrThrow(intervals.pollMs, signal);
     const entries = await deps.kv.list(JOURNAL_PREFIX, { signal });
     const apps = entries.map(({ key }) => key.slice(JOURNAL_PREFIX.length));
-    for (const app of tried.keys()) if (!apps.includes(app)) tried.delete(app);
+    for (const app of lastAttempts.keys()) if (!apps.includes(app)) lastAttempts.delete(app);
     for (const app of apps) {
-      const last = tried.get(app);
-      if (last !== undefined && performance.now() - last < pace.again) continue;
+      const last = lastAttempts.get(app);
+      if (last !== undefined && performance.now() - last < intervals.retryMs) continue;
       try {
         if ((await deps.locks.holder(lockKey(app), signal)) !== undefined) continue;
-        if (!(await canGoOn(deps, app, signal))) continue;
-        tried.set(app, performance.now());
-        await operate(app, signal);
-        tried.delete(app);
+        if (!(await canMakeProgress(deps, app, signal))) continue;
+        lastAttempts.set(app, performance.now());
+        await recoverApp(app, signal);
+        lastAttempts.delete(app);
       } catch (thrown) {
         const error = asCoveyError(thrown);
-        // Another peer was faster.
+        // `locked` means that another peer was faster.
         if (error.code !== 'locked') deps.logger.warn({ app }, error.message);
       }
     }
@@ -184,23 +193,24 @@ export async function recoverAbandoned(
 }
 
 /**
- * Whether a node is there that has something to do, or none is needed: else others may take over.
+ * Returns whether recovery can make progress: a remaining step's node is alive, or no node is
+ * needed. Otherwise the lock stays free, so that a failover can start.
  */
-async function canGoOn(
+async function canMakeProgress(
   deps: Pick<EngineContext, 'kv' | 'members'>,
   app: string,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const left = await readJournal(deps.kv, app, signal);
-  if (!left) return false;
-  const { entry } = left;
+  const interrupted = await readJournal(deps.kv, app, signal);
+  if (!interrupted) return false;
+  const { entry } = interrupted;
   const steps = entry.committed ? unfinished(entry) : begunOf(entry).map(({ step }) => step);
   const members = await deps.members();
   const live = liveNames(members);
   const stored = await deps.kv.get(`${APP_PREFIX}${app}`, { signal, consistent: true });
-  const hasGone = goneFrom(app, stored?.value, members);
+  const hasLeft = departedNodeFilter(app, stored?.value, members);
   return (
-    steps.every(({ node }) => hasGone(node)) ||
+    steps.every(({ node }) => hasLeft(node)) ||
     steps.some((step) => isUndoneAlone(step) || live.includes(step.node))
   );
 }

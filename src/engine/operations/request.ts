@@ -5,30 +5,33 @@ import type { CallContext } from '../../rpc/handler.ts';
 import type { OperationName } from '../plan.ts';
 import type { Emit } from './progress.ts';
 
-/** What an operation is asked for. */
+/** The request for an operation. */
 export interface OperationRequest {
   app: string;
-  /** Another app whose data is taken: its lock is held too, until a step `unlock` gives it back. */
+  /** Another app whose data is copied. Its lock is held too, until an `unlock` step releases it. */
   source?: string;
-  /** Other apps of which nothing may change meanwhile: their locks are held too. */
+  /** Other apps that must not change during the operation. Their locks are held too. */
   alongside?: readonly string[];
   kind: OperationName | 'recover' | 'leave' | 'follow';
   requestId: string;
-  /** Who asked, for the history: the caller's name, or that of the node itself. */
+  /** The requester, for the history: the caller's name, or the name of this node. */
   by: string;
-  /** The same without what he has shown, and as what he is known; absent: nobody asked. */
+  /**
+   * The requester's user name, without the credential used, and role. Absent if no user made the
+   * request.
+   */
   caller?: { name: string; role: string };
-  /** Who asked, if he is a tenant: the app is his, or is none yet. */
+  /** Set if the requester is a tenant. The app must belong to that tenant or not exist yet. */
   tenant?: Tenant | undefined;
-  /** For who has the lock; else that is an error. */
+  /** Whether to wait if the app is locked. Otherwise a locked app is an error. */
   wait?: boolean;
-  /** Nothing is changed or written down; what an earlier operation left waits for another. */
+  /** Changes and records nothing. An interrupted earlier operation is not recovered either. */
   dryRun?: boolean;
-  /** What an earlier operation left to undo on the master is not in the way: see `recover`. */
+  /** Pending undos on the master do not block this operation. See `recoverOperation`. */
   isMasterLost?: boolean;
-  /** The slave's replicas take the place of the master's data. */
+  /** The slave's replicas replace the master's data. */
   isTakeover?: boolean;
-  /** A deploy of the commit that runs, for its newer images. */
+  /** A deploy of the running commit, to get newer images. */
   isUpdate?: boolean;
   signal: AbortSignal;
   emit: Emit;
@@ -36,18 +39,18 @@ export interface OperationRequest {
 
 const REQUEST_ID = /^[A-Za-z0-9-]{1,64}$/;
 
-/** The caller's request id, or a new one. */
-export function requestIdOf(given: string): string {
-  if (given === '') return randomUUID();
-  if (REQUEST_ID.test(given)) return given;
-  throw new CoveyError('invalid', `"${given}" is not a valid request ID.`, {
+/** Returns the caller's request ID, or a new one if it is empty. */
+export function requestIdOf(requestId: string): string {
+  if (requestId === '') return randomUUID();
+  if (REQUEST_ID.test(requestId)) return requestId;
+  throw new CoveyError('invalid', `"${requestId}" is not a valid request ID.`, {
     hint: 'Use at most 64 letters, digits and hyphens.',
   });
 }
 
 /**
- * What all callers' requests have in common.
- * @throws CoveyError `invalid` for an id that is none
+ * Returns the fields that the requests of all callers have in common.
+ * @throws CoveyError `invalid` if the request ID is not valid
  */
 export function askedBy(
   { caller, signal }: CallContext,
@@ -55,6 +58,6 @@ export function askedBy(
   emit: Emit,
 ): Pick<OperationRequest, 'requestId' | 'by' | 'caller' | 'tenant' | 'wait' | 'dryRun' | 'signal' | 'emit'> {
   const { name: by, user = by, role, tenant } = caller;
-  const who = { by, caller: { name: user, role } };
-  return { requestId: requestIdOf(requestId), ...who, tenant, wait, dryRun: planOnly, signal, emit };
+  const requester = { by, caller: { name: user, role } };
+  return { requestId: requestIdOf(requestId), ...requester, tenant, wait, dryRun: planOnly, signal, emit };
 }

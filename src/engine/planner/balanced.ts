@@ -10,57 +10,63 @@ import { addHold } from './cutover.ts';
 import type { DeployInput } from './deploy-input.ts';
 import { addAdmit, addCertificates, addClearOn, addFetch, addImages } from './release-steps.ts';
 
-/** The nodes besides the masters, by what becomes of them. */
+/** The roles that the nodes of a multi-node app have in a deploy. */
 interface Roles {
-  /** They get the release, one after the other. */
+  /** The additional nodes that get the release, in the order in which they are updated. */
   next: string[];
-  /** Those of them that run the old one. */
+  /** The nodes in `targets` that run the previous release. */
   before: string[];
-  /** They run the old one and no more. */
+  /** The nodes that run the previous release and do not get the new one. */
   gone: string[];
-  /** A new master that has services of the old release. */
+  /** The new master, if it runs services of the previous release. */
   promoted: string | undefined;
-  /** Nobody waits while the master is out: others answer for all sites, or it does not run. */
+  /**
+   * True if no requests are held while the master is stopped, because other nodes serve all sites
+   * or the master is not running anyway.
+   */
   isTakenOut: boolean;
-  /** Those of `next` that change after the master. */
+  /** The nodes in `targets` that are updated after the master. */
   later: string[];
-  /** An old master that goes on until the new one and all others are well. */
+  /** The old master, if it keeps running until the new master and all other nodes are healthy. */
   last: string | undefined;
 }
 
 function rolesOf(input: DeployInput): Roles {
   const { existing, record, further, survey, oldSurvey = survey } = input;
   const old = existing?.record;
-  const last = isStoppedLast(input) ? old?.master : undefined;
-  const had = (old ? furtherNodes(old) : []).filter((node) => further[node] !== undefined);
-  const wanted = furtherNodes(record).filter((node) => further[node] !== undefined && node !== old?.master);
-  const turn = (its: Survey | undefined) => turnOf(record, its);
-  const next = wanted
+  const stoppedLast = isStoppedLast(input) ? old?.master : undefined;
+  const oldNodes = (old ? furtherNodes(old) : []).filter((node) => further[node] !== undefined);
+  const newNodes = furtherNodes(record).filter((node) => further[node] !== undefined && node !== old?.master);
+  const rank = (nodeSurvey: Survey | undefined) => updateRankOf(record, nodeSurvey);
+  const targets = newNodes
     .filter((node) => node !== record.master)
-    .toSorted((a, b) => turn(further[a]) - turn(further[b]));
-  const before = next.filter((node) => had.includes(node));
-  const runs = before.some((node) => further[node]?.running);
-  const isMasterFirst = runs && !(oldSurvey.running && (oldSurvey.answers?.http ?? true));
+    .toSorted((a, b) => rank(further[a]) - rank(further[b]));
+  const runningOld = targets.filter((node) => oldNodes.includes(node));
+  const isRunningElsewhere = runningOld.some((node) => further[node]?.running);
+  const isMasterFirst = isRunningElsewhere && !(oldSurvey.running && (oldSurvey.answers?.http ?? true));
   const isCovered =
     old !== undefined &&
-    before.some((node) => further[node]?.running && further[node].answers?.https) &&
+    runningOld.some((node) => further[node]?.running && further[node].answers?.https) &&
     isBalancedWhole(old) &&
     isBalancedWhole(record);
   return {
-    next,
-    before,
-    gone: had.filter((node) => node !== record.master && !next.includes(node) && node !== old?.master),
-    promoted: had.find((node) => node === record.master),
-    isTakenOut: isCovered || (isMasterFirst && !oldSurvey.running) || last !== undefined,
-    // It answers nothing while others do: they go on until it does.
-    later: isMasterFirst ? next : next.filter((node) => turn(further[node]) > turn(oldSurvey)),
-    last,
+    next: targets,
+    before: runningOld,
+    gone: oldNodes.filter(
+      (node) => node !== record.master && !targets.includes(node) && node !== old?.master,
+    ),
+    promoted: oldNodes.find((node) => node === record.master),
+    isTakenOut: isCovered || (isMasterFirst && !oldSurvey.running) || stoppedLast !== undefined,
+    // If the master is not serving while other nodes are, they keep running until it serves again.
+    later: isMasterFirst ? targets : targets.filter((node) => rank(further[node]) > rank(oldSurvey)),
+    last: stoppedLast,
   };
 }
 
 /**
- * Whether an old master goes on until the new one is well: all of the app is members that decide by
- * majority, so nothing of it may run only once, and two of them may not be away at once.
+ * Returns whether the old master keeps running until the new one is healthy. That is the case if
+ * all services are quorum members: none has to be a single instance, and two members must never be
+ * down at once.
  */
 export function isStoppedLast({ existing, record, data }: DeployInput): boolean {
   if (!existing || existing.record.master === record.master || data.from !== 'volumes') return false;
@@ -70,10 +76,10 @@ export function isStoppedLast({ existing, record, data }: DeployInput): boolean 
 }
 
 /**
- * Which members change first, where most of them have to be well: those that are not, then those
- * that follow, and last the one that leads.
+ * Returns a node's rank in the update order of quorum members: unhealthy members first, then
+ * followers, then the leader.
  */
-function turnOf({ balanced }: AppRecord, survey: Survey | undefined): number {
+function updateRankOf({ balanced }: AppRecord, survey: Survey | undefined): number {
   const roles = (balanced?.quorum ?? []).map(
     (service) => survey?.containers.find((each) => each.service === service && each.role)?.role,
   );
@@ -82,51 +88,57 @@ function turnOf({ balanced }: AppRecord, survey: Survey | undefined): number {
 }
 
 /**
- * Where members decide by majority, one that is not there is all that may be missing.
+ * Checks that all quorum members are reachable. With one missing, no other may be stopped.
  * @throws CoveyError `refused`
  */
 export function assertMembers({ record, further, data }: DeployInput): void {
   const { quorum } = record.balanced ?? {};
-  const away = furtherNodes(record).filter((node) => further[node] === undefined);
-  // Who takes over from a master that is lost has no choice.
-  if (quorum === undefined || away.length === 0 || data.from === 'replicas') return;
+  const unreachable = furtherNodes(record).filter((node) => further[node] === undefined);
+  // A failover must proceed regardless.
+  if (quorum === undefined || unreachable.length === 0 || data.from === 'replicas') return;
   const services = quorum.join(', ');
   throw new CoveyError(
     'refused',
-    `Cannot reach the quorum member of ${services} on ${away.join(', ')}. Updating another member now would leave too few for a majority.`,
+    `Cannot reach the quorum member of ${services} on ${unreachable.join(', ')}. Updating another member now would leave too few for a majority.`,
     {
-      hint: `Bring ${away.join(', ')} back, or choose another node in \`covey.nodes\`. Then deploy again.`,
+      hint: `Bring ${unreachable.join(', ')} back, or choose another node in \`covey.nodes\`. Then deploy again.`,
     },
   );
 }
 
-/** Whether nobody notices that the master is stopped, since others answer for all its sites. */
+/**
+ * Returns whether the master can stop without holding requests, because other nodes serve its
+ * sites.
+ */
 export function isAnsweredElsewhere(input: DeployInput): boolean {
   return rolesOf(input).isTakenOut;
 }
 
 /**
- * Before the master stops: each further node gets the release. Then they change to it one after the
- * other, the master last, which has the data; but first where they answer for it.
+ * Adds the steps that run before the master stops. Every additional node gets the release, and then
+ * they switch to it one at a time. The master has the data and normally comes last. Nodes that must
+ * wait for the master are left to `addStepsAfterMaster`.
  */
 export function addFurther(steps: Steps, input: DeployInput, built: string): void {
   addBuilds(steps, input, built);
-  const { next, later } = rolesOf(input);
-  addRolling(
+  const { next: targets, later: afterMaster } = rolesOf(input);
+  addRollingUpdate(
     steps,
     input,
-    next.filter((node) => !later.includes(node)),
+    targets.filter((node) => !afterMaster.includes(node)),
   );
 }
 
 function addBuilds(steps: Steps, input: DeployInput, from: string): void {
   const { record, further, existing } = input;
-  const { next, before } = rolesOf(input);
-  for (const node of next) {
+  const { next: targets, before: runningOld } = rolesOf(input);
+  for (const node of targets) {
     addAdmit(steps, input, node);
-    const has = steps.list.some(({ action, node: of }) => action.kind === 'fetch' && of === node);
-    if (!has) addFetch(steps, input, node);
-    if (existing && !before.includes(node))
+    const isFetched = steps.list.some(
+      ({ action, node: stepNode }) => action.kind === 'fetch' && stepNode === node,
+    );
+    if (!isFetched) addFetch(steps, input, node);
+    if (existing && !runningOld.includes(node))
       addCertificates(steps, input, { node, from: existing.record.master });
     addImages(steps, input, node, {
       from,
@@ -136,62 +148,74 @@ function addBuilds(steps: Steps, input: DeployInput, from: string): void {
   }
 }
 
-function addRolling(steps: Steps, input: DeployInput, nodes: readonly string[]): void {
+function addRollingUpdate(steps: Steps, input: DeployInput, nodes: readonly string[]): void {
   const { identity, folder, record, release, further } = input;
   const { project } = identity;
-  const { before } = rolesOf(input);
+  const { before: runningOld } = rolesOf(input);
   const services = servicesOf(record);
   const ct = Object.fromEntries(Object.entries(record.ct).filter(([service]) => services.includes(service)));
   const sites = upstreamsOf({ caddyfile: record.caddyfile, ct });
   const local = release.volumes.filter(({ replicated }) => !replicated).map(({ full }) => full);
   for (const node of nodes) {
-    const wasIn = before.includes(node);
-    if (wasIn) addOut(steps, input, node);
-    if (wasIn) addStopOf(steps, input, node);
+    const wasServing = runningOld.includes(node);
+    if (wasServing) addRouteAway(steps, input, node);
+    if (wasServing) addStopOnNode(steps, input, node);
     const newVolumes = local.filter((full) => !further[node]?.volumes.includes(full));
     steps.add(node, `start ${services.join(', ')}`, { kind: 'start', folder, project, newVolumes, services });
     steps.add(node, 'wait until the containers are healthy', { kind: 'health', folder, project, sites });
-    if (wasIn) addIn(steps, input, node);
+    if (wasServing) addRouteBack(steps, input, node);
   }
 }
 
-/** Before the old master stops: others answer for it, and a new one too; or requests wait. */
+/**
+ * Adds the steps before the old master stops. They either route requests away from the old and the
+ * new master, or hold the requests.
+ */
 export function addCutover(
   steps: Steps,
   input: DeployInput,
   cutover: Omit<Parameters<typeof addHold>[1], 'project' | 'next'>,
 ): void {
   const { existing } = input;
-  const { promoted, isTakenOut, last } = rolesOf(input);
-  if (isTakenOut && existing && !last) addOut(steps, input, existing.record.master);
-  if (isTakenOut && promoted !== undefined) addOut(steps, input, promoted);
-  if (!isTakenOut) addHold(steps, { ...cutover, project: input.identity.project, next: input.record });
-  if (promoted !== undefined) addStopOf(steps, input, promoted);
+  const { promoted, isTakenOut: skipsHold, last: stoppedLast } = rolesOf(input);
+  if (skipsHold && existing && !stoppedLast) addRouteAway(steps, input, existing.record.master);
+  if (skipsHold && promoted !== undefined) addRouteAway(steps, input, promoted);
+  if (!skipsHold) addHold(steps, { ...cutover, project: input.identity.project, next: input.record });
+  if (promoted !== undefined) addStopOnNode(steps, input, promoted);
 }
 
 /**
- * The master answers again, then the others change if they have waited for that; nodes that no
- * longer have the services are left out before the record says so.
+ * Routes requests to the master again, then updates the nodes that were waiting for it. Nodes that
+ * no longer run the services are taken out of load balancing before the commit.
  */
 export function addMasterIn(steps: Steps, input: DeployInput): void {
   const { existing, record } = input;
-  const { promoted, gone, isTakenOut, later, last } = rolesOf(input);
-  if (isTakenOut && (promoted !== undefined || existing?.record.master === record.master))
-    addIn(steps, input, record.master);
-  addRolling(steps, input, later);
-  if (last !== undefined) {
-    addOut(steps, input, last);
-    addStopOf(steps, input, last);
+  const {
+    promoted,
+    gone: removed,
+    isTakenOut: skipsHold,
+    later: afterMaster,
+    last: stoppedLast,
+  } = rolesOf(input);
+  if (skipsHold && (promoted !== undefined || existing?.record.master === record.master))
+    addRouteBack(steps, input, record.master);
+  addRollingUpdate(steps, input, afterMaster);
+  if (stoppedLast !== undefined) {
+    addRouteAway(steps, input, stoppedLast);
+    addStopOnNode(steps, input, stoppedLast);
   }
-  for (const node of gone) addOut(steps, input, node);
+  for (const node of removed) addRouteAway(steps, input, node);
 }
 
-/** After the commit: what the old release left goes, and all of the app on former nodes. */
+/**
+ * Adds the cleanup of the additional nodes after the commit. It removes the previous release, or
+ * the entire app from nodes that no longer run it.
+ */
 export function addFurtherClear(steps: Steps, input: DeployInput): void {
-  const { before, gone } = rolesOf(input);
-  for (const node of [...before, ...gone]) {
+  const { before: runningOld, gone: removed } = rolesOf(input);
+  for (const node of [...runningOld, ...removed]) {
     if (steps.list.some(({ id }) => id === `clear@${node}`)) continue;
-    const isOut = gone.includes(node);
+    const isOut = removed.includes(node);
     const stays = !isOut || node === input.record.slave;
     const volumes = isOut ? (input.existing?.record.balanced?.volumes ?? []) : [];
     addClearOn(steps, input, node, { stays, everything: isOut, volumes, isOut });
@@ -215,12 +239,12 @@ function servicesOf({ balanced }: AppRecord): string[] {
   return balanced?.services ?? [];
 }
 
-function addOut(steps: Steps, input: DeployInput, node: string): void {
+function addRouteAway(steps: Steps, input: DeployInput, node: string): void {
   const action = { ...balanceOf(input), in: false, record: '' };
   steps.add(node, 'route requests to the other nodes', action, 'out');
 }
 
-function addIn(steps: Steps, input: DeployInput, node: string): void {
+function addRouteBack(steps: Steps, input: DeployInput, node: string): void {
   const action = { ...balanceOf(input), in: true, record: JSON.stringify(input.record) };
   steps.add(node, 'route requests to this node again', action, 'in');
 }
@@ -230,7 +254,7 @@ function balanceOf({ identity, existing }: DeployInput) {
   return { kind: 'balance', name, project, index: existing?.index ?? 0 } as const;
 }
 
-function addStopOf(
+function addStopOnNode(
   steps: Steps,
   { existing, identity, root, further, oldSurvey }: DeployInput,
   node: string,

@@ -8,25 +8,26 @@ import type { Step, Steps } from '../plan.ts';
 /** An app that is about to be stopped. */
 interface Cutover {
   project: string;
-  /** What runs, and what runs after it: the same where the release stays. */
+  /** The records of the running and the next release. They are the same if the release stays. */
   old: AppRecord;
   next: AppRecord;
-  /** What the node has where it runs, and the one where it will. */
+  /** The surveys of the current and the next master. */
   survey: Survey;
   nextSurvey: Survey;
   inMaintenance: boolean;
 }
 
 /**
- * Before the stop, where requests would be answered both before and after: new ones wait, and those
- * under way end. What the next master needs to take them has to be there before.
+ * Adds the steps that hold new requests and drain in-flight ones before the stop, if the app serves
+ * requests both before and after it. Earlier steps must have prepared the next master to accept
+ * them.
  */
 export function addHold(steps: Steps, cutover: Cutover): void {
   if (!canHold(cutover)) return;
   const { project, old, next } = cutover;
   const { master: from } = old;
   const { master: to } = next;
-  const longer = Math.min(MOST, Math.ceil(cutover.survey.slowStop ?? 0));
+  const longer = Math.min(MAX_EXTRA_HOLD_S, Math.ceil(cutover.survey.slowStop ?? 0));
   const hold = { kind: 'hold', to, ...(longer > 0 && { longer }) } as const;
   steps.add(from, `hold new requests${from === to ? '' : ` on ${to}`}`, hold);
   steps.add(from, 'wait for in-flight requests', {
@@ -37,18 +38,18 @@ export function addHold(steps: Steps, cutover: Cutover): void {
   });
 }
 
-/** So many seconds more requests wait for a slow stop: browsers give up after 5 minutes. */
-const MOST = 240;
+/** The most extra time to hold requests for a slow stop. Browsers give up after 5 minutes. */
+const MAX_EXTRA_HOLD_S = 240;
 
 /** Warns if the plan stops containers that have a long `stop_grace_period`. */
 export function stopWarnings(steps: readonly Step[], { slowStop = 0 }: Survey): Problem[] {
   if (slowStop === 0 || !steps.some(({ action }) => action.kind === 'stop')) return [];
   const message = `The app's containers may take up to ${slowStop + 10} s to stop, because of their \`stop_grace_period\`. No request is served during that time.`;
-  if (slowStop <= MOST) return [createWarning('slow-stop', { message })];
+  if (slowStop <= MAX_EXTRA_HOLD_S) return [createWarning('slow-stop', { message })];
   return [
     createWarning('slow-stop', {
-      message: `${message} Requests that are held for ${MOST} s longer than \`cutover.hold\` get the maintenance page.`,
-      fix: `To avoid that, set \`stop_grace_period\` to at most ${MOST + 10}s.`,
+      message: `${message} Requests that are held for ${MAX_EXTRA_HOLD_S} s longer than \`cutover.hold\` get the maintenance page.`,
+      fix: `To avoid that, set \`stop_grace_period\` to at most ${MAX_EXTRA_HOLD_S + 10}s.`,
     }),
   ];
 }
@@ -71,23 +72,29 @@ export function certificateWarnings(
 
 function canHold({ old, next, survey, nextSurvey, inMaintenance }: Cutover): boolean {
   const hasSite = ({ caddyfile }: AppRecord) => caddyfile.trim() !== '';
-  // Where only one of the two has a site, its visitors would wait for nothing.
+  // If only one of the two releases has a site, its clients would wait in vain.
   const isServed =
     hasSite(old) === hasSite(next) &&
     (hasSite(old) || [old, next].every(({ haproxy }) => hasOwnPorts(haproxy)));
   return isServed && survey.running && !inMaintenance && survey.holds && nextSurvey.holds;
 }
 
-/** Containers of others on the node that may write to a volume which is replaced, or put back. */
+/**
+ * Warns of other containers on the node that can write to a volume that the plan replaces, or that
+ * an undo would restore.
+ */
 export function writerWarnings(steps: readonly Step[], { others = [] }: Pick<Survey, 'others'>): Problem[] {
-  const kept = new Set(steps.flatMap(({ action }) => (action.kind === 'snapshot' ? action.volumes : [])));
+  const snapshotted = new Set(
+    steps.flatMap(({ action }) => (action.kind === 'snapshot' ? action.volumes : [])),
+  );
   const replaced = new Set(
     steps.flatMap(({ action }) =>
       action.kind === 'restore' || action.kind === 'adopt' ? action.present : [],
     ),
   );
   return others.flatMap(({ kind, value, writer }) => {
-    if (kind !== 'volume' || writer === undefined || !(kept.has(value) || replaced.has(value))) return [];
+    if (kind !== 'volume' || writer === undefined || !(snapshotted.has(value) || replaced.has(value)))
+      return [];
     const effect = replaced.has(value)
       ? 'The volume cannot be replaced while it runs, so the operation will fail and be undone.'
       : 'If the operation fails, the undo waits for this container to exit, and the app is down until then.';

@@ -8,56 +8,61 @@ import type { FenceAction } from '../actions/coordinator.ts';
 import type { Survey } from '../actions/survey.ts';
 import type { Choice } from './snapshot-choice.ts';
 
-/** What the volumes of a release begin with. */
+/** The data with which the volumes of a release start. */
 export type ReleaseData =
-  /** What they hold now: it stays, or goes along to another master. */
+  /** The current data. It stays in place, or moves to the new master. */
   | { from: 'volumes' }
   /**
-   * Snapshots of the master, where the app stays, or comes back. What none is chosen for goes on as
-   * it is.
+   * Snapshots on the master, for an app that stays there or is being recreated. A volume without a
+   * chosen snapshot keeps its data.
    */
   | { from: 'snapshots'; choices: readonly Choice[] }
-  /** The new master's replicas. `fence`: it takes over by itself, and takes the old one's lease. */
+  /**
+   * The new master's replicas. `fence` is set in an automatic failover, to revoke the old master's
+   * lease.
+   */
   | { from: 'replicas'; fence?: FenceAction | undefined };
 
-/** What a plan is made of. */
+/** The input from which a deploy is planned. */
 export interface DeployInput {
-  /** Node that runs the operation. */
+  /** The node that runs the operation. */
   coordinator: string;
   identity: Identity;
-  /** Folder of the new deployment, the same on every node. */
+  /** The directory of the new release, which is the same on every node. */
   folder: string;
-  /** Root of all deployments. */
+  /** The directory that contains all release directories. */
   root: string;
   existing: Existing | undefined;
-  /** Volumes that other apps have too: nothing removes them, and `existing` names none. */
+  /** Volumes that other apps use too. They are never removed, and `existing` does not list them. */
   spared?: readonly string[];
-  /** Volumes that other apps write to on the new master: nothing replaces what they hold. */
+  /** Volumes that other apps write to on the new master. Their data is never replaced. */
   ofBoth?: readonly string[];
-  /** What is to be committed. */
+  /** The record to commit. */
   record: AppRecord;
   release: Release;
-  /** The earlier release that this one is again: a rollback. */
+  /** For a rollback: the earlier release to return to. */
   target?: PastRelease | undefined;
   /**
-   * Those that it is to have, and a node that has them; `areLost`: what the master lacks is made
-   * anew, since no node gives all. Null: all are.
+   * The images to reuse, and a node that has them. `areLost` means that no node can send all of
+   * them, so the master rebuilds those that it is missing. If null, all images are built or pulled.
    */
   images: (PastRelease['images'] & { areLost?: true }) | null;
-  /** Of the same commit with the newest images that registries have: an update. */
+  /** True for an update: the same commit with the newest images from the registries. */
   newest?: boolean | undefined;
-  /** The peers have no certificates: no images go from node to node, and each makes its own. */
+  /**
+   * True if the peers have no certificates. They cannot send images, so each node builds its own.
+   */
   insecure: boolean;
   data: ReleaseData;
-  /** What the new master holds of the app now. */
+  /** The app's current state on the new master. */
   survey: Survey;
-  /** What the old master holds, where it is another one. */
+  /** The app's current state on the old master, if that is another node. */
   oldSurvey: Survey | undefined;
-  /** What the nodes besides the masters hold that have services, or are to, and can take part. */
+  /** The surveys of the additional nodes that run or will run services, and that can take part. */
   further: Readonly<Record<string, Survey>>;
   update: boolean;
   inMaintenance: boolean;
-  /** The releases that are known of the app. */
+  /** The app's list of releases. */
   releases: readonly PastRelease[];
   /** Names of the live members. */
   live: readonly string[];

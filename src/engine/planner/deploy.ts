@@ -32,8 +32,9 @@ export interface DeployPlan extends Plan {
 }
 
 /**
- * The steps that bring an app to a release which was fetched and inspected: a new one or an earlier
- * one, here or elsewhere, with new images or its own, on its data, snapshots or replicas.
+ * Plans the deploy of a release that has been fetched and inspected. The release may be new or an
+ * earlier one, run on the same or another master, use new or existing images, and start from the
+ * current data, snapshots or replicas.
  */
 export function planDeploy(input: DeployInput): DeployPlan {
   const { identity, folder, record, survey, images, data, target } = input;
@@ -43,22 +44,22 @@ export function planDeploy(input: DeployInput): DeployPlan {
 
   assertMembers(input);
   assertVolumeDrivers(input);
-  const found = swapOf(input);
-  const startFirst = typeof found === 'object' ? found : undefined;
+  const startFirstOrReason = chooseStartFirst(input);
+  const startFirst = typeof startFirstOrReason === 'object' ? startFirstOrReason : undefined;
   const steps = newSteps(input.coordinator);
   addAdmit(steps, input, master);
   addSlave(steps, input);
-  const giver = images && images.node !== master && !input.insecure ? images.node : undefined;
-  const built = steps.add(master, titleOf(images, giver), {
+  const imageSource = images && images.node !== master && !input.insecure ? images.node : undefined;
+  const built = steps.add(master, buildStepTitle(images, imageSource), {
     kind: 'build',
     folder,
     project,
     images: survey.images,
     reuse: { ...images?.ids },
     ids: { ...images?.services, ...(startFirst?.isPart && runningOn(survey, startFirst.services)) },
-    ...(giver && { giver }),
+    ...(imageSource && { giver: imageSource }),
     ...(images?.architecture && { sourceArchitecture: images.architecture }),
-    // Who takes over by itself must not wait for a registry.
+    // An automatic failover must not wait for a registry.
     ...(data.from === 'replicas' && data.fence && { missing: true }),
     ...(input.newest && { newest: true }),
     ...(startFirst?.isPart && { services: [...startFirst.services] }),
@@ -71,7 +72,7 @@ export function planDeploy(input: DeployInput): DeployPlan {
   });
   addImportCheck(steps, input);
   addFurther(steps, input, built);
-  const kept = startFirst ? addStartFirst(steps, input, startFirst) : addReplacement(steps, input);
+  const previousData = startFirst ? addStartFirst(steps, input, startFirst) : addReplacement(steps, input);
   steps.commit('record the release in Consul');
   if (startFirst) addRetire(steps, input, startFirst);
   if (data.from === 'snapshots') addNewest(steps, { ...input, choices: data.choices });
@@ -89,13 +90,13 @@ export function planDeploy(input: DeployInput): DeployPlan {
       ...(isAnsweredElsewhere(input) ? [] : stopWarnings(steps.list, input.oldSurvey ?? survey)),
       ...(old ? certificateWarnings(steps.list, { old, next: record }) : []),
       ...balanceWarnings(input),
-      ...startFirstWarnings(input, found),
+      ...startFirstWarnings(input, startFirstOrReason),
       ...writerWarnings(steps.list, survey),
       ...(input.warnings ?? []),
       ...unnamedWarnings(knownUnnamedVolumes(input), input.release.driver),
     ],
     ...(target && { target: target.record.deploy_id ?? '', current: old?.deploy_id ?? '' }),
-    sources: { images: built, data: kept },
+    sources: { images: built, data: previousData },
   };
 }
 
@@ -104,34 +105,36 @@ export function knownUnnamedVolumes({ data, existing, oldSurvey, survey }: Deplo
   return (data.from === 'replicas' ? existing?.record : (oldSurvey ?? survey))?.unnamed ?? [];
 }
 
-function titleOf(images: DeployInput['images'], giver: string | undefined): string {
+function buildStepTitle(images: DeployInput['images'], imageSource: string | undefined): string {
   if (!images || images.areLost) return 'build the images';
-  return giver ? `copy the images from ${giver}` : 'reuse the existing images';
+  return imageSource ? `copy the images from ${imageSource}` : 'reuse the existing images';
 }
 
 const runsScript = ({ update, release }: DeployInput): boolean => update && release.hasUpdateScript;
 
-/** What of the release can be started beside what runs, since all else stays; or why not. */
-function swapOf(input: DeployInput): ReturnType<typeof startFirstOf> {
+/**
+ * Returns the start-first deploy if nothing else about the app changes, or the reason against it.
+ */
+function chooseStartFirst(input: DeployInput): ReturnType<typeof startFirstOf> {
   const { data, survey, images, release } = input;
-  const found = startFirstOf(input);
-  if (typeof found !== 'object') return found;
+  const startFirstOrReason = startFirstOf(input);
+  if (typeof startFirstOrReason !== 'object') return startFirstOrReason;
   if (runsScript(input)) return 'update.sh runs';
   // Containers that stay may still be on the shared network, where 0.2.0 ran previews.
   if (input.record.trial) return 'the app is a preview';
   if (volumesToImport(input).length > 0) return 'a volume is copied to BTRFS';
-  if (input.newest && found.isPart) return 'the other services get newer images too';
+  if (input.newest && startFirstOrReason.isPart) return 'the other services get newer images too';
   if (data.from === 'snapshots' && data.choices.length > 0) return 'the data is rolled back too';
   const staying = survey.containers.filter(({ service }) => release.swap?.kept.includes(service));
   const others = staying.filter(({ service, image, imageId }) => {
-    const wanted = images?.services?.[service] ?? images?.ids[image];
-    return wanted !== undefined && wanted !== (imageId ?? survey.images[image]);
+    const targetImage = images?.services?.[service] ?? images?.ids[image];
+    return targetImage !== undefined && targetImage !== (imageId ?? survey.images[image]);
   });
-  if (others.length === 0) return found;
+  if (others.length === 0) return startFirstOrReason;
   return `the target release has another image of ${others.map(({ service }) => service).join(', ')}`;
 }
 
-/** Stops what runs, and starts the release in its place. */
+/** Adds the steps that stop the running release and start the new one in its place. */
 function addReplacement(steps: Steps, input: DeployInput): ReleaseSources['data'] {
   const { identity, folder, record, release, survey } = input;
   const arriving = arrivingVolumes(input);
@@ -140,9 +143,9 @@ function addReplacement(steps: Steps, input: DeployInput): ReleaseSources['data'
     .filter((full) => !survey.volumes.includes(full) && !arriving.includes(full));
   const data = addData(steps, input);
   const update = { script: 'update.sh', args: ['-r', identity.repoUrl, '-b', identity.branch] };
-  // A tenant's runs in a container of the app, so that has to run.
-  const isInside = runsScript(input) && Boolean(record.owner);
-  if (runsScript(input) && !isInside)
+  // A tenant's script runs in one of the app's containers, so the app must be started first.
+  const runsInContainer = runsScript(input) && Boolean(record.owner);
+  if (runsScript(input) && !runsInContainer)
     steps.add(record.master, 'run update.sh', {
       kind: 'script',
       folder,
@@ -151,9 +154,9 @@ function addReplacement(steps: Steps, input: DeployInput): ReleaseSources['data'
       newVolumes,
       ...(input.existing?.record.master === record.master && { inherits: true }),
     });
-  // What update.sh does to the data nobody knows.
+  // update.sh may change the data in any way, so no service is known to work.
   const known = runsScript(input) ? {} : knownOf(input, newVolumes);
-  addStart(steps, input, { newVolumes, known, script: isInside ? update : undefined });
+  addStart(steps, input, { newVolumes, known, script: runsInContainer ? update : undefined });
   addMasterIn(steps, input);
   return data;
 }

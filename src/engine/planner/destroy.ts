@@ -12,23 +12,25 @@ export interface DestroyInput {
   root: string;
   project: string;
   existing: Existing;
-  /** Volumes that other apps have by names of their own: they stay. */
+  /** Volumes that other apps also declare as their own. They are not removed. */
   spared?: readonly string[];
   live: readonly string[];
-  /** What the master holds of the app now; null: the master is lost, and has no part in it. */
+  /** The app's current state on the master, or null if the master is lost and takes no part. */
   survey: Survey | null;
 }
 
-/** Stops the app, removes its record, then what it left on every live node. Snapshots stay. */
+/**
+ * Plans to stop the app, delete its record, and clean up every live node. Snapshots are retained.
+ */
 export function planDestroy(input: DestroyInput): Plan {
   const { project, existing, survey, spared = [] } = input;
   const { name, record } = existing;
-  const left = [...spared, ...externalVolumes(record)];
+  const retained = [...spared, ...externalVolumes(record)];
   const steps = newSteps(input.coordinator);
   if (survey !== null) {
     const { images, running } = survey;
-    const place = deploymentOf(input.root, name, project, record);
-    steps.add(record.master, 'stop the containers', { kind: 'stop', ...place, images, running });
+    const deployment = deploymentOf(input.root, name, project, record);
+    steps.add(record.master, 'stop the containers', { kind: 'stop', ...deployment, images, running });
     steps.add(record.master, 'deregister the Consul health checks', registerAction(name, undefined, record));
   }
   steps.commit("remove the app's record from Consul");
@@ -39,15 +41,16 @@ export function planDestroy(input: DestroyInput): Plan {
       project,
       name,
       everything: true,
-      // After a reboot Docker does not know any more whose a volume of our driver is.
+      // After a reboot, Docker no longer knows which project a volume of covey's driver belongs to.
       volumes: [...record.volumes, ...(record.balanced?.volumes ?? [])],
       leftTo: '',
       past: [],
-      // An older record does not tell which volumes are external, also by such a name.
+      // An older record does not list its external volumes, which may have names like anonymous
+      // ones.
       ...(record.outside && { unnamed: true }),
-      ...(left.length > 0 && { spared: left }),
+      ...(retained.length > 0 && { spared: retained }),
     });
-  // Any node may have images: one that was away when its part ended has let go of none.
+  // Any node may have images, since a node that was down when its role ended has not removed them.
   for (const node of [...input.live].sort())
     steps.add(node, "remove the app's images", { kind: 'prune', project, keep: [], everything: true });
   const missing = [record.master, record.slave].flatMap((node) =>
@@ -57,7 +60,7 @@ export function planDestroy(input: DestroyInput): Plan {
     app: name,
     operation: 'destroy',
     steps: steps.list,
-    warnings: [...deletionWarnings(input, left), ...missing.map((node) => notCleanedWarning(node, name))],
+    warnings: [...deletionWarnings(input, retained), ...missing.map((node) => notCleanedWarning(node, name))],
   };
 }
 
@@ -68,10 +71,10 @@ function deletionWarnings(
 ): Problem[] {
   // Without the master, only the other nodes of a multi-node app have volumes to delete.
   if (survey === null && !record.balanced) return [];
-  const deleted = (what: string, object: Pick<Problem, 'volume' | 'subject'> = {}) =>
+  const deleted = (description: string, object: Pick<Problem, 'volume' | 'subject'> = {}) =>
     createWarning('volume-deleted', {
       ...object,
-      message: `${what} is deleted without a snapshot.`,
+      message: `${description} is deleted without a snapshot.`,
       fix: 'Copy any data that you still need before you destroy the app.',
     });
   // An older record does not list these volumes.

@@ -52,11 +52,11 @@ export function assertVolumeDrivers(input: DeployInput): void {
   const { identity, existing, record, release, survey, oldSurvey } = input;
   const { master } = record;
   const oldMaster = existing?.record.master ?? master;
-  const [left] = misplacedOn(oldSurvey, input);
-  if (left)
+  const [unmovable] = misplacedOn(oldSurvey, input);
+  if (unmovable)
     throw new CoveyError(
       'refused',
-      `Volume ${left.full} cannot move: its data on ${oldMaster} is not on BTRFS yet.`,
+      `Volume ${unmovable.full} cannot move: its data on ${oldMaster} is not on BTRFS yet.`,
       {
         hint: `Deploy ${identity.name} on ${oldMaster} first, which copies the data to BTRFS. Then move the app.`,
       },

@@ -12,12 +12,12 @@ import { writerWarnings } from './cutover.ts';
 import { outdatedReplicaWarning, safetySnapshotWarning } from './restore.ts';
 import { type OnMaster, putAside, releaseSteps } from './snapshot.ts';
 
-/** The target, and where its data comes from. It is in maintenance meanwhile. */
+/** The target app and the source of its new data. The target is in maintenance during a migrate. */
 export interface MigrateInput extends OnMaster {
-  /** Id of the operation. */
+  /** The ID of the operation. */
   requestId: string;
   source: Existing;
-  /** Of the target, as it runs. */
+  /** The target's running release. */
   release: Pick<Release, 'hasPostMigrateScript' | 'hasUpdateScript'>;
   common: Common;
   update: boolean;
@@ -26,110 +26,118 @@ export interface MigrateInput extends OnMaster {
 }
 
 /**
- * Puts what volumes of the source hold, which is only read, into those of the target. All has
- * arrived before the target stops, and what that has is put aside before it is replaced.
+ * Plans to copy the source's volumes into the target's. The source is only read. All data arrives
+ * before the target stops, and the target's data is saved as safety snapshots before it is
+ * replaced.
  */
 export function planMigrate(input: MigrateInput): Plan {
   const { existing: target, source, common, requestId } = input;
   const { master } = target.record;
   const steps = newSteps(input.coordinator);
-  const taken = takeData(steps, input);
+  const transfer = addSourceTransfer(steps, input);
   const maintenance = { kind: 'maintenance', operation: requestId } as const;
   if (!input.inMaintenance)
     steps.add(master, `turn on maintenance mode for ${target.name}`, { ...maintenance, on: true });
   const app = releaseSteps(steps, { ...input, inMaintenance: true });
   app.stop();
-  putInPlace(steps, input, taken.from);
+  addDataReplacement(steps, input, transfer.from);
   const unlock = { kind: 'unlock', app: source.name } as const;
   steps.add(master, `release the lock on ${source.name}`, unlock);
-  // A tenant's run in a container of the app, so that has to run.
-  const isInside = Boolean(target.record.owner);
-  if (!isInside) addScripts(steps, input);
-  app.start({}, () => isInside && addScripts(steps, input));
+  // A tenant's scripts run in one of the app's containers, so the app must be started first.
+  const runsInContainer = Boolean(target.record.owner);
+  if (!runsInContainer) addScripts(steps, input);
+  app.start({}, () => runsInContainer && addScripts(steps, input));
   steps.seal('mark the migration as complete');
   if (!input.inMaintenance)
     steps.add(master, 'turn off maintenance mode', { ...maintenance, on: false }, 'end');
   steps.acknowledge();
-  makeNewest(steps, input);
-  if (taken.passing) {
-    const drop = { kind: 'drop', snapshots: {}, from: taken.from } as const;
+  addFinalSnapshots(steps, input);
+  if (transfer.passing) {
+    const drop = { kind: 'drop', snapshots: {}, from: transfer.from } as const;
     steps.add(master, `remove the received snapshots of ${source.name}`, drop);
   }
-  const warnings = [...warningsOf(input, common), ...writerWarnings(steps.list, input.survey)];
+  const warnings = [...migrateWarnings(input, common), ...writerWarnings(steps.list, input.survey)];
   return { app: target.name, operation: 'migrate', steps: steps.list, warnings };
 }
 
-/** One consistent set of the source's snapshots, brought to the target's master. */
-function takeData(
+/**
+ * Adds the steps that take one consistent set of the source's snapshots and send it to the target's
+ * master. `passing` means that the received snapshots are temporary.
+ */
+function addSourceTransfer(
   steps: Steps,
   { source, existing, common }: MigrateInput,
 ): { from: string; passing: boolean } {
   const { name } = source;
-  const { master: at, slave } = source.record;
+  const { master: sourceMaster, slave } = source.record;
   const to = existing.record.master;
   const volumes = common.pairs.map((pair) => pair.source);
   const keep = { kind: 'keep', volumes } as const;
-  const from = steps.add(at, `take a snapshot of each volume of ${name}`, keep, 'source', name);
-  if (at === to) return { from, passing: false };
-  // On the slave they are replicas like any other; nobody else would ever remove them.
+  const from = steps.add(sourceMaster, `take a snapshot of each volume of ${name}`, keep, 'source', name);
+  if (sourceMaster === to) return { from, passing: false };
+  // On the source's slave, they are ordinary replicas. On any other node, nothing else would remove
+  // them.
   const passing = to !== slave;
   if (passing)
     steps.add(to, `prepare to receive the snapshots of ${name}`, { kind: 'expect', snapshots: {}, from });
   const send = { kind: 'send', volumes, to, rounds: 1, from, passing } as const;
-  steps.add(at, `send the snapshots to ${to}`, send, 'source', name);
+  steps.add(sourceMaster, `send the snapshots to ${to}`, send, 'source', name);
   return { from, passing };
 }
 
-function putInPlace(steps: Steps, input: MigrateInput, taken: string): void {
+function addDataReplacement(steps: Steps, input: MigrateInput, snapshotStep: string): void {
   const { existing, project, common } = input;
   const targets = common.pairs.map((pair) => pair.target);
-  const aside = putAside(steps, input, targets, { label: BEFORE_MIGRATE, project });
+  const safety = putAside(steps, input, targets, { label: BEFORE_MIGRATE, project });
   const volumes = Object.fromEntries(common.pairs.map(({ source, target }) => [target, source]));
-  const of = { from: taken, volumes };
-  const restore = { kind: 'restore', project, snapshots: {}, kept: {}, ...aside, of } as const;
+  const of = { from: snapshotStep, volumes };
+  const restore = { kind: 'restore', project, snapshots: {}, kept: {}, ...safety, of } as const;
   steps.add(existing.record.master, 'restore the volumes from the snapshots', restore);
 }
 
-/** What makes foreign data the target's own. */
+/** Adds the scripts that adapt the copied data to the target. */
 function addScripts(steps: Steps, { root, project, existing, source, release, update }: MigrateInput): void {
   const { master, repo_url: repo, branch, owner } = existing.record;
-  const own = ['-r', normaliseRepo(repo), '-b', branch];
-  const whose = ['-R', normaliseRepo(source.record.repo_url), '-B', source.record.branch];
-  const folder = deployFolder(root, existing.name, existing.record);
-  const here = { folder, project };
-  const run = (script: string, args: string[], which?: string) => {
-    const about = { ...here, script, args };
-    const onHost: Action = { kind: 'script', ...about, newVolumes: [], inherits: true };
-    steps.add(master, `run ${script}`, owner ? { kind: 'inside', ...about } : onHost, which);
+  const targetArgs = ['-r', normaliseRepo(repo), '-b', branch];
+  const sourceArgs = ['-R', normaliseRepo(source.record.repo_url), '-B', source.record.branch];
+  const directory = deployFolder(root, existing.name, existing.record);
+  const deployment = { folder: directory, project };
+  const run = (script: string, args: string[], suffix?: string) => {
+    const scriptFields = { ...deployment, script, args };
+    const onHost: Action = { kind: 'script', ...scriptFields, newVolumes: [], inherits: true };
+    steps.add(master, `run ${script}`, owner ? { kind: 'inside', ...scriptFields } : onHost, suffix);
   };
-  if (release.hasPostMigrateScript) run('post_migrate.sh', [...whose, ...own], 'post_migrate');
-  if (update && release.hasUpdateScript) run('update.sh', own);
+  if (release.hasPostMigrateScript) run('post_migrate.sh', [...sourceArgs, ...targetArgs], 'post_migrate');
+  if (update && release.hasUpdateScript) run('update.sh', targetArgs);
 }
 
-/** A takeover, a move and a restore begin with the newest: not with what was given up. */
-function makeNewest(steps: Steps, { existing, common, live }: MigrateInput): void {
+/**
+ * Snapshots and replicates the new data. A failover, a move and a restore start from the newest
+ * snapshot, which must not contain the replaced data.
+ */
+function addFinalSnapshots(steps: Steps, { existing, common, live }: MigrateInput): void {
   const { master, slave } = existing.record;
   const volumes = common.pairs.map((pair) => pair.target);
   const from = steps.add(master, 'take a snapshot of each volume', { kind: 'keep', volumes });
-  const sent = volumes.filter((volume) => replicateEvery(existing.record, volume) > 0);
-  if (slave === null || !live.includes(slave) || sent.length === 0) return;
+  const replicated = volumes.filter((volume) => replicateEvery(existing.record, volume) > 0);
+  if (slave === null || !live.includes(slave) || replicated.length === 0) return;
   steps.add(master, `send the snapshots to ${slave}`, {
     kind: 'send',
-    volumes: sent,
+    volumes: replicated,
     to: slave,
     rounds: 1,
     from,
   });
 }
 
-function warningsOf(
+function migrateWarnings(
   { existing, source, survey, inMaintenance, live }: MigrateInput,
   common: Common,
 ): Problem[] {
   const { name, record } = existing;
   const { slave } = record;
-  const aside = common.pairs.filter(({ target }) => survey.volumes.includes(target));
-  const isAway = slave !== null && !live.includes(slave);
+  const existingPairs = common.pairs.filter(({ target }) => survey.volumes.includes(target));
+  const isSlaveDown = slave !== null && !live.includes(slave);
   const skipped = (volume: string, effect: string) =>
     createWarning('volume-skipped', { volume, message: `Volume ${volume} ${effect}.` });
   const staysOn = createWarning('maintenance-stays-on', {
@@ -150,8 +158,8 @@ function warningsOf(
     ...common.unwanted.map((volume) =>
       skipped(volume, `is not copied: ${name} has no replicated volume of that name`),
     ),
-    ...(aside.length > 0 ? [safetySnapshotWarning(name, BEFORE_MIGRATE)] : []),
+    ...(existingPairs.length > 0 ? [safetySnapshotWarning(name, BEFORE_MIGRATE)] : []),
     ...(inMaintenance ? [staysOn] : []),
-    ...(isAway ? [outdatedReplicaWarning(slave)] : []),
+    ...(isSlaveDown ? [outdatedReplicaWarning(slave)] : []),
   ];
 }

@@ -9,50 +9,61 @@ import { addRestore } from './restore.ts';
 import { MOST_ROUNDS } from './rounds.ts';
 import type { Choice } from './snapshot-choice.ts';
 
-/** The volumes that are not on the release's master now, but come along, or back. */
+/** Returns the volumes whose data comes from elsewhere: the old master, a replica or a snapshot. */
 export function arrivingVolumes({ existing, record, data, spared = [] }: DeployInput): string[] {
   if (data.from === 'snapshots') return data.choices.map(({ volume }) => volume);
   if (!existing || existing.record.master === record.master) return [];
-  // A replica is a copy, which takes nothing from the other app.
-  const had = [...existing.record.volumes, ...(data.from === 'replicas' ? spared : [])];
-  return had.filter((volume) => record.volumes.includes(volume));
+  // A failover includes shared volumes, since using a replica takes nothing away from the other
+  // app.
+  const oldVolumes = [...existing.record.volumes, ...(data.from === 'replicas' ? spared : [])];
+  return oldVolumes.filter((volume) => record.volumes.includes(volume));
 }
 
-/** Ends the release before, and puts the data in place. Tells what the former's volumes held. */
+/**
+ * Adds the steps that stop the previous release and put the data in place. Returns the source of
+ * the previous release's snapshots.
+ */
 export function addData(steps: Steps, input: DeployInput): ReleaseSources['data'] {
   const { existing, record, data } = input;
   if (!existing) {
     addImport(steps, input);
-    if (data.from === 'snapshots') addComingBack(steps, input, data.choices);
+    if (data.from === 'snapshots') addDestroyedAppRestore(steps, input, data.choices);
     return { from: '', snapshots: {} };
   }
-  if (data.from === 'replicas') return addReplicas(steps, input, data);
+  if (data.from === 'replicas') return addReplicaData(steps, input, data);
   const old = existing.record;
-  const from = old.master === record.master ? addStaying(steps, input, old) : addMoving(steps, input, old);
+  const from =
+    old.master === record.master ? addInPlaceData(steps, input, old) : addMovedData(steps, input, old);
   return { from, snapshots: {} };
 }
 
-/** The data of an app that is gone: what lies in its place is put aside as that is replaced. */
-function addComingBack(steps: Steps, input: DeployInput, choices: readonly Choice[]): void {
+/**
+ * Restores the data of a destroyed app. An existing volume is saved as a safety snapshot when it is
+ * replaced.
+ */
+function addDestroyedAppRestore(steps: Steps, input: DeployInput, choices: readonly Choice[]): void {
   const { identity, record, survey } = input;
   if (choices.length === 0) return;
-  const about = { master: record.master, project: identity.project, survey, from: '' };
-  addRestore(steps, { ...about, title: "restore the app's volumes" }, choices);
+  const options = { master: record.master, project: identity.project, survey, from: '' };
+  addRestore(steps, { ...options, title: "restore the app's volumes" }, choices);
 }
 
-/** Requests wait, or other nodes answer them; then it is stopped, if it does not go on for now. */
+/** Holds or reroutes requests, then stops the previous release, unless it is to be stopped last. */
 function addStop(steps: Steps, input: DeployInput, old: AppRecord): void {
   const { identity, survey, oldSurvey = survey, inMaintenance } = input;
   const { name, project } = identity;
   addCutover(steps, input, { old, survey: oldSurvey, nextSurvey: survey, inMaintenance });
   if (isStoppedLast(input)) return;
   const { images, running } = oldSurvey;
-  const place = deploymentOf(input.root, name, project, old);
-  steps.add(old.master, 'stop the containers', { kind: 'stop', ...place, images, running });
+  const deployment = deploymentOf(input.root, name, project, old);
+  steps.add(old.master, 'stop the containers', { kind: 'stop', ...deployment, images, running });
 }
 
-/** The volumes stay. What they hold is kept first, for an undo or a rollback. Gives that step. */
-function addStaying(steps: Steps, input: DeployInput, old: AppRecord): string {
+/**
+ * Adds the steps for an app that stays on its master. The volumes are snapshotted first, for an
+ * undo or a rollback. Returns the ID of that step, or an empty string if there is none.
+ */
+function addInPlaceData(steps: Steps, input: DeployInput, old: AppRecord): string {
   const { identity, record, data, survey, ofBoth = [] } = input;
   const { master } = record;
   const { project } = identity;
@@ -60,7 +71,7 @@ function addStaying(steps: Steps, input: DeployInput, old: AppRecord): string {
   addImport(steps, input);
   const all = [...new Set([...old.volumes, ...record.volumes])];
   const shared = all.filter((volume) => ofBoth.includes(volume));
-  // Another app writes to them meanwhile: a snapshot is kept for people, and no undo puts it back.
+  // Another app keeps writing to them, so their snapshot is only for users. No undo restores it.
   if (shared.length > 0)
     steps.add(master, 'take a snapshot of each shared volume', { kind: 'keep', volumes: shared });
   const volumes = all.filter((volume) => !ofBoth.includes(volume));
@@ -72,36 +83,40 @@ function addStaying(steps: Steps, input: DeployInput, old: AppRecord): string {
   return from;
 }
 
-/** The volumes go to the new master, most before the stop. Gives the step that sends the rest. */
-function addMoving(steps: Steps, input: DeployInput, old: AppRecord): string {
+/**
+ * Adds the steps that send the volumes to the new master, most of the data before the stop. Returns
+ * the ID of the step that sends the rest.
+ */
+function addMovedData(steps: Steps, input: DeployInput, old: AppRecord): string {
   const { identity, record, survey } = input;
   const { name, project } = identity;
   const { master: from } = old;
   const { master: to } = record;
   const volumes = arrivingVolumes(input);
   const send = { kind: 'send', volumes, to, rounds: 1 } as const;
-  let copy = '';
-  let rest = '';
+  let firstSend = '';
+  let finalSend = '';
   if (volumes.length > 0) {
     const first = { ...send, rounds: MOST_ROUNDS };
-    copy = steps.add(from, `send the volumes to ${to} while the app runs`, first, 'first');
+    firstSend = steps.add(from, `send the volumes to ${to} while the app runs`, first, 'first');
   }
-  const isCreated = addCreate(steps, input, { volumes, from: copy });
+  const isCreated = addCreate(steps, input, { volumes, from: firstSend });
   addCertificates(steps, input, { node: to, from });
   addStop(steps, input, old);
   if (volumes.length > 0) {
-    rest = steps.add(from, `send the remaining changes to ${to}`, send);
+    finalSend = steps.add(from, `send the remaining changes to ${to}`, send);
     const present = survey.volumes.filter((volume) => volumes.includes(volume));
-    const adopt = { kind: 'adopt', volumes, snapshots: {}, from: rest, present } as const;
+    const adopt = { kind: 'adopt', volumes, snapshots: {}, from: finalSend, present } as const;
     steps.add(to, 'activate the received volumes', { ...adopt, ...(isCreated && { project }) });
   }
   steps.add(from, 'deregister the Consul health checks', registerAction(name, undefined, old));
-  return rest;
+  return finalSend;
 }
 
 /**
- * The new master makes the containers while the old release runs, on what `from` has sent. Not
- * where it has anything of the app: that may be data, or run. Whether it is planned.
+ * Lets the new master create the containers while the previous release still runs, using the data
+ * that step `from` has sent. Skipped if that node has anything of the app, which may be data or a
+ * running container. Returns whether the step was added.
  */
 function addCreate(
   steps: Steps,
@@ -118,27 +133,30 @@ function addCreate(
     snapshots: {},
     from,
     newVolumes: all.filter((full) => !volumes.includes(full)),
-    // A tenant's runs when all is there.
+    // A tenant's script runs later, once the app has started.
     scripted: update && release.hasUpdateScript && !record.owner,
   });
   return true;
 }
 
-/** The old master is out of reach: nothing is stopped, and the volumes are its replicas. */
-function addReplicas(
+/**
+ * Adds the steps of a failover. The old master is unreachable, so nothing is stopped, and the
+ * volumes are restored from the replicas.
+ */
+function addReplicaData(
   steps: Steps,
   input: DeployInput,
   { fence }: Extract<ReleaseData, { from: 'replicas' }>,
 ): ReleaseSources['data'] {
   const { record, survey } = input;
   const { master } = record;
-  // Nothing of the app may run here before.
+  // Nothing of the app may run on the new master before the lease is revoked.
   if (fence) steps.add(master, `revoke the lease of ${fence.holder}`, fence);
   const volumes = arrivingVolumes(input);
   if (volumes.length === 0) return { from: '', snapshots: {} };
   const removed = addHidingVolumeRemoval(steps, input);
   const present = survey.volumes.filter((volume) => volumes.includes(volume) && !removed.includes(volume));
-  const snapshots = snapshotsOf(survey.replicas, volumes);
+  const snapshots = replicaSnapshotsOf(survey.replicas, volumes);
   steps.add(master, 'restore the volumes from the replicas', {
     kind: 'adopt',
     volumes,
@@ -149,8 +167,11 @@ function addReplicas(
   return { from: '', snapshots };
 }
 
-/** Volume -> snapshot. */
-function snapshotsOf(replicas: Survey['replicas'], volumes: readonly string[]): Record<string, string> {
+/** Returns the name of each volume's replica. */
+function replicaSnapshotsOf(
+  replicas: Survey['replicas'],
+  volumes: readonly string[],
+): Record<string, string> {
   return Object.fromEntries(
     volumes.flatMap((volume) => {
       const replica = replicas[volume];

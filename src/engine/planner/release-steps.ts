@@ -9,12 +9,12 @@ import type { Survey } from '../actions/survey.ts';
 import { registerAction, type Steps } from '../plan.ts';
 import type { DeployInput } from './deploy-input.ts';
 
-interface ScriptInside {
+interface ContainerScript {
   script: string;
   args: string[];
 }
 
-/** A node gets the commit from the master, which has it: it need not reach the repository. */
+/** Lets a node fetch the commit from the master, so that it needs no access to the repository. */
 export function addFetch(
   steps: Steps,
   { identity, folder, record, release }: DeployInput,
@@ -28,13 +28,15 @@ export function addFetch(
   steps.add(node, `fetch commit ${short(commit)} from ${from}`, fetch);
 }
 
-/** No app waits for a slave that is away: it does not need it to run. */
+/**
+ * Lets the slave fetch the commit. A slave that is down is skipped, since the app runs without it.
+ */
 export function addSlave(steps: Steps, input: DeployInput): void {
   const { slave } = input.record;
   if (slave !== null && input.live.includes(slave)) addFetch(steps, input, slave);
 }
 
-/** The certificates are there before anybody comes: none has to be issued anew. */
+/** Copies the certificates before any request arrives, so that none has to be reissued. */
 export function addCertificates(
   steps: Steps,
   { identity, record }: DeployInput,
@@ -45,26 +47,26 @@ export function addCertificates(
     steps.add(node, `copy the TLS certificates from ${from}`, { kind: 'certificates', node: from, hosts });
 }
 
-/** What a node does that is to have the images of the master's release. */
+/** Returns the title of the step in which another node gets the master's images. */
 export function titleOfTaking({ record, insecure }: Pick<DeployInput, 'record' | 'insecure'>): string {
   return insecure ? 'build the images' : `copy the images from ${record.master}`;
 }
 
-/** A node gets the images that the step `from` has made or taken on the master. */
+/** Lets a node get the images that step `from` has built or obtained on the master. */
 export function addImages(
   steps: Steps,
   input: DeployInput,
   node: string,
-  about: { from: string; images?: Record<string, string>; services?: string[] },
-  which?: string,
+  options: { from: string; images?: Record<string, string>; services?: string[] },
+  suffix?: string,
 ): string {
   const { folder, identity, record } = input;
-  const here = { folder, project: identity.project, giver: record.master, ...sealOf(record) };
-  const build = { kind: 'build', ...here, images: {}, reuse: {}, ...about } as const;
-  return steps.add(node, titleOfTaking(input), build, which);
+  const common = { folder, project: identity.project, giver: record.master, ...sealOf(record) };
+  const build = { kind: 'build', ...common, images: {}, reuse: {}, ...options } as const;
+  return steps.add(node, titleOfTaking(input), build, suffix);
 }
 
-/** A node that is to have containers of a tenant's app gets ready for them, or refuses them. */
+/** Lets a node prepare for a tenant's containers, or reject them. */
 export function addAdmit(steps: Steps, { record, data, target }: DeployInput, node: string): void {
   const { owner: tenant } = record;
   if (!tenant) return;
@@ -72,13 +74,15 @@ export function addAdmit(steps: Steps, { record, data, target }: DeployInput, no
   steps.add(node, `prepare the node for tenant ${tenant}`, { kind: 'admit', tenant, grows });
 }
 
-/** For the step `build`: whose app is sealed, and where its members are that decide by majority. */
+/** Returns the fields of a `build` step that pin the release: its tenant and its quorum members. */
 export function sealOf({ owner, balanced }: Pick<AppRecord, 'owner' | 'balanced'>) {
   const { quorum: services, nodes = [] } = balanced ?? {};
   return { ...(owner && { owner }), ...(services && { members: { services, nodes } }) };
 }
 
-/** The slave has the images early: when it takes over, master and registry may be gone. */
+/**
+ * Sends the images to the slave in advance. In a failover, master and registry may be unreachable.
+ */
 export function addReadiness(steps: Steps, input: DeployInput, built: string): void {
   const { slave } = input.record;
   if (slave === null || !input.live.includes(slave)) return;
@@ -86,12 +90,14 @@ export function addReadiness(steps: Steps, input: DeployInput, built: string): v
   addPruneOn(steps, input, slave, { from: [built, ready], which: 'ready' });
 }
 
-/** Starts a release whose predecessor is stopped. */
+/** Starts a release after the previous one has stopped. */
 export function addStart(
   steps: Steps,
   { identity, folder, record, existing }: DeployInput,
-  /** `known`: what of it ran before. `script`: for a container of it, in front of the judgement. */
-  { newVolumes, known, script }: { newVolumes: string[]; known: Known; script: ScriptInside | undefined },
+  /**
+   * `known`: the services that ran before. `script`: runs in a container before the health check.
+   */
+  { newVolumes, known, script }: { newVolumes: string[]; known: Known; script: ContainerScript | undefined },
 ): void {
   const { name, project } = identity;
   const { master } = record;
@@ -110,32 +116,35 @@ export function addStart(
   steps.add(master, 'register the Consul health checks', registerAction(name, record, registered));
 }
 
-/** After the commit each node that had a role keeps what its role now needs. */
+/** Adds the cleanup after the commit. Each node that had a role keeps what its new role needs. */
 export function addClear(steps: Steps, input: DeployInput, old: AppRecord): void {
   const { record, live } = input;
-  const had = [...new Set([record.master, old.master, ...(old.slave ? [old.slave] : [])])];
-  for (const node of had.filter((each) => live.includes(each))) {
+  const formerNodes = [...new Set([record.master, old.master, ...(old.slave ? [old.slave] : [])])];
+  for (const node of formerNodes.filter((each) => live.includes(each))) {
     const stays = [record.master, record.slave, ...furtherNodes(record)].includes(node);
     const wasMaster = node === old.master && node !== record.master;
-    // What a node has live, and may no longer have: a slave has snapshots only.
+    // An old master loses its live volumes even if it becomes the slave, which only has snapshots.
     const everything = wasMaster || !stays;
     const volumes = everything ? old.volumes : goneVolumes(record, old);
     addClearOn(steps, input, node, { stays, everything, volumes, isOut: !stays });
   }
 }
 
-/** `stays`: it keeps folders that are needed. `isOut`: nothing of the app runs there any more. */
+/**
+ * Adds the cleanup of one node. With `stays`, the node keeps the release directories that are still
+ * needed. `isOut` means that no part of the app runs there any longer.
+ */
 export function addClearOn(
   steps: Steps,
   input: DeployInput,
   node: string,
-  about: { stays: boolean; everything: boolean; volumes: string[]; isOut: boolean },
+  options: { stays: boolean; everything: boolean; volumes: string[]; isOut: boolean },
 ): void {
   const { identity, folder, existing, record } = input;
   const staying = ownVolumesOn(node, record);
   const spared = [...(input.spared ?? []), ...externalVolumes(existing?.record, record), ...staying];
   const { name, project } = identity;
-  const { stays, everything, volumes, isOut } = about;
+  const { stays, everything, volumes, isOut } = options;
   steps.add(node, isOut ? 'remove the app from this node' : 'clean up the previous release', {
     kind: 'clear',
     folder: stays ? folder : '',
@@ -144,41 +153,43 @@ export function addClearOn(
     everything,
     volumes,
     leftTo: '',
-    past: stays && existing ? pastAfter(input, existing.record) : [],
+    past: stays && existing ? pastDirectoriesAfter(input, existing.record) : [],
     ...(spared.length > 0 && { spared }),
     ...(everything && { copies: true }),
   });
 }
 
-/** The folders of `pastFolders` once the release of a plan has come. */
-function pastAfter({ identity, releases, release }: DeployInput, old: AppRecord): string[] {
+/** Returns the `pastReleaseDirectories` that apply once the planned release is committed. */
+function pastDirectoriesAfter({ identity, releases, release }: DeployInput, old: AppRecord): string[] {
   const records = [...keptAfter(releases).map(({ record }) => record), old];
   return pastFolders(identity.name, records, release.commit);
 }
 
 /**
- * The names of the folders of releases that one may go back to without git. Of one commit the
- * newest is enough, and of the present one there is a folder.
+ * Returns the directory names of the releases that a rollback can use without git. One directory
+ * per commit is enough, the newest, and the current commit has its own already.
  */
 export function pastFolders(
   name: string,
   records: readonly AppRecord[],
-  present: string | undefined,
+  currentCommit: string | undefined,
 ): string[] {
-  const folders = new Map<string, string>();
+  const directories = new Map<string, string>();
   for (const record of records)
-    if (record.commit && record.commit !== present)
-      folders.set(record.commit, basename(deployFolder('/', name, record)));
-  return [...folders.values()];
+    if (record.commit && record.commit !== currentCommit)
+      directories.set(record.commit, basename(deployFolder('/', name, record)));
+  return [...directories.values()];
 }
 
-/** Those that the new release no longer uses, not even as `external` or not replicated. */
+/**
+ * Returns the volumes that the new release no longer uses, not even as external or non-replicated.
+ */
 export function goneVolumes(record: AppRecord, old: AppRecord): string[] {
   const used = volumesNamed(record);
   return old.volumes.filter((volume) => !used.includes(volume));
 }
 
-/** Images lose the names that keep them, wherever they are, once nobody can go back to them. */
+/** Untags the images that no rollback can use any longer, on every node that may have them. */
 export function addPrune(steps: Steps, input: DeployInput, built: string): void {
   const { existing, record, releases, further, live } = input;
   const before = existing?.record.slave;
@@ -197,24 +208,26 @@ function addPruneOn(
   steps: Steps,
   { identity, releases, survey }: DeployInput,
   node: string,
-  { from, isOut = false, which }: { from?: string[]; isOut?: boolean; which?: string },
+  { from, isOut = false, which: suffix }: { from?: string[]; isOut?: boolean; which?: string },
 ): void {
-  // A new app has none.
+  // A new app has no old images.
   if (releases.length === 0) return;
-  // A rollback takes them from where the release ran, not from others without a part.
+  // A rollback gets images from the node that ran the release, not from other nodes without a role.
   const past = keptAfter(releases).filter(({ images }) => !isOut || images.node === node);
-  const now = isOut ? [] : [...Object.values(survey.images), ...Object.values(runningOn(survey))];
-  const keep = [...new Set([...past.flatMap(({ images }) => idsOf(images)), ...now])];
+  const inUse = isOut ? [] : [...Object.values(survey.images), ...Object.values(runningOn(survey))];
+  const keep = [...new Set([...past.flatMap(({ images }) => idsOf(images)), ...inUse])];
   const needed = { keep, ...(from && { from }), ...(isOut && { everything: true }) };
   const prune = { kind: 'prune', project: identity.project, ...needed } as const;
-  steps.add(node, 'remove unused images', prune, which);
+  steps.add(node, 'remove unused images', prune, suffix);
 }
 
 export function short(commit: string): string {
   return commit.slice(0, 10);
 }
 
-/** What runs on a node, with the images that it has; `except` these services. */
+/**
+ * Returns the image ID of each service that runs on a node, leaving out the services in `except`.
+ */
 export function runningOn(
   { containers }: Pick<Survey, 'containers'>,
   except: readonly string[] = [],
@@ -227,19 +240,23 @@ export function runningOn(
 }
 
 /**
- * The services of a release that are known to run, since the very same ran before, on the same
- * data: all of them where the commit stays, else those that compose makes as before where the app
- * stays. They are known by their image, since a tag may name another one by now; of the same commit
- * what is built counts with any: built once more it has another id. Beside a volume that begins
- * empty no commit is the same. Nothing is known of what goes back to an earlier release, or to
- * earlier data.
+ * Returns the services that are known to work, because they ran before with the same configuration
+ * and data:
+ * - If the commit is unchanged, these are all services. A commit is treated as changed if any
+ *   volume starts empty.
+ * - Otherwise, if the app stays on its node, they are the services whose compose configuration is
+ *   unchanged.
+ *
+ * Each service maps to its image ID, because a tag may have moved. A service that is rebuilt from
+ * the same commit gets a new ID, so it maps to null, which matches any image. The result is empty
+ * for a rollback to an earlier release or to earlier data.
  */
 export function knownOf(input: DeployInput, newVolumes: readonly string[]): Known {
   const { existing, record, release, survey, oldSurvey = survey, data, target } = input;
   if (!existing || target || data.from !== 'volumes') return {};
   const { commit, master } = existing.record;
   const isSame = commit === release.commit && newVolumes.length === 0;
-  // What it is built upon may be another one after an update.
+  // After an update, the base image of a build may have changed.
   const isRebuilt = isSame && !input.newest;
   const unchanged = master === record.master ? release.unchanged : [];
   const known = Object.entries(runningOn(oldSurvey))

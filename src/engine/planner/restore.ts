@@ -18,7 +18,10 @@ export interface RestoreInput extends OnMaster {
   now: number;
 }
 
-/** Puts an app's volumes back to snapshots, with the app stopped. What they hold is put aside. */
+/**
+ * Plans to restore an app's volumes from snapshots while the app is stopped. The current data is
+ * saved as safety snapshots.
+ */
 export function planRestore(input: RestoreInput): Plan {
   const { existing, choices, live } = input;
   const { name, record } = existing;
@@ -26,7 +29,7 @@ export function planRestore(input: RestoreInput): Plan {
   const steps = newSteps(input.coordinator);
   const app = releaseSteps(steps, input);
   app.stop();
-  putInPlace(steps, input, input.project, choices);
+  addDataReplacement(steps, input, input.project, choices);
   app.start();
   steps.seal('mark the restore as complete');
   addNewest(steps, { record, choices, live });
@@ -45,12 +48,12 @@ export function planRestore(input: RestoreInput): Plan {
   };
 }
 
-/** Puts a snapshot in the place of a volume that no app has; the app goes on. */
+/** Plans to restore a snapshot to a volume that belongs to no app. The app keeps running. */
 export function planRestoreTo(input: RestoreInput & { choice: Choice; to: string }): Plan {
   const { choice, to, existing, survey } = input;
   const steps = newSteps(input.coordinator);
-  const isThere = survey.volumes.includes(to);
-  putInPlace(steps, input, '', [{ ...choice, volume: to }]);
+  const exists = survey.volumes.includes(to);
+  addDataReplacement(steps, input, '', [{ ...choice, volume: to }]);
   steps.seal('mark the restore as complete');
   return {
     app: existing.name,
@@ -58,7 +61,7 @@ export function planRestoreTo(input: RestoreInput & { choice: Choice; to: string
     steps: steps.list,
     warnings: [
       restoredWarning({ ...choice, volume: to }, input.now),
-      ...(isThere
+      ...(exists
         ? [
             createWarning('safety-snapshot', {
               volume: to,
@@ -72,7 +75,12 @@ export function planRestoreTo(input: RestoreInput & { choice: Choice; to: string
   };
 }
 
-function putInPlace(steps: Steps, input: OnMaster, project: string, choices: readonly Choice[]): void {
+function addDataReplacement(
+  steps: Steps,
+  input: OnMaster,
+  project: string,
+  choices: readonly Choice[],
+): void {
   const replaced = choices.map(({ volume }) => volume);
   const { from } = putAside(steps, input, replaced, { label: BEFORE_RESTORE, project });
   const { survey } = input;
@@ -84,13 +92,13 @@ function putInPlace(steps: Steps, input: OnMaster, project: string, choices: rea
   );
 }
 
-/** Puts snapshots in the place of volumes; the step `from` has kept what those hold. */
+/** Replaces volumes with snapshots. Step `from` has saved their current data. */
 export function addRestore(
   steps: Steps,
-  about: { master: string; project: string; survey: Survey; title: string; from: string },
+  options: { master: string; project: string; survey: Survey; title: string; from: string },
   choices: readonly Choice[],
 ): void {
-  const { master, project, survey, title, from } = about;
+  const { master, project, survey, title, from } = options;
   steps.add(master, title, {
     kind: 'restore',
     project,
@@ -101,21 +109,23 @@ export function addRestore(
   });
 }
 
-/** What an app was put back to. */
+/** The snapshots that an app was restored from. */
 interface Restored {
   record: AppRecord;
   choices: readonly Choice[];
   live: readonly string[];
 }
 
-/** A takeover and the next restore start from the newest: that is now what was put in place. */
+/**
+ * Makes the restored data the newest snapshot, from which a failover and the next restore start.
+ */
 export function addNewest(steps: Steps, restored: Restored): void {
   const { record, choices, live } = restored;
   const { master, slave } = record;
   if (choices.length === 0) return;
   const snapshots = choices.map(({ snapshot }) => snapshot.name);
   const from = steps.add(master, 'mark the restored snapshots as the newest', { kind: 'promote', snapshots });
-  const volumes = replicated(restored);
+  const volumes = replicatedVolumesOf(restored);
   if (slave === null || !live.includes(slave) || volumes.length === 0) return;
   steps.add(master, `send the snapshots to ${slave}`, { kind: 'send', volumes, to: slave, rounds: 1, from });
 }
@@ -123,7 +133,8 @@ export function addNewest(steps: Steps, restored: Restored): void {
 /** Warns if the restored data cannot be sent to the slave. */
 export function olderReplicas(restored: Restored): Problem[] {
   const { slave } = restored.record;
-  if (slave === null || restored.live.includes(slave) || replicated(restored).length === 0) return [];
+  if (slave === null || restored.live.includes(slave) || replicatedVolumesOf(restored).length === 0)
+    return [];
   return [outdatedReplicaWarning(slave)];
 }
 
@@ -133,7 +144,7 @@ export const outdatedReplicaWarning = (slave: string): Problem =>
     message: `The slave ${slave} is down. Until it returns, its newest replicas contain the data that is being replaced.`,
   });
 
-function replicated({ record, choices }: Restored): string[] {
+function replicatedVolumesOf({ record, choices }: Restored): string[] {
   return choices.map(({ volume }) => volume).filter((volume) => replicateEvery(record, volume) > 0);
 }
 

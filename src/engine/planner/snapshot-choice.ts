@@ -11,13 +11,13 @@ import {
 export const volumeList = (volumes: readonly string[]): string =>
   `${volumes.length === 1 ? 'volume' : 'volumes'} ${volumes.join(', ')}`;
 
-/** A volume, and the snapshot that it is put back to. */
+/** A volume and the snapshot to restore it from. */
 export interface Choice {
   volume: string;
   snapshot: SnapshotName;
 }
 
-/** What the app's master holds: names of whole snapshots, and of those that were half received. */
+/** The snapshots on the app's master. `unfinished` names those that were only partly received. */
 export interface MasterSnapshots {
   node: string;
   snapshots: readonly string[];
@@ -25,45 +25,50 @@ export interface MasterSnapshots {
 }
 
 /**
- * The newest plain snapshot of each volume, of `at` (microseconds since the epoch) or before.
- * @param gone those of the volumes that are not there: they go back to what they held last
- * @throws CoveyError `not-found` naming every volume that has none
+ * Chooses the newest plain snapshot of each volume that is not later than `at` (microseconds since
+ * the epoch).
+ * @param missing volumes that no longer exist. They are restored to their last state.
+ * @throws CoveyError `not-found` listing every volume without such a snapshot
  */
 export function newestOfEach(
   volumes: readonly string[],
-  held: MasterSnapshots,
+  available: MasterSnapshots,
   at: number | null,
-  gone: readonly string[] = [],
+  missing: readonly string[] = [],
 ): Choice[] {
-  const names = held.snapshots.flatMap((name) => parseSnapshotName(name) ?? []);
+  const names = available.snapshots.flatMap((name) => parseSnapshotName(name) ?? []);
   const choices = volumes.flatMap((volume) => {
-    const newest = gone.includes(volume) ? lastOf : newestOf;
-    const isMeant = (name: SnapshotName) => at === null || (name.at !== null && name.at <= at);
-    const snapshot = newest(names.filter((name) => name.volume === volume && isMeant(name)));
+    const newest = missing.includes(volume) ? lastOf : newestOf;
+    const isOldEnough = (name: SnapshotName) => at === null || (name.at !== null && name.at <= at);
+    const snapshot = newest(names.filter((name) => name.volume === volume && isOldEnough(name)));
     return snapshot === null ? [] : [{ volume, snapshot }];
   });
   const without = volumes.filter((volume) => !choices.some((choice) => choice.volume === volume));
   if (without.length > 0) {
-    const then = at === null ? '' : ` from ${new Date(at / 1000).toISOString()} or earlier`;
-    throw new CoveyError('not-found', `${held.node} has no snapshot of ${volumeList(without)}${then}.`, {
-      hint: 'Run `covey snapshots APP` to list the snapshots on all nodes, or use `--volume` to restore only some volumes.',
-    });
+    const timeLimit = at === null ? '' : ` from ${new Date(at / 1000).toISOString()} or earlier`;
+    throw new CoveyError(
+      'not-found',
+      `${available.node} has no snapshot of ${volumeList(without)}${timeLimit}.`,
+      {
+        hint: 'Run `covey snapshots APP` to list the snapshots on all nodes, or use `--volume` to restore only some volumes.',
+      },
+    );
   }
   return choices;
 }
 
 /**
- * Snapshots by name, of any kind, one a volume.
- * @param isAllowed whether a volume may be put back to
- * @throws CoveyError `invalid` for what is no name or names a volume twice, `refused` for one of
- * another app's volume or one that is half received or a part, `not-found`
+ * Chooses snapshots of any kind by name, at most one per volume.
+ * @param isAllowed returns whether a volume may be restored
+ * @throws CoveyError `invalid` for an invalid name or two snapshots of one volume; `refused` for a
+ * snapshot that is incomplete or belongs to another app's volume; `not-found`
  */
 export function named(
-  wanted: readonly string[],
-  held: MasterSnapshots,
+  requested: readonly string[],
+  available: MasterSnapshots,
   isAllowed: (volume: string) => boolean,
 ): Choice[] {
-  const choices = wanted.map((name) => {
+  const choices = requested.map((name) => {
     const snapshot = assertSnapshotName(name);
     if (!isAllowed(snapshot.volume))
       throw new CoveyError('refused', `Snapshot ${name} does not belong to a replicated volume of the app.`, {
@@ -74,7 +79,7 @@ export function named(
       const hint = 'Choose another snapshot. Run `covey snapshots APP` to list them.';
       throw new CoveyError('refused', message, { hint });
     }
-    if (held.unfinished.includes(name))
+    if (available.unfinished.includes(name))
       throw new CoveyError(
         'refused',
         `Snapshot ${name} is incomplete: it is still writable, so it was only partly received.`,
@@ -82,16 +87,20 @@ export function named(
           hint: 'Choose another snapshot.',
         },
       );
-    if (!held.snapshots.includes(name))
-      throw new CoveyError('not-found', `${held.node}, the master of the app, has no snapshot ${name}.`, {
-        hint: 'Run `covey snapshots APP` to list the snapshots on all nodes.',
-      });
+    if (!available.snapshots.includes(name))
+      throw new CoveyError(
+        'not-found',
+        `${available.node}, the master of the app, has no snapshot ${name}.`,
+        {
+          hint: 'Run `covey snapshots APP` to list the snapshots on all nodes.',
+        },
+      );
     return { volume: snapshot.volume, snapshot };
   });
   const volumes = choices.map(({ volume }) => volume);
-  const twice = volumes.find((volume, index) => volumes.indexOf(volume) !== index);
-  if (twice !== undefined)
-    throw new CoveyError('invalid', `More than one snapshot of volume ${twice} was specified.`, {
+  const duplicate = volumes.find((volume, index) => volumes.indexOf(volume) !== index);
+  if (duplicate !== undefined)
+    throw new CoveyError('invalid', `More than one snapshot of volume ${duplicate} was specified.`, {
       hint: 'Specify one snapshot per volume.',
     });
   return choices;

@@ -8,21 +8,22 @@ import { newSteps, type Plan, type Steps } from '../plan.ts';
 import { addHold, stopWarnings } from './cutover.ts';
 import { runningOn } from './release-steps.ts';
 
-/** What plans that leave an app's record as it is are made of. */
+/** The input of plans that leave an app's record unchanged. */
 export interface OnMaster {
   coordinator: string;
-  /** Root of all deployments. */
+  /** The directory that contains all release directories. */
   root: string;
   project: string;
   existing: Existing;
-  /** What the master holds of the app now. */
+  /** The app's current state on the master. */
   survey: Survey;
   inMaintenance: boolean;
 }
 
 /**
- * Keeps snapshots of volumes on the master, all in one go, if asked with the app stopped; `to`: a
- * node that gets them too; `around`: commands of the app, which run where that does.
+ * Plans one set of snapshots of the volumes on the master. With `stop`, the app is stopped
+ * meanwhile. `to` names a node that also receives the snapshots. `around` contains the app's pre-
+ * and post-backup commands, which only run if the app is running.
  */
 export function planSnapshot(
   input: OnMaster & {
@@ -37,20 +38,30 @@ export function planSnapshot(
   const { name, record } = existing;
   const steps = newSteps(input.coordinator);
   const app = releaseSteps(steps, input);
-  // An app that its operators have stopped stays so.
+  // An app that an operator has stopped stays stopped.
   const stops = input.stop && input.survey.running;
   if (stops) app.stop();
-  const ends = after && { name: 'The post-backup command', ...after };
+  const postCommand = after && { name: 'The post-backup command', ...after };
   if (before) {
-    const first = { project, name: 'The pre-backup command', ...before, ...(ends && { ends }) };
-    steps.add(record.master, 'run the pre-backup command', { kind: 'command', ...first }, 'before');
+    const preCommand = {
+      project,
+      name: 'The pre-backup command',
+      ...before,
+      ...(postCommand && { ends: postCommand }),
+    };
+    steps.add(record.master, 'run the pre-backup command', { kind: 'command', ...preCommand }, 'before');
   }
   const from = steps.add(record.master, 'take a snapshot of each volume', {
     kind: 'keep',
     volumes: [...volumes],
   });
-  if (ends)
-    steps.add(record.master, 'run the post-backup command', { kind: 'command', project, ...ends }, 'after');
+  if (postCommand)
+    steps.add(
+      record.master,
+      'run the post-backup command',
+      { kind: 'command', project, ...postCommand },
+      'after',
+    );
   if (to !== undefined)
     steps.add(record.master, `send the snapshots to ${to}`, {
       kind: 'send',
@@ -65,33 +76,36 @@ export function planSnapshot(
   return { app: name, operation: 'snapshot', steps: steps.list, warnings };
 }
 
-/** A writable copy of a volume on the app's master. */
+/** Plans a writable copy of a volume on the app's master. */
 export function planClone(
-  about: Pick<OnMaster, 'coordinator' | 'existing'> & { volume: string; to: string },
+  input: Pick<OnMaster, 'coordinator' | 'existing'> & { volume: string; to: string },
 ): Plan {
-  const { coordinator, existing, volume, to } = about;
+  const { coordinator, existing, volume, to } = input;
   const steps = newSteps(coordinator);
   steps.add(existing.record.master, `copy volume ${volume} to ${to}`, { kind: 'clone', volume, to });
   steps.seal('mark the operation as complete');
   return { app: existing.name, operation: 'clone', steps: steps.list, warnings: [] };
 }
 
-/** Stops the release that runs, and starts the same one again. */
+/** Returns functions that add the steps to stop the running release and to start it again. */
 export function releaseSteps(steps: Steps, { root, project, existing, survey, inMaintenance }: OnMaster) {
   const { name, record } = existing;
-  const here = deploymentOf(root, name, project, record);
-  const { folder } = here;
+  const deployment = deploymentOf(root, name, project, record);
+  const { folder } = deployment;
   const { images, running } = survey;
   return {
     stop: () => {
       addHold(steps, { project, old: record, next: record, survey, nextSurvey: survey, inMaintenance });
-      steps.add(record.master, 'stop the containers', { kind: 'stop', ...here, images, running });
+      steps.add(record.master, 'stop the containers', { kind: 'stop', ...deployment, images, running });
     },
-    /** `known`: what is to come up on the data that it had. `onStart`: adds what runs then. */
+    /**
+     * `known`: the services that restart on unchanged data. `onStart`: adds steps before the health
+     * check.
+     */
     start: (known: Known = {}, onStart: () => void = () => undefined) => {
       steps.add(record.master, 'start the containers', {
         kind: 'start',
-        ...here,
+        ...deployment,
         newVolumes: [],
         inherits: true,
       });
@@ -109,19 +123,19 @@ export function releaseSteps(steps: Steps, { root, project, existing, survey, in
 }
 
 /**
- * Puts aside what volumes hold that are to be replaced: the next step may replace only what the
- * journal knows to be kept. `from`: the step, empty where there is nothing; `present`: those of the
- * volumes that are there.
+ * Saves the volumes that are about to be replaced as safety snapshots. The next step may only
+ * replace data whose snapshot is in the journal. Returns the step's ID as `from`, which is empty if
+ * there is nothing to save, and the volumes that exist as `present`.
  */
 export function putAside(
   steps: Steps,
   { existing, survey }: Pick<OnMaster, 'existing' | 'survey'>,
   replaced: readonly string[],
-  about: { label: string; project: string },
+  options: { label: string; project: string },
 ): { from: string; present: string[] } {
   const present = replaced.filter((volume) => survey.volumes.includes(volume));
   if (present.length === 0) return { from: '', present };
-  const snapshot = { kind: 'snapshot', volumes: present, ...about } as const;
+  const snapshot = { kind: 'snapshot', volumes: present, ...options } as const;
   return {
     from: steps.add(existing.record.master, 'take safety snapshots of the current data', snapshot),
     present,

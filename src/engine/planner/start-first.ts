@@ -8,23 +8,24 @@ import type { Survey } from '../actions/survey.ts';
 import { type ReleaseSources, registerAction, type Steps } from '../plan.ts';
 import type { DeployInput } from './deploy-input.ts';
 
-/** What of a release comes up beside what runs, and what that is. */
+/** Describes a start-first deploy: the services to start, and the containers that they replace. */
 export interface StartFirst {
   before: Existing;
-  /** The services that are started. */
+  /** The services to start. */
   services: readonly string[];
-  /** Ids of the containers in whose place they come. */
+  /** The IDs of the containers to replace. */
   old: string[];
-  /** Service -> container, by the name that routes know, of the services that are started. */
+  /** The container name that the routes use for each started service. */
   ct: Record<string, string>;
-  /** Whether others of the app run on. */
+  /** Whether other services of the app keep running. */
   isPart: boolean;
 }
 
 /**
- * What can be started while the release before runs on: the app stays, what is replaced has no
- * data, and nothing else changes. Then nobody waits, nor is anything stopped for a release that
- * does not come up. Else why all has to be stopped first; undefined where that is no question.
+ * Returns the services that can start while the previous release is running. This requires that the
+ * app stays on its node, that the replaced containers have no data, and that nothing else changes.
+ * No requests are held then, and a release that fails to start stops nothing. Otherwise returns the
+ * reason why the app must stop first, or undefined if start-first does not apply at all.
  */
 export function startFirstOf(input: DeployInput): StartFirst | string | undefined {
   const { existing, record, release, survey } = input;
@@ -39,10 +40,10 @@ export function startFirstOf(input: DeployInput): StartFirst | string | undefine
   if (!hasSameVolumes(old, input)) return "the app's volumes change";
   const staying = survey.containers.filter(({ service }) => kept.includes(service));
   const replaced = survey.containers.filter(({ service }) => !kept.includes(service));
-  const away = kept.filter((service) => !staying.some((each) => each.service === service));
-  const unfit = staying.filter((each) => !each.lasting || !isCalled(each, record));
-  const lacking = [...away, ...unfit.map(({ service }) => service)];
-  if (lacking.length > 0) return `${list(lacking)} is not running or must be recreated`;
+  const missing = kept.filter((service) => !staying.some((each) => each.service === service));
+  const unfit = staying.filter((each) => !each.lasting || !hasRoutedName(each, record));
+  const blocking = [...missing, ...unfit.map(({ service }) => service)];
+  if (blocking.length > 0) return `${list(blocking)} is not running or must be recreated`;
   if (replaced.length === 0 || !isReplaceable(replaced, old))
     return 'the running containers cannot be replaced side by side';
   const ct = Object.fromEntries(Object.entries(record.ct).filter(([service]) => services.includes(service)));
@@ -63,7 +64,7 @@ export function startFirstWarnings(
   return [createWarning('start-first-unavailable', { message })];
 }
 
-/** None is to be made, and none goes. */
+/** Returns whether the release neither creates nor drops a volume. */
 function hasSameVolumes(old: AppRecord, { record, release, survey, spared = [] }: DeployInput): boolean {
   const [before, after] = [old, record].map(({ volumes }) =>
     volumes
@@ -76,16 +77,21 @@ function hasSameVolumes(old: AppRecord, { record, release, survey, spared = [] }
 
 type Containers = Survey['containers'];
 
-/** There is one of each service, by the name that routes know. */
+/**
+ * Returns whether each service has exactly one container, which has no data to lose and has the
+ * name that the routes use.
+ */
 function isReplaceable(containers: Containers, old: AppRecord): boolean {
   const services = new Set(containers.map(({ service }) => service));
-  return services.size === containers.length && containers.every((each) => each.spare && isCalled(each, old));
+  return (
+    services.size === containers.length && containers.every((each) => each.spare && hasRoutedName(each, old))
+  );
 }
 
-const isCalled = ({ service, name }: Pick<Containers[number], 'service' | 'name'>, { ct }: AppRecord) =>
+const hasRoutedName = ({ service, name }: Pick<Containers[number], 'service' | 'name'>, { ct }: AppRecord) =>
   (ct[service] ?? name) === name;
 
-/** Starts it, up to what comes before the commit. */
+/** Adds the steps of a start-first deploy up to the commit. */
 export function addStartFirst(
   steps: Steps,
   input: DeployInput,
@@ -95,36 +101,38 @@ export function addStartFirst(
   const { old, ct, before } = startFirst;
   const { name, project } = identity;
   const { master, volumes } = record;
-  const here = { folder, project };
+  const deployment = { folder, project };
   const keep = { kind: 'keep', volumes } as const;
-  const kept = volumes.length > 0 ? steps.add(master, 'take a snapshot of each volume', keep) : '';
-  const had = new Set(survey.containers.map(({ service }) => service));
-  const counts = startFirst.services.map((service) => [service, had.has(service) ? 2 : 1]);
+  const snapshotStep = volumes.length > 0 ? steps.add(master, 'take a snapshot of each volume', keep) : '';
+  const existingServices = new Set(survey.containers.map(({ service }) => service));
+  const counts = startFirst.services.map((service) => [service, existingServices.has(service) ? 2 : 1]);
   const scale = Object.fromEntries(counts);
-  const there = survey.containers.map(({ id }) => id);
-  const what = startFirst.isPart ? `new containers of ${startFirst.services.join(', ')}` : 'new containers';
-  steps.add(master, `start the ${what} alongside the old ones`, {
+  const existingIds = survey.containers.map(({ id }) => id);
+  const description = startFirst.isPart
+    ? `new containers of ${startFirst.services.join(', ')}`
+    : 'new containers';
+  steps.add(master, `start the ${description} alongside the old ones`, {
     kind: 'beside',
-    ...here,
-    old: there,
+    ...deployment,
+    old: existingIds,
     scale,
   });
-  // What runs on may have been restarted often enough in its time to be taken for broken.
+  // Skip the old containers: restarts over their lifetime could be mistaken for a crash loop.
   const sites = upstreamsOf(record);
   steps.add(master, 'wait until the containers are healthy', {
     kind: 'health',
-    ...here,
+    ...deployment,
     sites,
-    except: there,
+    except: existingIds,
   });
   steps.add(master, 'register the Consul health checks', registerAction(name, record, before.record));
   const { index } = before;
-  const standIn = { kind: 'stand-in', name, project, old, ct, index } as const;
-  steps.add(master, 'prepare to route requests to the new containers', standIn);
-  return { from: kept, snapshots: {} };
+  const reroute = { kind: 'stand-in', name, project, old, ct, index } as const;
+  steps.add(master, 'prepare to route requests to the new containers', reroute);
+  return { from: snapshotStep, snapshots: {} };
 }
 
-/** After the commit. */
+/** Adds the step that removes the old containers after the commit. */
 export function addRetire(
   steps: Steps,
   { identity, record }: DeployInput,

@@ -15,20 +15,20 @@ export function warningsOf(input: DeployInput): Problem[] {
   const { existing, record, live, target } = input;
   const { slave } = record;
   const old = existing?.record;
-  const left = old && !target ? leftVolumes(input, old) : [];
+  const leftBehind = old && !target ? volumesLeftBehind(input, old) : [];
   const dropped = old && old.slave !== slave && old.slave !== record.master ? old.slave : null;
-  // `deployWarnings` has a more specific warning for the volumes that this move leaves behind.
+  // `volumeLossWarnings` has a more specific warning for the volumes that this move leaves behind.
   const isReplaced = (warning: Problem) =>
-    hasReason(warning, 'data-not-replicated') && left.includes(warning.volume ?? '');
+    hasReason(warning, 'data-not-replicated') && leftBehind.includes(warning.volume ?? '');
   return [
     ...(old && input.data.from === 'replicas' ? takeoverWarnings(input, old) : []),
     ...(old && target ? rollbackWarnings(input, old, target) : []),
-    ...(old && !target ? deployWarnings(input, old, left) : []),
-    ...(old?.slave && !slave ? [withoutSlave(old.slave, record)] : []),
+    ...(old && !target ? volumeLossWarnings(input, old, leftBehind) : []),
+    ...(old?.slave && !slave ? [slaveRemovedWarning(old.slave, record)] : []),
     ...(dropped && !live.includes(dropped) ? [notCleanedWarning(dropped, input.identity.name)] : []),
     ...imageWarnings(input),
     ...readWarnings(input.release).filter((warning) => !isReplaced(warning)),
-    ...(slave && !live.includes(slave) ? [slaveDown(slave)] : []),
+    ...(slave && !live.includes(slave) ? [slaveDownWarning(slave)] : []),
   ];
 }
 
@@ -38,14 +38,14 @@ export const notCleanedWarning = (node: string, app: string): Problem =>
     message: `${node} is down, so the containers and data of ${app} are not removed from it now.`,
   });
 
-const slaveDown = (node: string): Problem =>
+const slaveDownWarning = (node: string): Problem =>
   createWarning('slave-down', {
     node,
     message: `The slave ${node} is down, so it does not receive this release now.`,
   });
 
 /** The user may only have forgotten to name the slave. */
-function withoutSlave(former: string, { master, volumes }: AppRecord): Problem {
+function slaveRemovedWarning(former: string, { master, volumes }: AppRecord): Problem {
   const loss =
     volumes.length > 0 ? `there is no replica of ${volumeList(volumes)}` : 'the app cannot fail over';
   return createWarning('slave-removed', {
@@ -75,8 +75,8 @@ function imageWarnings({ record, live, further, target, images, insecure }: Depl
   ];
 }
 
-/** Volumes that do not come along to another master. */
-function leftVolumes({ record, oldSurvey, release, data }: DeployInput, old: AppRecord): string[] {
+/** Returns the volumes that do not move to the new master. */
+function volumesLeftBehind({ record, oldSurvey, release, data }: DeployInput, old: AppRecord): string[] {
   const others =
     data.from === 'replicas'
       ? release.volumes.filter((volume) => !volume.replicated).map((volume) => volume.full)
@@ -85,10 +85,14 @@ function leftVolumes({ record, oldSurvey, release, data }: DeployInput, old: App
   return others.filter((volume) => !staying.includes(volume));
 }
 
-function deployWarnings({ record }: DeployInput, old: AppRecord, left: readonly string[]): Problem[] {
+function volumeLossWarnings(
+  { record }: DeployInput,
+  old: AppRecord,
+  leftBehind: readonly string[],
+): Problem[] {
   return [
-    ...goneVolumes(record, old).map((volume) => removed(volume, 'is no longer declared')),
-    ...left.map((volume) =>
+    ...goneVolumes(record, old).map((volume) => volumeRemovedWarning(volume, 'is no longer declared')),
+    ...leftBehind.map((volume) =>
       createWarning('volume-not-moved', {
         node: old.master,
         volume,
@@ -98,7 +102,7 @@ function deployWarnings({ record }: DeployInput, old: AppRecord, left: readonly 
   ];
 }
 
-const removed = (volume: string, cause: string): Problem =>
+const volumeRemovedWarning = (volume: string, cause: string): Problem =>
   createWarning('volume-removed', {
     volume,
     message: `Volume ${volume} ${cause}, so it is removed. A snapshot of it stays.`,
@@ -146,15 +150,21 @@ function rollbackWarnings(input: DeployInput, old: AppRecord, target: PastReleas
       subject: target.record.deploy_id ?? '',
       message: `${identity.name} is rolled back from ${describeCommit(old)} to ${describeCommit(target.record)}.`,
     }),
-    ...choices.map((choice) => rolledBack(choice, input)),
+    ...choices.map((choice) => volumeRolledBackWarning(choice, input)),
     ...(data.from === 'volumes' ? [allSkipped] : staying.map(skipped)),
-    ...empty.map((volume) => startsEmpty(volume, input, target)),
-    ...goneVolumes(record, old).map((volume) => removed(volume, 'is not declared by the target release')),
+    ...empty.map((volume) => startsEmptyWarning(volume, input, target)),
+    ...goneVolumes(record, old).map((volume) =>
+      volumeRemovedWarning(volume, 'is not declared by the target release'),
+    ),
     ...olderReplicas({ record, choices, live }),
   ];
 }
 
-function startsEmpty(volume: string, { data, identity }: DeployInput, { ended }: PastRelease): Problem {
+function startsEmptyWarning(
+  volume: string,
+  { data, identity }: DeployInput,
+  { ended }: PastRelease,
+): Problem {
   const snapshot = data.from === 'volumes' ? ended?.snapshots[volume] : undefined;
   return createWarning('volume-starts-empty', {
     volume,
@@ -171,7 +181,7 @@ function describeCommit({ commit, deploy_date }: AppRecord): string {
   return `${commit === undefined ? 'an unknown commit' : short(commit)}${day}`;
 }
 
-function rolledBack(choice: Choice, { identity, survey, now }: DeployInput): Problem {
+function volumeRolledBackWarning(choice: Choice, { identity, survey, now }: DeployInput): Problem {
   const warning = restoredWarning(choice, now);
   if (!survey.volumes.includes(choice.volume)) return warning;
   const { at } = choice.snapshot;

@@ -9,13 +9,13 @@ import type { Store } from '../../../src/volumes/store.ts';
 import type { StepFakes } from '../../support/steps.ts';
 import { actionsWith } from '../../support/steps.ts';
 
-let folder: string;
+let directory: string;
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'covey-actions-'));
+  directory = await mkdtemp(join(tmpdir(), 'covey-actions-'));
 });
-afterEach(() => rm(folder, { recursive: true }));
+afterEach(() => rm(directory, { recursive: true }));
 
-/** A node in memory: containers by project, volumes that Docker knows, volumes of the store. */
+/** An in-memory node with containers by project, Docker's volumes and the store's volumes. */
 function node() {
   const state = {
     containers: new Map([
@@ -31,7 +31,7 @@ function node() {
   > = {
     containers: async ({ project } = {}) =>
       [...state.containers]
-        .filter(([, of]) => of === project)
+        .filter(([, containerProject]) => containerProject === project)
         .map(([id]) => ({ id, name: id, dependsOn: [] as string[] }) as Container),
     stopContainer: async () => undefined,
     removeContainer: async (id) => void state.containers.delete(id),
@@ -42,7 +42,7 @@ function node() {
     remove: async (name) => state.subvolumes.delete(name),
     exists: async (name) => state.subvolumes.has(name),
     provisional: async () => [],
-    // Of no size: what volumes hold when they go is a matter of BTRFS.
+    // An empty path, because saving the data of a removed volume would need BTRFS.
     volumePath: () => '/dev/null',
   };
   const deps = { engine, store, compose: makeCompose(), dockerConfig: '' } as unknown as StepFakes;
@@ -56,18 +56,18 @@ const options = {
 };
 
 it.each<[string, Partial<Container>, string]>([
-  ['ended', { state: 'exited', exitCode: 3 }, 'Container web exited with status 3.\n    no such table'],
+  ['has exited', { state: 'exited', exitCode: 3 }, 'Container web exited with status 3.\n    no such table'],
   [
-    'does not stay up',
+    'keeps restarting',
     { state: 'restarting', restarts: 6 },
     'Container web keeps exiting (Docker restarted it 6 times).\n    no such table',
   ],
   [
-    'is never ready',
+    'never becomes healthy',
     { state: 'running', health: 'starting', restarts: 0 },
     'web did not become healthy within 0 s.',
   ],
-])('a container that %s fails the release', async (_, container, message) => {
+])('the health step fails for a container that %s', async (_, container, message) => {
   const engine = {
     containers: async () => [{ id: 'c1', name: 'web', startedAt: new Date(), healthWithin: 0, ...container }],
     logs: async () => 'no such table\n',
@@ -78,18 +78,22 @@ it.each<[string, Partial<Container>, string]>([
     cutover: { hold: 0, drain: 0 },
     dockerConfig: '',
   } as unknown as StepFakes);
-  const running = actions.run({ kind: 'health', folder, project: 'foo', sites: [] }, options);
+  const running = actions.run({ kind: 'health', folder: directory, project: 'foo', sites: [] }, options);
   await expect(running).rejects.toMatchObject({ code: 'failed', message });
 });
 
 it.each(['start', 'script'] as const)(
-  'the undo of %s takes back what it made, and nothing else',
+  'the undo of %s removes only the containers and volumes that the step created',
   async (kind) => {
-    const common = { folder, project: 'foo', newVolumes: ['foo_new', 'foo_cache', 'foo_never_made'] };
+    const common = {
+      folder: directory,
+      project: 'foo',
+      newVolumes: ['foo_new', 'foo_cache', 'foo_never_made'],
+    };
     const action: Action =
       kind === 'start' ? { kind, ...common } : { kind, ...common, script: 'update.sh', args: [] };
     const { state, actions } = node();
-    // twice, as any step may be
+    // Run the undo twice, since any step may be repeated.
     for (let i = 0; i < 2; i++) await actions.undo(action, undefined, options);
     expect([...state.containers.keys()]).toEqual(['c2']);
     expect([...state.volumes]).toEqual(['foo_old']);
@@ -97,10 +101,10 @@ it.each(['start', 'script'] as const)(
   },
 );
 
-it('a script that the release does not have is no failure; one that fails is', async () => {
+it('the script step succeeds if the script is missing, and fails if the script fails', async () => {
   const action: Action = {
     kind: 'script',
-    folder,
+    folder: directory,
     project: 'foo',
     script: 'update.sh',
     args: [],
@@ -108,32 +112,32 @@ it('a script that the release does not have is no failure; one that fails is', a
   };
   const { actions } = node();
   await actions.run(action, options);
-  await writeFile(join(folder, 'update.sh'), 'echo it broke >&2; exit 3');
+  await writeFile(join(directory, 'update.sh'), 'echo it broke >&2; exit 3');
   await expect(actions.run(action, options)).rejects.toMatchObject({
     code: 'failed',
     message: expect.stringMatching(/update\.sh.*it broke/s),
   });
 });
 
-it('a send goes on in rounds over all volumes while they shrink, and says what each sent', async () => {
-  const said: string[] = [];
+it('the send step repeats rounds over all volumes while they shrink, and reports the size of each', async () => {
+  const reported: string[] = [];
   const calls: string[] = [];
-  const left = [400, 100, 90, 20, 3, 1].map((mib) => mib * 1024 * 1024);
+  const sizes = [400, 100, 90, 20, 3, 1].map((mib) => mib * 1024 * 1024);
   const handOff: StepFakes['handOff'] = async (volume, to, { report }) => {
     calls.push(`${volume} to ${to}`);
     report(50, `${volume}: half`);
-    return { snapshot: `${volume}@${calls.length}`, bytes: left[calls.length - 1] ?? 0 };
+    return { snapshot: `${volume}@${calls.length}`, bytes: sizes[calls.length - 1] ?? 0 };
   };
   const { run } = actionsWith({ handOff } as unknown as StepFakes);
   const action: Action = { kind: 'send', volumes: ['a', 'b'], to: 'n2', rounds: 5 };
-  const report = (percent: number, detail: string) => said.push(`${percent} ${detail}`);
+  const report = (percent: number, detail: string) => reported.push(`${percent} ${detail}`);
   const sum = (list: number[]) => list.reduce((total, each) => total + each, 0);
   expect(await run(action, { ...options, report })).toEqual({
     snapshots: { a: 'a@5', b: 'b@6' },
-    bytes: sum(left),
+    bytes: sum(sizes),
   });
   expect(calls).toEqual(['a to n2', 'b to n2', 'a to n2', 'b to n2', 'a to n2', 'b to n2']);
-  expect(said.slice(3)).toEqual([
+  expect(reported.slice(3)).toEqual([
     '50 round 2, a: half',
     '50 round 2, b: half',
     '-1 round 2, 115.3 MB sent',
@@ -142,54 +146,54 @@ it('a send goes on in rounds over all volumes while they shrink, and says what e
     '-1 round 3, 4.2 MB sent',
   ]);
   calls.length = 0;
-  said.length = 0;
+  reported.length = 0;
   expect(await run({ ...action, rounds: 1 }, { ...options, report })).toMatchObject({
     bytes: 500 * 1024 * 1024,
   });
-  expect(said).toEqual(['50 a: half', '50 b: half', '-1 524.3 MB sent']);
+  expect(reported).toEqual(['50 a: half', '50 b: half', '-1 524.3 MB sent']);
 });
 
-it.each(['commit', 'acknowledge'] as const)('%s is the coordinator’s, never a node’s', async (kind) => {
+it.each(['commit', 'acknowledge'] as const)("a node rejects the coordinator's %s step", async (kind) => {
   await expect(node().actions.run({ kind }, options)).rejects.toMatchObject({ code: 'internal' });
 });
 
-it('volumes are put back only when nothing of the project runs', async () => {
-  const did: string[] = [];
+it("an undo stops the project's containers before it restores or removes volumes", async () => {
+  const calls: string[] = [];
   const deps = {
     engine: {
       containers: async ({ project }: { project?: string }) =>
         project === undefined ? [] : [{ id: 'c', name: `${project}-web`, dependsOn: [] }],
-      stopContainer: async (id: string) => void did.push(`stop ${id}`),
+      stopContainer: async (id: string) => void calls.push(`stop ${id}`),
     },
     store: {
-      restore: async (volume: string, name: string) => void did.push(`${volume} from ${name}`),
-      remove: async (volume: string) => void did.push(`remove ${volume}`),
+      restore: async (volume: string, name: string) => void calls.push(`${volume} from ${name}`),
+      remove: async (volume: string) => void calls.push(`remove ${volume}`),
       exists: async () => false,
       provisional: async () => [],
     },
     dockerConfig: '',
   } as unknown as StepFakes;
   const { undo } = actionsWith(deps);
-  const kept: Action = { kind: 'snapshot', volumes: ['a'], project: 'foo' };
-  await undo(kept, { snapshots: { a: 'a@1' } }, options);
-  const { project: _, ...older } = kept;
+  const snapshotAction: Action = { kind: 'snapshot', volumes: ['a'], project: 'foo' };
+  await undo(snapshotAction, { snapshots: { a: 'a@1' } }, options);
+  const { project: _, ...older } = snapshotAction;
   await undo(older, { snapshots: { a: 'a@1' } }, options);
-  // Without a result not all were kept, so nothing has been replaced.
-  await undo(kept, undefined, options);
-  expect(did.splice(0)).toEqual(['stop c', 'a from a@1', 'a from a@1']);
+  // Without a result, the snapshots were not completed, so nothing has been replaced.
+  await undo(snapshotAction, undefined, options);
+  expect(calls.splice(0)).toEqual(['stop c', 'a from a@1', 'a from a@1']);
 
   const snapshots = { a: 'a@0', b: 'b@0' };
   const restored: Action = { kind: 'restore', project: 'foo', snapshots, kept: {}, from: '', present: ['a'] };
   await undo(restored, undefined, options);
   await undo({ ...restored, present: ['a', 'b'] }, undefined, options);
-  expect(did.splice(0)).toEqual(['stop c', 'remove b']);
-  // The names of what another app gives are known only when it is put in place.
+  expect(calls.splice(0)).toEqual(['stop c', 'remove b']);
+  // The names of another app's snapshots are only filled in when the restore runs.
   const of = { from: 'keep', volumes: { a: 'x_a', b: 'x_b' } };
   await undo({ ...restored, snapshots: {}, of }, undefined, options);
-  expect(did).toEqual(['stop c', 'remove b']);
+  expect(calls).toEqual(['stop c', 'remove b']);
 });
 
-it('what came for one operation alone goes, when that ends or is undone, but what the node needs now stays', async () => {
+it('temporary snapshots are removed by drop and by the undo of expect, unless they are pinned', async () => {
   const removed: string[] = [];
   const deps = {
     store: { removeSnapshot: async (name: string) => removed.push(name) },
@@ -208,17 +212,17 @@ it('what came for one operation alone goes, when that ends or is undone, but wha
   expect(removed).toEqual(['x_a@1', 'x_a@1']);
 });
 
-it('what is sent for another app lands on its behalf', async () => {
-  const handed: unknown[] = [];
-  const handOff = async (...given: unknown[]) => {
-    handed.push(given);
+it("the send step hands over another app's snapshots under the fence of the target app", async () => {
+  const handOffs: unknown[] = [];
+  const handOff = async (...args: unknown[]) => {
+    handOffs.push(args);
     return { snapshot: 'x_a@1', bytes: 1 };
   };
   const { run } = actionsWith({ handOff, dockerConfig: '' } as unknown as StepFakes);
   const send: Action = { kind: 'send', volumes: ['x_a'], to: 'n2', rounds: 1, snapshots: { x_a: 'x_a@1' } };
   await run({ ...send, passing: true, landsFor: { app: 'bar', fence: 9 } }, options);
   const mandate = { app: 'bar', fence: 9, operation: 'o' };
-  expect(handed).toEqual([
+  expect(handOffs).toEqual([
     ['x_a', 'n2', expect.objectContaining({ snapshot: 'x_a@1', passing: true, mandate })],
   ]);
 });

@@ -7,25 +7,23 @@ import { kept, node, OF_ANOTHER } from './actions/images-node.ts';
 
 const [OLD, WEB, DB] = ['sha256:0', 'sha256:1', 'sha256:2'] as const;
 const declared = { web: null, db: 'db:7' };
-const made = { declared, registry: { 'db:7': DB }, built: { web: WEB } };
+const builtApp = { declared, registry: { 'db:7': DB }, built: { web: WEB } };
 
-/**
- * A container of a release that version 0.1.0 started: nothing in its folder says by which image.
- */
-async function unsealed() {
+/** A container that version 0.1.0 started. Its release directory does not pin the image. */
+async function unpinnedContainer() {
   const workingDir = await mkdtemp(join(tmpdir(), 'covey-unsealed-'));
   onTestFinished(() => rm(workingDir, { recursive: true }));
   return { image: 'shop-web', imageId: OLD, workingDir };
 }
 
-describe('what compose calls its builds by itself', () => {
-  it('goes with the build, and what the repository calls its images stays', async () => {
-    const { build, names } = await node(made);
+describe('the default tag that Compose gives a built image', () => {
+  it('is removed after the build, while the image names from the compose file stay', async () => {
+    const { build, names } = await node(builtApp);
     await build();
     expect([...names.keys()].toSorted()).toEqual([kept(WEB), kept(DB), 'db:7'].toSorted());
   });
 
-  it('goes from a slave that takes its images, where version 0.1.0 has left it', async () => {
+  it('is removed from a slave that copies its images, if version 0.1.0 left it there', async () => {
     const { build, names, here } = await node({
       declared,
       given: [kept(WEB), kept(DB)],
@@ -35,30 +33,37 @@ describe('what compose calls its builds by itself', () => {
     expect([names.has('shop-web'), here.has(OLD)]).toEqual([false, false]);
   });
 
-  it('stays as long as containers of version 0.1.0 may have to be made by it', async () => {
-    const { build, run, names } = await node({ ...made, containers: [await unsealed()], nameless: [OLD] });
+  it('stays while containers of version 0.1.0 may have to be recreated from it', async () => {
+    const { build, run, names } = await node({
+      ...builtApp,
+      containers: [await unpinnedContainer()],
+      nameless: [OLD],
+    });
     const result = await build();
     expect(names.has('shop-web')).toBe(true);
-    const about = {
+    const fillContext = {
       results: new Map([['build@n1', result]]),
       waited: undefined,
       heldFor: undefined,
       landsFor: undefined,
     };
-    const filled = prune.fill?.({ kind: 'prune', project: 'shop', keep: [], from: ['build@n1'] }, about);
+    const filled = prune.fill?.(
+      { kind: 'prune', project: 'shop', keep: [], from: ['build@n1'] },
+      fillContext,
+    );
     if (filled) await run(filled);
     expect([...names.keys()].toSorted()).toEqual([kept(OLD), kept(WEB), kept(DB), 'db:7'].toSorted());
   });
 
-  it('goes with the undo of a build that failed, and of that nothing is left', async () => {
-    const { build, undoBuild, names, here } = await node({ ...made, buildFails: 'no space' });
+  it('is removed with its image by the undo of a failed build', async () => {
+    const { build, undoBuild, names, here } = await node({ ...builtApp, buildFails: 'no space' });
     await expect(build()).rejects.toThrow('no space');
     expect(here.has(WEB)).toBe(true);
     for (const _ of [1, 2]) await undoBuild(undefined);
     expect([[...names.keys()], here.has(WEB)]).toEqual([['db:7'], false]);
   });
 
-  it('goes from a node that has no part in the app any more, also of services that are run by hand', async () => {
+  it('is removed from a node that no longer has a role, even for services that are run manually', async () => {
     const names = { 'shop-tool': WEB, 'shop-other': OF_ANOTHER, [kept(DB)]: DB, 'db:7': DB };
     const all = await node({ names });
     await all.run({ kind: 'prune', project: 'shop', keep: [] });
@@ -68,7 +73,7 @@ describe('what compose calls its builds by itself', () => {
   });
 });
 
-it('a peer of version 0.1.0 is told the images of the containers that count', async () => {
+it('the retain step of version 0.1.0 returns the images of the containers that are not excluded', async () => {
   const containers = [
     { id: 'a', image: 'shop-web', imageId: WEB },
     { id: 'b', image: 'db:7', imageId: DB },
@@ -79,7 +84,7 @@ it('a peer of version 0.1.0 is told the images of the containers that count', as
   });
 });
 
-it('images that no release needs lose the name that keeps them, those in use excepted', async () => {
+it('prune untags the images that no release needs, except those in use', async () => {
   const ids = ['0', '1', '2', '3'].map((id) => `sha256:${id}`);
   const { run, said, names, here } = await node({
     names: { ...Object.fromEntries(ids.map((id) => [kept(id), id])), [`${kept('x')}-y`]: OLD, other: DB },

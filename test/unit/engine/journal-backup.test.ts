@@ -4,17 +4,17 @@ import type { Step } from '../../../src/engine/plan.ts';
 import { plainKv } from '../../support/plain-kv.ts';
 
 const LOCK = 'lock/app/shop';
-const place = { folder: '/deploy/x', project: 'x' };
+const deployment = { folder: '/deploy/x', project: 'x' };
 const stop: Step = {
   id: 'stop@n1',
   node: 'n1',
   title: 'stop',
   afterCommit: false,
-  action: { kind: 'stop', ...place, images: {}, running: true },
+  action: { kind: 'stop', ...deployment, images: {}, running: true },
 };
 
-/** An operation that has stopped the app, and Consul as a backup of before has it. */
-async function restored() {
+/** An operation that has stopped the app. `restore` resets Consul to a backup from before it. */
+async function interruptedOperation() {
   const kv = plainKv();
   kv.write('app/shop', '{}');
   kv.write(LOCK, 'who had it before');
@@ -33,16 +33,16 @@ async function restored() {
   return { kv, lock, journal, restore, left };
 }
 
-it('what an older backup of Consul has taken is written once more, for who undoes it', async () => {
-  const { lock, journal, restore, left } = await restored();
+it('rewrites a journal that a Consul restore has dropped, so that recovery can undo it', async () => {
+  const { lock, journal, restore, left } = await interruptedOperation();
   restore();
   expect(await left()).toBeUndefined();
   expect(await journal.writeAnew(lock)).toBe(true);
   expect(await left()).toMatchObject({ begun: ['stop@n1'], committed: false, anew: true });
 });
 
-it('so it is where Consul has forgotten the lock too, or has an older journal', async () => {
-  const { kv, lock, journal, restore, left } = await restored();
+it('rewrites the journal if Consul has also lost the lock and has an older journal', async () => {
+  const { kv, lock, journal, restore, left } = await interruptedOperation();
   restore();
   kv.entries.delete(LOCK);
   kv.entries.set('covey/journal/shop', {
@@ -55,8 +55,8 @@ it('so it is where Consul has forgotten the lock too, or has an older journal', 
   expect(await left()).toMatchObject({ anew: true });
 });
 
-it('nothing is written where Consul has all, or somebody has had the lock since', async () => {
-  const { kv, lock, journal, restore, left } = await restored();
+it('writes nothing if Consul has lost nothing, or if another operation has held the lock since', async () => {
+  const { kv, lock, journal, restore, left } = await interruptedOperation();
   expect(await journal.writeAnew(lock)).toBe(false);
   restore();
   kv.write(LOCK, 'somebody');
@@ -64,8 +64,8 @@ it('nothing is written where Consul has all, or somebody has had the lock since'
   expect(await left()).toBeUndefined();
 });
 
-it('nothing is written where it is not known whether the operation was committed', async () => {
-  const { lock, journal, restore } = await restored();
+it('writes nothing while the outcome of the commit is unknown', async () => {
+  const { lock, journal, restore } = await interruptedOperation();
   journal.commitOps({ id: 'commit@n1' });
   restore();
   expect(await journal.writeAnew(lock)).toBe(false);

@@ -16,21 +16,21 @@ interface Node {
 }
 
 /**
- * A node whose Caddy has these connections, look after look, the last for good; `wait` as the
- * setting.
+ * A node whose Caddy has these connection tables in successive polls. The last one repeats. `wait`
+ * is the setting `cutover.drain`.
  */
 function node(
   tables: string[],
   { wait = 5_000, idle = async () => {}, caddyRequests = async () => [], only }: Node = {},
 ) {
-  const said: string[] = [];
-  let looks = 0;
+  const reported: string[] = [];
+  let polls = 0;
   const web = { id: 'c', name: 'web', networks: { [NETWORK]: '172.18.0.3' } };
   const deps = {
     engine: {
       containers: async () => [web] as unknown as Container[],
       exec: async () => {
-        const stdout = tables[Math.min(looks++, tables.length - 1)];
+        const stdout = tables[Math.min(polls++, tables.length - 1)];
         if (stdout === undefined) throw new CoveyError('not-found', 'there is no container covey-caddy');
         return { exitCode: 0, stdout, stderr: '' };
       },
@@ -40,65 +40,65 @@ function node(
     proxiesIdle: idle,
     caddyRequests,
   } as unknown as StepFakes;
-  const report = (_: number, detail: string) => void said.push(detail);
+  const report = (_: number, detail: string) => void reported.push(detail);
   const options = { signal: new AbortController().signal, report };
   return {
-    said,
-    looks: () => looks,
+    reported,
+    polls: () => polls,
     run: () => untilQuiet(deps, { project: 'foo', ...(only && { only }) }, options),
   };
 }
 
-it('ends when there was no connection for a moment, not at the first look', async () => {
-  const { run, said, looks } = node(['', TO_WEB, TO_WEB, '']);
-  const begun = performance.now();
+it('the drain finishes after a period without connections, not at the first empty poll', async () => {
+  const { run, reported, polls } = node(['', TO_WEB, TO_WEB, '']);
+  const startedAt = performance.now();
   await run();
-  expect(looks()).toBeGreaterThanOrEqual(6);
-  expect(performance.now() - begun).toBeGreaterThanOrEqual(300);
-  expect(said).toEqual(['1 in flight']);
+  expect(polls()).toBeGreaterThanOrEqual(6);
+  expect(performance.now() - startedAt).toBeGreaterThanOrEqual(300);
+  expect(reported).toEqual(['1 in flight']);
 });
 
-it('does not end before Caddy has let go, and looks once more then', async () => {
-  const letGo = Promise.withResolvers<void>();
-  const { run, looks } = node([''], { idle: () => letGo.promise });
-  let isOver = false;
+it('the drain waits until the proxies are idle, and then polls once more', async () => {
+  const proxiesIdle = Promise.withResolvers<void>();
+  const { run, polls } = node([''], { idle: () => proxiesIdle.promise });
+  let isFinished = false;
   const running = run().then(() => {
-    isOver = true;
+    isFinished = true;
   });
-  await vi.waitUntil(() => looks() > 7);
-  expect(isOver).toBe(false);
-  const before = looks();
-  letGo.resolve();
+  await vi.waitUntil(() => polls() > 7);
+  expect(isFinished).toBe(false);
+  const before = polls();
+  proxiesIdle.resolve();
   await running;
-  expect(looks()).toBeGreaterThan(before);
+  expect(polls()).toBeGreaterThan(before);
 });
 
-it('looks no more often while it waits for Caddy alone: each look is a program in its container', async () => {
-  const { run, looks } = node([''], { wait: 1_000, idle: () => new Promise(() => {}) });
+it('the drain does not poll faster while it only waits for the proxies, since each poll is an exec', async () => {
+  const { run, polls } = node([''], { wait: 1_000, idle: () => new Promise(() => {}) });
   await run();
-  expect(looks()).toBeLessThanOrEqual(20);
+  expect(polls()).toBeLessThanOrEqual(20);
 });
 
-it('does not wait for streams, nor for other containers', async () => {
+it('the drain does not wait for streams or for other containers', async () => {
   const streams = node([TO_WEB], { caddyRequests: async () => [{ host: 'web', kind: 'streams', count: 1 }] });
   await streams.run();
   const others = node([TO_WEB], { only: ['d'] });
   await others.run();
-  expect([streams.said, others.said]).toEqual([[], []]);
+  expect([streams.reported, others.reported]).toEqual([[], []]);
 });
 
-it('waits for streams where Caddy does not tell', async () => {
+it('the drain waits for streams if Caddy cannot report them', async () => {
   const caddyRequests = () => Promise.reject(new CoveyError('unavailable', 'Caddy does not answer.'));
-  const { run, said } = node([TO_WEB], { wait: 150, caddyRequests });
+  const { run, reported } = node([TO_WEB], { wait: 150, caddyRequests });
   await run();
-  expect(said.at(-1)).toBe('timed out with 1 still in flight');
+  expect(reported.at(-1)).toBe('timed out with 1 still in flight');
 });
 
 it.each<[string, Parameters<typeof node>, string[]]>([
-  ['Caddy does not let go in that time', [[''], { wait: 400, idle: () => new Promise(() => {}) }], []],
-  ['nobody can look', [[]], ['there is no container covey-caddy']],
-])('goes on where %s', async (_, args, expected) => {
-  const { run, said } = node(...args);
+  ['the proxies do not become idle in time', [[''], { wait: 400, idle: () => new Promise(() => {}) }], []],
+  ['the connections cannot be listed', [[]], ['there is no container covey-caddy']],
+])('the drain finishes if %s', async (_, args, expected) => {
+  const { run, reported } = node(...args);
   await run();
-  expect(said).toEqual(expected);
+  expect(reported).toEqual(expected);
 });

@@ -8,7 +8,7 @@ import { aWarning } from '../../support/warnings.ts';
 
 type Role = 'leader' | 'replica' | undefined;
 
-/** Of a node whose member says that; undefined: it is not well. */
+/** The survey of a node whose member reports this role. An undefined role means unhealthy. */
 const survey = (role: Role): Survey => ({
   volumes: ['db_data'],
   images: {},
@@ -41,7 +41,7 @@ const record = (deployId: string, master = 'n1') =>
     }),
   );
 
-/** @param roles those of n1, which is the master, n2 and n3, as far as they answer */
+/** @param roles the roles of n1 (the master), n2 and n3. A node that is left out is unreachable. */
 function plan(roles: [Role, ...Role[]], more: Partial<DeployInput> = {}) {
   const further = roles.slice(1).map((role, at) => [`n${at + 2}`, survey(role)]);
   return planDeploy({
@@ -67,22 +67,18 @@ function plan(roles: [Role, ...Role[]], more: Partial<DeployInput> = {}) {
   });
 }
 
-describe('members that decide by majority', () => {
+describe('quorum members', () => {
   it.each<[string, [Role, Role, Role], string]>([
-    ['the master, if that leads', ['leader', 'replica', 'replica'], 'n2 n3 n1'],
-    ['another one that leads', ['replica', 'leader', 'replica'], 'n3 n1 n2'],
-    ['the one that leads; first comes who is not well', ['replica', 'leader', undefined], 'n3 n1 n2'],
-    [
-      'the one that leads, and the master is first if it is not well',
-      [undefined, 'replica', 'leader'],
-      'n1 n2 n3',
-    ],
-  ])('change one after the other, last %s', (_, roles, order) => {
+    ['the master is the leader', ['leader', 'replica', 'replica'], 'n2 n3 n1'],
+    ['another node is the leader', ['replica', 'leader', 'replica'], 'n3 n1 n2'],
+    ['an unhealthy member goes first', ['replica', 'leader', undefined], 'n3 n1 n2'],
+    ['an unhealthy master goes first', [undefined, 'replica', 'leader'], 'n1 n2 n3'],
+  ])('are updated one at a time, with the leader last: %s', (_, roles, order) => {
     const started = plan(roles).steps.filter(({ action }) => action.kind === 'start');
     expect(started.map(({ node }) => node).join(' ')).toBe(order);
   });
 
-  it('are told to each node that gets the release', () => {
+  it('are passed to the build step of every node', () => {
     const builds = plan(['leader', 'replica', 'replica']).steps.filter(
       ({ action }) => action.kind === 'build',
     );
@@ -91,25 +87,25 @@ describe('members that decide by majority', () => {
     for (const { action } of builds) expect(action).toMatchObject({ members });
   });
 
-  it('are never away two at once, also where the app gets another master', () => {
+  it('are never stopped two at a time, even if the master changes', () => {
     const { steps, warnings } = plan(['leader', 'replica', 'replica'], {
       record: record('new', 'n2'),
       survey: survey('replica'),
       oldSurvey: survey('leader'),
       further: { n1: survey('leader'), n2: survey('replica'), n3: survey('replica') },
     });
-    const away = new Set<string>();
+    const down = new Set<string>();
     const stopped: string[] = [];
     for (const { node, action } of steps) {
-      if (action.kind === 'stop') stopped.push([...away.add(node)].join(' '));
-      if (action.kind === 'health') away.delete(node);
+      if (action.kind === 'stop') stopped.push([...down.add(node)].join(' '));
+      if (action.kind === 'health') down.delete(node);
     }
     expect(stopped).toEqual(['n3', 'n2', 'n1']);
-    expect([...away]).toEqual(['n1']);
+    expect([...down]).toEqual(['n1']);
     expect(warnings).toEqual([aWarning('node-skipped', { node: 'n1' })]);
   });
 
-  it('do not change while one of them is on a node that does not answer', () => {
+  it('are not updated while one of them is unreachable', () => {
     expect(() => plan(['leader', 'replica'])).toThrow(
       expect.objectContaining({
         code: 'refused',
@@ -118,7 +114,7 @@ describe('members that decide by majority', () => {
     );
   });
 
-  it('change all the same where the master is lost', () => {
+  it('are updated in a failover even if one of them is unreachable', () => {
     expect(plan(['leader', 'replica'], { data: { from: 'replicas' } }).steps).not.toEqual([]);
   });
 });

@@ -12,7 +12,7 @@ import { aWarning, warningTexts } from '../../support/warnings.ts';
 
 const NOW = Date.UTC(2026, 2, 1, 12);
 const identity = { repoUrl: 'r', branch: 'b', name: 'shop', project: 'shop' };
-const then = (volume: string) => `${volume}@2026-03-01T10:00:00.000000`;
+const oldSnapshot = (volume: string) => `${volume}@2026-03-01T10:00:00.000000`;
 
 const record = (id: string, volumes: string[], slave: string | null): AppRecord => ({
   ...parseRecord('shop', JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n1', slave })),
@@ -23,16 +23,18 @@ const record = (id: string, volumes: string[], slave: string | null): AppRecord 
 });
 
 interface Case {
-  /** Volumes that the present release declares, the target does, and the node has. */
+  /**
+   * The volumes of the current release. `target` has the target release's, and `held` the node's.
+   */
   present?: string[];
   target?: string[];
   held?: string[];
-  /** Volumes of which the target has a snapshot. */
+  /** The volumes for which the target release has a snapshot. */
   kept?: string[];
   slave?: string | null;
   live?: string[];
   codeOnly?: boolean;
-  /** Volume -> snapshot, of when the target ended. */
+  /** Volume -> the snapshot taken when the target release was replaced. */
   ended?: Record<string, string>;
   images?: DeployInput['images'];
 }
@@ -78,7 +80,7 @@ function input(each: Case = {}): DeployInput & { existing: Existing } {
           from: 'snapshots',
           choices: kept
             .filter((full) => target.includes(full))
-            .map((full) => ({ volume: full, snapshot: assertSnapshotName(then(full)) })),
+            .map((full) => ({ volume: full, snapshot: assertSnapshotName(oldSnapshot(full)) })),
         },
     oldSurvey: undefined,
     update: false,
@@ -94,7 +96,7 @@ const actionOf = <K extends ActionKind>({ steps }: Plan, id: `${K}@${string}`) =
   steps.find((step) => step.id === id)?.action as Extract<Action, { kind: K }> | undefined;
 
 describe('a rollback', () => {
-  it('goes node by node where all sites are on several, and nobody waits', () => {
+  it('updates one node at a time without holding requests if all sites run on several nodes', () => {
     const one = input({ codeOnly: true });
     const balanced = { nodes: ['n1', 'n2'], services: ['web'], hosts: ['a.example.com'] };
     const at = (record: AppRecord) => ({ ...record, balanced, domains: ['a.example.com'] });
@@ -114,7 +116,7 @@ describe('a rollback', () => {
     expect(steps).toContain('clear@n2');
   });
 
-  it('without data starts beside what runs, as a deploy does', () => {
+  it('without data uses start-first, like a deploy', () => {
     const one = input({ present: [], target: [], kept: [] });
     const ct = { web: 'shop-web-1' };
     const web = { service: 'web', name: 'shop-web-1', image: 'web' };
@@ -139,17 +141,21 @@ describe('a rollback', () => {
 
   it.each([
     [
-      'where what runs on has the images of that release',
+      "is start-first if the other services run the target's images",
       { node: 'n1', ids: { web: 'sha256:old', db: 'sha256:db' } },
       true,
     ],
-    ['where nobody has those any more', null, true],
-    ['but not with other images', { node: 'n1', ids: { web: 'sha256:old', db: 'sha256:before' } }, false],
-  ])('of the code alone leaves what stays as it is, %s', (_, images, isBeside) => {
+    ["is start-first if the target's images no longer exist", null, true],
+    [
+      "stops the app if another service's image differs",
+      { node: 'n1', ids: { web: 'sha256:old', db: 'sha256:before' } },
+      false,
+    ],
+  ])('of the code only %s', (_, images, isStartFirst) => {
     const one = input({ codeOnly: true, kept: [], images });
     const container = (service: string) => {
-      const is = { id: service, service, name: `shop-${service}-1`, image: service };
-      return { ...is, spare: service === 'web', lasting: true };
+      const fields = { id: service, service, name: `shop-${service}-1`, image: service };
+      return { ...fields, spare: service === 'web', lasting: true };
     };
     const all = planDeploy({
       ...one,
@@ -160,15 +166,15 @@ describe('a rollback', () => {
         containers: [container('web'), container('db')],
       },
     });
-    expect(ids(all).includes('beside@n1')).toBe(isBeside);
+    expect(ids(all).includes('beside@n1')).toBe(isStartFirst);
     const build = all.steps.find(({ id }) => id === 'build@n1')?.action;
-    if (isBeside) expect(build).toMatchObject({ services: ['web'] });
-    if (isBeside) expect(all.sources?.data).toEqual({ from: 'keep@n1', snapshots: {} });
+    if (isStartFirst) expect(build).toMatchObject({ services: ['web'] });
+    if (isStartFirst) expect(all.sources?.data).toEqual({ from: 'keep@n1', snapshots: {} });
     else
       expect(warningTexts(all.warnings).join('\n')).toContain('the target release has another image of db');
   });
 
-  it('keeps what is there, puts code and data back, and makes that the newest on the slave too', () => {
+  it('snapshots the current data, restores code and data, and sends the restored data to the slave', () => {
     const all = plan({ slave: 'n2' });
     expect(ids(all)).toEqual([
       'fetch@n2',
@@ -194,61 +200,64 @@ describe('a rollback', () => {
       images: { web: 'sha256:new' },
       reuse: { web: 'sha256:old' },
     });
-    expect(actionOf(all, 'restore@n1')).toMatchObject({ snapshots: { db: then('db') }, from: 'snapshot@n1' });
+    expect(actionOf(all, 'restore@n1')).toMatchObject({
+      snapshots: { db: oldSnapshot('db') },
+      from: 'snapshot@n1',
+    });
     expect(actionOf(all, 'send@n1')).toMatchObject({ volumes: ['db'], to: 'n2', from: 'promote@n1' });
     expect(actionOf(all, 'prune@n1')?.keep).toEqual(['sha256:old', 'sha256:new']);
     expect(all).toMatchObject({ operation: 'rollback', target: 'old', current: 'new' });
     expect(all.sources).toEqual({ images: 'build@n1', data: { from: 'snapshot@n1', snapshots: {} } });
   });
 
-  it('of the code leaves the data, but keeps it', () => {
+  it('of the code only snapshots the data, but does not restore it', () => {
     const all = plan({ codeOnly: true, slave: 'n2' });
     expect(ids(all)).toContain('snapshot@n1');
     for (const id of ['restore@n1', 'promote@n1', 'send@n1']) expect(ids(all)).not.toContain(id);
     expect(all.warnings).toContainEqual(
       aWarning('volume-skipped', { message: expect.stringContaining('must be able to read it') }),
     );
-    const gone = plan({ codeOnly: true, present: [], target: ['db'], ended: { db: then('db') } });
+    const gone = plan({ codeOnly: true, present: [], target: ['db'], ended: { db: oldSnapshot('db') } });
     expect(gone.warnings).toContainEqual(
       aWarning('volume-starts-empty', {
         volume: 'db',
-        fix: expect.stringContaining(`covey restore shop --snapshot ${then('db')}`),
+        fix: expect.stringContaining(`covey restore shop --snapshot ${oldSnapshot('db')}`),
       }),
     );
   });
 
-  it('builds the images where they are gone, and says so', () => {
+  it('rebuilds missing images with a warning', () => {
     const all = plan({ images: null });
     expect(actionOf(all, 'build@n1')?.reuse).toEqual({});
     expect(all.warnings.at(-1)).toEqual(aWarning('images-rebuilt', { node: 'n1' }));
   });
 
-  it('says from what to what it goes, and what is given up', () => {
+  it('names both releases and the data that is lost', () => {
     expect(
       warningTexts(
         plan({ present: ['db', 'new'], target: ['db', 'odd'], held: ['db', 'new', 'odd'] }).warnings,
       ),
     ).toEqual([
       'shop is rolled back from new56789ab (deployed 2026-03-01T10:00:00Z) to old56789ab (deployed 2026-02-01T10:00:00Z).',
-      `Volume db is restored from snapshot ${then('db')}, which is 2 h old. The app loses the writes since 2026-03-01T10:00:00.000Z. The current data is saved as a snapshot first. To get it back, run \`covey rollback shop\` again.`,
+      `Volume db is restored from snapshot ${oldSnapshot('db')}, which is 2 h old. The app loses the writes since 2026-03-01T10:00:00.000Z. The current data is saved as a snapshot first. To get it back, run \`covey rollback shop\` again.`,
       'Volume odd is not rolled back with the release: it keeps its current data.',
       'Volume new is not declared by the target release, so it is removed. A snapshot of it stays.',
     ]);
   });
 
-  it('brings a volume back that the present release no longer has', () => {
+  it('restores a volume that the current release no longer has', () => {
     const all = plan({ present: [], target: ['db', 'empty'], held: [] });
     expect(actionOf(all, 'restore@n1')?.present).toEqual([]);
     expect(actionOf(all, 'start@n1')?.newVolumes).toEqual(['empty']);
     expect(warningTexts(all.warnings)).toContain(
-      `Volume db is restored from snapshot ${then('db')}, which is 2 h old.`,
+      `Volume db is restored from snapshot ${oldSnapshot('db')}, which is 2 h old.`,
     );
     expect(warningTexts(all.warnings)).toContain(
       'Volume empty does not exist, so the release starts with an empty one.',
     );
   });
 
-  it('does without a slave that is away, and says what that means', () => {
+  it('skips a slave that is down, and warns about the consequences', () => {
     const all = plan({ slave: 'n2', live: ['n1', 'n4'] });
     expect(ids(all).filter((id) => id.endsWith('@n2'))).toEqual([]);
     expect(all.warnings.slice(-2)).toEqual([
@@ -257,7 +266,7 @@ describe('a rollback', () => {
     ]);
   });
 
-  it('of an app without volumes keeps and restores nothing', () => {
+  it('of an app without volumes takes and restores no snapshots', () => {
     expect(ids(plan({ present: [], target: [], kept: [] }))).toEqual(
       'build@n1 check@n1 stop@n1 start@n1 health@n1 register@n1 commit@n4 acknowledge@n4 clear@n1 prune@n1'.split(
         ' ',
@@ -266,7 +275,7 @@ describe('a rollback', () => {
   });
 });
 
-it('every rollback keeps a snapshot of everything before it replaces or removes it', () => {
+it('every rollback snapshots each volume before it replaces or removes it', () => {
   const names = fc.uniqueArray(fc.constantFrom('a', 'b', 'c', 'd'));
   const cases = fc.record({
     present: names,

@@ -24,8 +24,8 @@ const plan: Plan = {
   steps: [step('one'), step('two'), step('three'), step('late', true), step('later', true)],
 };
 
-/** Does nothing but write down what it was asked; fails where it is told to. */
-function performer(failAt: { run?: string; undo?: string } = {}) {
+/** A fake performer that records its calls, and fails at the given steps. */
+function fakePerformer(failAt: { run?: string; undo?: string } = {}) {
   const did: string[] = [];
   const fake: Performer = {
     run: async ({ id }) => {
@@ -41,8 +41,8 @@ function performer(failAt: { run?: string; undo?: string } = {}) {
   return { did, fake };
 }
 
-/** A journal that keeps nothing but what was written, in order. */
-function memory(): { written: string[]; journal: RunOptions['journal'] } {
+/** A fake journal that records its writes in order. */
+function fakeJournal(): { written: string[]; journal: RunOptions['journal'] } {
   const written: string[] = [];
   const journal: RunOptions['journal'] = {
     begin: async ({ id }) => void written.push(`begin ${id}`),
@@ -57,7 +57,7 @@ const run = (
   fake: Performer,
   changes: StepChange[] = [],
   signal = new AbortController().signal,
-  { journal } = memory(),
+  { journal } = fakeJournal(),
 ) =>
   runPlan(plan, {
     performer: fake,
@@ -69,8 +69,8 @@ const run = (
   });
 
 describe('runPlan', () => {
-  it('runs all steps in order, and tells of each', async () => {
-    const { did, fake } = performer();
+  it('runs all steps in order, and reports the state of each', async () => {
+    const { did, fake } = fakePerformer();
     const changes: StepChange[] = [];
     expect(await run(fake, changes)).toMatchObject({ warnings: [] });
     expect(did).toEqual(['one', 'two', 'three', 'late', 'later']);
@@ -79,8 +79,8 @@ describe('runPlan', () => {
     );
   });
 
-  it('undoes what had begun, the failed step included, from the last to the first', async () => {
-    const { did, fake } = performer({ run: 'two' });
+  it('undoes the started steps in reverse order, including the failed one', async () => {
+    const { did, fake } = fakePerformer({ run: 'two' });
     await expect(run(fake)).rejects.toMatchObject({
       code: 'failed',
       hint: 'mend it',
@@ -104,13 +104,13 @@ describe('runPlan', () => {
     });
   });
 
-  it('leaves what came before on the node where an undo fails, goes on with the others, and says so', async () => {
-    const { did, fake } = performer({ run: 'three', undo: 'two' });
+  it('reports a failed undo, and continues to undo the steps of other nodes', async () => {
+    const { did, fake } = fakePerformer({ run: 'three', undo: 'two' });
     const elsewhere: Plan = {
       ...plan,
       steps: plan.steps.map((each) => (each.id === 'one' ? { ...each, node: 'node2' } : each)),
     };
-    const { written, journal } = memory();
+    const { written, journal } = fakeJournal();
     const signal = new AbortController().signal;
     const options = {
       performer: fake,
@@ -127,13 +127,13 @@ describe('runPlan', () => {
   });
 
   it.each([
-    ['go on where they wait on another node than the one where an undo fails', 'node2', ['two', 'one']],
-    ['wait with the rest where it is that one', 'node1', ['two']],
-  ])('requests that wait %s', async (_, to, undone) => {
-    const { did, fake } = performer({ run: 'three', undo: 'two' });
+    ['are released if they are held on another node', 'node2', ['two', 'one']],
+    ['stay held if they are held on that node', 'node1', ['two']],
+  ])('after an undo fails on a node, held requests %s', async (_, to, undone) => {
+    const { did, fake } = fakePerformer({ run: 'three', undo: 'two' });
     const [first, ...others] = plan.steps;
     const hold = { ...step('one'), ...first, action: { kind: 'hold', to } as const };
-    const { journal } = memory();
+    const { journal } = fakeJournal();
     const holding = new AbortController().signal;
     const options = { performer: fake, onChange: () => undefined, undoTimeoutMs: 1000, journal, holding };
     const running = runPlan({ ...plan, steps: [hold, ...others] }, { ...options, signal: holding });
@@ -144,9 +144,9 @@ describe('runPlan', () => {
     ]);
   });
 
-  it('writes down what begins before it begins, and what is undone after', async () => {
-    const { did, fake } = performer({ run: 'two' });
-    const { written, journal } = memory();
+  it('journals a step before it starts, and an undo after it finishes', async () => {
+    const { did, fake } = fakePerformer({ run: 'two' });
+    const { written, journal } = fakeJournal();
     const watched: Performer = {
       run: async (each, options) => {
         expect(written.at(-1)).toBe(`begin ${each.id}`);
@@ -162,9 +162,9 @@ describe('runPlan', () => {
     expect(written).toEqual(['begin one', 'end one', 'begin two', 'undone two', 'undone one']);
   });
 
-  it('finishes after the commit though whoever asked has gone', async () => {
+  it('runs the steps after the commit even if the caller has disconnected', async () => {
     const controller = new AbortController();
-    const { did, fake } = performer();
+    const { did, fake } = fakePerformer();
     const leaving: Performer = {
       run: async (each, options) => {
         if (each.id === 'late') controller.abort();
@@ -177,16 +177,16 @@ describe('runPlan', () => {
     expect(did).toEqual(['one', 'two', 'three', 'late', 'later']);
   });
 
-  it('undoes nothing while it is not known whether the commit was made', async () => {
-    const { did, fake } = performer({ run: 'three' });
-    const { written, journal } = memory();
-    const doubtful = { written, journal: { ...journal, inDoubt: () => true } };
-    await expect(run(fake, [], new AbortController().signal, doubtful)).rejects.toThrow(/not known whether/);
+  it('undoes nothing while the outcome of the commit is unknown', async () => {
+    const { did, fake } = fakePerformer({ run: 'three' });
+    const { written, journal } = fakeJournal();
+    const inDoubt = { written, journal: { ...journal, inDoubt: () => true } };
+    await expect(run(fake, [], new AbortController().signal, inDoubt)).rejects.toThrow(/not known whether/);
     expect(did).toEqual(['one', 'two', 'three']);
   });
 
-  it('finishes after the commit: a failure there is a warning', async () => {
-    const { did, fake } = performer({ run: 'late' });
+  it('turns a failure after the commit into a warning, and runs the remaining steps', async () => {
+    const { did, fake } = fakePerformer({ run: 'late' });
     expect(await run(fake)).toMatchObject({
       warnings: [
         aWarning('step-failed', {
@@ -198,9 +198,9 @@ describe('runPlan', () => {
     expect(did).toEqual(['one', 'two', 'three', 'late', 'later']);
   });
 
-  it('leaves a replica that could not be sent to the next replication', async () => {
-    const { written, journal } = memory();
-    const { fake } = performer({ run: 'late' });
+  it('does not retry a failed send after the commit, which the next replication repeats', async () => {
+    const { written, journal } = fakeJournal();
+    const { fake } = fakePerformer({ run: 'late' });
     const action: Action = { kind: 'send', volumes: ['db'], to: 'node2', rounds: 1 };
     const late = { id: 'late', node: 'node1', title: 'send', afterCommit: true, action };
     const results = new Map();
@@ -217,7 +217,7 @@ describe('runPlan', () => {
     expect([written, results.size]).toEqual([['end late'], 0]);
   });
 
-  it('passes on what a step after the commit has to say, also where it cannot be written down', async () => {
+  it('returns the warnings of a step after the commit, even if the journal write fails', async () => {
     const place = '/deploy/.written/a-1';
     const action: Action = {
       kind: 'clear',
@@ -230,25 +230,25 @@ describe('runPlan', () => {
       past: [],
     };
     const late = { id: 'late', node: 'node1', title: 'clear', afterCommit: true, action };
-    const { journal } = memory();
+    const { journal } = fakeJournal();
     const options = {
-      performer: { ...performer().fake, run: async () => ({ left: [{ place }] }) },
+      performer: { ...fakePerformer().fake, run: async () => ({ left: [{ place }] }) },
       onChange: () => undefined,
       signal: new AbortController().signal,
     };
-    const told = aWarning('release-directory-kept', { node: 'node1' });
+    const keptWarning = aWarning('release-directory-kept', { node: 'node1' });
     expect(await finishStep(late, { ...options, journal }, new Map())).toEqual({
       failed: false,
-      warnings: [told],
+      warnings: [keptWarning],
     });
     const end = async () => Promise.reject(new CoveyError('unavailable', 'no leader'));
     expect(await finishStep(late, { ...options, journal: { ...journal, end } }, new Map())).toEqual({
       failed: true,
-      warnings: [told, aWarning('step-failed', { message: expect.stringContaining('no leader') })],
+      warnings: [keptWarning, aWarning('step-failed', { message: expect.stringContaining('no leader') })],
     });
   });
 
-  it('passes on what a step before the commit has to say, once all is done', async () => {
+  it('returns the warnings of a step before the commit once the plan has finished', async () => {
     const action: Action = {
       kind: 'register',
       name: 'a',
@@ -257,25 +257,25 @@ describe('runPlan', () => {
       before: null,
       definitionBefore: '',
     };
-    const said = await runPlan(
+    const outcome = await runPlan(
       { ...plan, steps: [{ ...step('one'), title: 'register its checks', action }, step('late', true)] },
       {
-        performer: { ...performer().fake, run: async () => ({ refused: 'no scripts' }) },
+        performer: { ...fakePerformer().fake, run: async () => ({ refused: 'no scripts' }) },
         onChange: () => undefined,
         signal: new AbortController().signal,
         holding: new AbortController().signal,
         undoTimeoutMs: 1000,
-        journal: memory().journal,
+        journal: fakeJournal().journal,
       },
     );
-    expect(said.warnings).toEqual([
+    expect(outcome.warnings).toEqual([
       aWarning('service-json-rejected', { node: 'node1', message: expect.stringContaining('no scripts') }),
     ]);
   });
 
-  it('undoes when it is cancelled, with a signal of its own', async () => {
+  it('undoes a cancelled plan with a separate signal that is not aborted', async () => {
     const controller = new AbortController();
-    const { did, fake } = performer();
+    const { did, fake } = fakePerformer();
     const cancelling: Performer = {
       run: async (each, options) => {
         const result = await fake.run(each, options);

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { type Action, newSteps } from '../../../src/engine/plan.ts';
 import { sentBytes } from '../../../src/engine/runner.ts';
 
-test('what all steps sent is counted, and one that failed after the commit counts as none', () => {
+test('sums the bytes of all send steps, and counts a failed step as zero', () => {
   const steps = newSteps('node3');
   const send = (rounds: number): Action => ({ kind: 'send', volumes: ['a'], to: 'node2', rounds });
   steps.add('node1', 'send a first copy', send(5), 'first');

@@ -9,8 +9,8 @@ const options = {
   mandate: { app: 'foo', fence: 1, operation: 'o' },
 };
 
-it('what is taken back gets a short grace, all of it at once', async () => {
-  const did: string[] = [];
+it('the undo of start stops all containers in parallel with a short grace period', async () => {
+  const calls: string[] = [];
   const all = ['a', 'b'].map((id) => ({ id, service: id, dependsOn: [] as string[] }) as Container);
   const stopping = new Set<string>();
   const engine: Partial<Engine> = {
@@ -19,12 +19,12 @@ it('what is taken back gets a short grace, all of it at once', async () => {
       if (graceSeconds === undefined) return;
       stopping.add(id);
       await vi.waitFor(() => expect(stopping.size).toBe(2));
-      did.push(`stop ${id} ${graceSeconds}`);
+      calls.push(`stop ${id} ${graceSeconds}`);
     },
-    removeContainer: async (id) => void did.push(`remove ${id}`),
+    removeContainer: async (id) => void calls.push(`remove ${id}`),
     volumes: async () => [],
   };
   const { undo } = actionsWith({ engine, dockerConfig: '' } as unknown as StepFakes);
   await undo({ kind: 'start', folder: '/deploy/foo', project: 'foo', newVolumes: [] }, undefined, options);
-  expect(did.sort()).toEqual(['remove a', 'remove b', 'stop a 2', 'stop b 2']);
+  expect(calls.sort()).toEqual(['remove a', 'remove b', 'stop a 2', 'stop b 2']);
 });

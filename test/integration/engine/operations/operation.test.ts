@@ -32,25 +32,24 @@ useConsul();
 const journal = () => kv.get(`${JOURNAL_PREFIX}${APP}`);
 
 /**
- * Nodes whose folders are in memory; n1 does not reach git. `crash` is what happens when n1 takes
- * from n2.
+ * Fake nodes with in-memory directories. n1 cannot reach git. `crash` runs when n1 fetches from n2.
  */
 function cluster(crash: () => void = () => undefined) {
-  const folders = new Set<string>();
+  const directories = new Set<string>();
   const coordinator = mortal(kv);
-  const away = new Set<string>();
+  const downNodes = new Set<string>();
   const performer: Performer = {
     run: async ({ node, action }) => {
       if (action.kind !== 'fetch') throw new Error('only fetches are asked for');
       if (node === 'n1' && action.from === '') throw new CoveyError('unavailable', 'no way to git');
-      folders.add(node);
+      directories.add(node);
       if (action.from !== '') crash();
       return { commit: COMMIT };
     },
     undo: async ({ node }) => {
-      if (away.has(node)) throw new CoveyError('unavailable', `${node} does not answer`);
+      if (downNodes.has(node)) throw new CoveyError('unavailable', `${node} does not answer`);
       coordinator.assertAlive();
-      folders.delete(node);
+      directories.delete(node);
     },
   };
   const deps = {
@@ -78,7 +77,7 @@ function cluster(crash: () => void = () => undefined) {
       body,
     );
   return {
-    folders,
+    folders: directories,
     operation,
     obtained: async (operation: Operation) =>
       void (await obtain({
@@ -89,7 +88,7 @@ function cluster(crash: () => void = () => undefined) {
         fetch,
         orRan: false,
       })),
-    unreachable: (node: string, is: boolean) => (is ? away.add(node) : away.delete(node)),
+    unreachable: (node: string, is: boolean) => (is ? downNodes.add(node) : downNodes.delete(node)),
     die: () => {
       coordinator.life.dead = true;
     },
@@ -99,22 +98,22 @@ function cluster(crash: () => void = () => undefined) {
   };
 }
 
-describe('what was fetched before there is a plan', () => {
-  it('is in the journal while it is fetched, and the journal ends with the operation', async () => {
-    let seen = '';
+describe('a fetch before the plan exists', () => {
+  it('is recorded in the journal, which is deleted when the operation finishes', async () => {
+    let journalText = '';
     const { folders, operation, obtained } = cluster();
     await operation('deploy', async (given) => {
       await obtained(given);
-      seen = (await journal())?.value ?? '';
+      journalText = (await journal())?.value ?? '';
       expect([...folders]).toEqual(['n1']);
       await given.forget('n1', 'fetch', fetch);
     });
-    expect(seen).toContain('prepare-fetch@n1');
+    expect(journalText).toContain('prepare-fetch@n1');
     expect(await journal()).toBeUndefined();
     expect([...folders]).toEqual([]);
   });
 
-  it('is undone by the next holder of the lock where the coordinator died, on the helper too', async () => {
+  it('is undone on both fetching nodes by the next lock holder if the coordinator dies', async () => {
     const { folders, operation, obtained, die, live } = cluster(() => {
       die();
       throw new CoveyError('failed', 'the coordinator has died');
@@ -128,7 +127,7 @@ describe('what was fetched before there is a plan', () => {
     expect(await journal()).toBeUndefined();
   });
 
-  it('stays in the journal where it could not be undone, for another try', async () => {
+  it('stays in the journal for a retry if its undo fails', async () => {
     const { folders, operation, obtained, unreachable } = cluster();
     await operation('deploy', async (given) => {
       await obtained(given);
@@ -144,12 +143,12 @@ describe('what was fetched before there is a plan', () => {
   });
 });
 
-describe('an app whose master is dead', () => {
+describe('destroying an app whose master is down', () => {
   const { name } = identify(fetch.repo, 'master');
   const { signal } = new AbortController();
 
-  /** Destroys the app, whose master is n1, with these nodes alive. */
-  async function destroyed(live: string[], lost: boolean): Promise<void> {
+  /** Destroys the app, whose master is n1, while the `live` nodes are alive. */
+  async function runDestroy(live: string[], lost: boolean): Promise<void> {
     await kv.put(`app/${name}`, JSON.stringify({ repo_url: fetch.repo, branch: 'master', master: 'n1' }));
     const deps = {
       node: 'n2',
@@ -174,8 +173,8 @@ describe('an app whose master is dead', () => {
     for await (const _ of destroy(deps)(request as DestroyRequest__Output, call));
   }
 
-  it('is not destroyed as if it were alive', async () => {
-    await expect(destroyed(['n2'], false)).rejects.toMatchObject({
+  it('is refused without --lost', async () => {
+    await expect(runDestroy(['n2'], false)).rejects.toMatchObject({
       code: 'refused',
       message: `n1, the master of ${name}, is down or unreachable.`,
       hint: 'Bring n1 back first: it has the only copy of the newest data.',
@@ -184,13 +183,13 @@ describe('an app whose master is dead', () => {
     expect(await createLocks(consul.client).holder(`lock/app/${name}`)).toBeUndefined();
   });
 
-  it('is given up as lost, and only then', async () => {
-    await expect(destroyed(['n1', 'n2'], true)).rejects.toMatchObject({
+  it('succeeds with --lost, which is refused while the master is alive', async () => {
+    await expect(runDestroy(['n1', 'n2'], true)).rejects.toMatchObject({
       code: 'refused',
       message: `n1, the master of ${name}, is alive.`,
       hint: 'Destroy the app without `--lost`.',
     });
-    await destroyed(['n2'], true);
+    await runDestroy(['n2'], true);
     expect(await kv.get(`app/${name}`)).toBeUndefined();
   });
 });

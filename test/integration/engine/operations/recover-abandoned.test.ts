@@ -10,32 +10,32 @@ import { consul, kv, useConsul } from '../../../support/one-consul.ts';
 
 const APP = 'foo_master.12345';
 const KEY = `${JOURNAL_PREFIX}${APP}`;
-const PACE = { look: 20, again: 400 };
+const INTERVALS = { pollMs: 20, retryMs: 400 };
 
 useConsul();
-let end = new AbortController();
+let controller = new AbortController();
 afterEach(async () => {
-  end.abort();
-  end = new AbortController();
+  controller.abort();
+  controller = new AbortController();
   await kv.remove(KEY);
 });
 
-/** What a coordinator left that had not begun anything but its plan. */
-async function left(): Promise<void> {
+/** Writes the journal of a dead coordinator that had not started any step. */
+async function writeAbandonedJournal(): Promise<void> {
   const plan = { app: APP, operation: 'deploy' as const, steps: [], warnings: [] };
   await kv.put(KEY, JSON.stringify(newEntry({ requestId: 'r', coordinator: 'n3', plan })));
 }
 
 /**
- * Looks until the end of the test; when it asked for the lock and when it tried, in milliseconds.
- * `work` is what a try does.
+ * Runs the recovery loop until the test ends, with `work` as each attempt. Returns the times of its
+ * lock checks and attempts, in milliseconds.
  */
-function looking(work: (times: number) => Promise<void>): { looks: number[]; tries: number[] } {
-  const looks: number[] = [];
+function startRecoveryLoop(work: (attempt: number) => Promise<void>): { polls: number[]; tries: number[] } {
+  const polls: number[] = [];
   const tries: number[] = [];
   const locks = createLocks(consul.client);
   const holder: typeof locks.holder = (...args) => {
-    looks.push(performance.now());
+    polls.push(performance.now());
     return locks.holder(...args);
   };
   const deps = { kv, locks: { holder }, members: async () => [] };
@@ -44,33 +44,34 @@ function looking(work: (times: number) => Promise<void>): { looks: number[]; tri
     await work(tries.length);
   };
   const logger = createLogger({ level: 'silent' });
-  void recoverAbandoned({ ...deps, logger }, operate, end.signal, PACE).catch(() => undefined); // the end of the test
-  return { looks, tries };
+  // The loop rejects when the test ends.
+  void recoverAbandoned({ ...deps, logger }, operate, controller.signal, INTERVALS).catch(() => undefined);
+  return { polls, tries };
 }
 
-it('ends what is found at the next look, and what comes then as soon', async () => {
-  await left();
-  const { tries } = looking(async () => void (await kv.remove(KEY)));
+it('recovers an abandoned operation at the next poll, and a later one without the retry delay', async () => {
+  await writeAbandonedJournal();
+  const { tries } = startRecoveryLoop(async () => void (await kv.remove(KEY)));
   await until(() => tries.length === 1);
-  await left();
-  const again = performance.now();
+  await writeAbandonedJournal();
+  const abandonedAt = performance.now();
   await until(() => tries.length === 2);
-  expect((tries[1] ?? 0) - again).toBeLessThan(PACE.again);
+  expect((tries[1] ?? 0) - abandonedAt).toBeLessThan(INTERVALS.retryMs);
 });
 
-it('lets some time pass until it tries once more what it could not end', async () => {
-  await left();
-  const { tries } = looking(async (times) => {
-    if (times === 1) throw new CoveyError('unavailable', 'n2 does not answer');
+it('waits for the retry delay after a failed recovery', async () => {
+  await writeAbandonedJournal();
+  const { tries } = startRecoveryLoop(async (attempt) => {
+    if (attempt === 1) throw new CoveyError('unavailable', 'n2 does not answer');
     await kv.remove(KEY);
   });
   await until(() => tries.length === 2);
-  expect((tries[1] ?? 0) - (tries[0] ?? 0)).toBeGreaterThanOrEqual(PACE.again);
+  expect((tries[1] ?? 0) - (tries[0] ?? 0)).toBeGreaterThanOrEqual(INTERVALS.retryMs);
 });
 
-it('leaves alone what somebody works on', async () => {
-  await left();
-  const { signal } = end;
+it('does not recover an operation while its app is locked', async () => {
+  await writeAbandonedJournal();
+  const { signal } = controller;
   const holder = {
     node: 'n3',
     operation: 'deploy',
@@ -79,8 +80,8 @@ it('leaves alone what somebody works on', async () => {
     since: new Date().toISOString(),
   };
   const lock = await createLocks(consul.client).acquire(lockKey(APP), holder, { wait: false, signal });
-  const { looks, tries } = looking(async () => void (await kv.remove(KEY)));
-  await until(() => looks.length === 3);
+  const { polls, tries } = startRecoveryLoop(async () => void (await kv.remove(KEY)));
+  await until(() => polls.length === 3);
   expect(tries).toEqual([]);
   await lock.release();
   await until(() => tries.length === 1);

@@ -28,24 +28,24 @@ afterEach(async () => {
 });
 
 const step = (node: string, kind: 'stop' | 'start' | 'clear', afterCommit = false): Step => {
-  const place = { folder: `/deploy/${APP}-x`, project: 'foo' };
+  const deployment = { folder: `/deploy/${APP}-x`, project: 'foo' };
   const actions: Record<typeof kind, Action> = {
-    stop: { kind: 'stop', ...place, images: {}, running: true },
-    start: { kind: 'start', ...place, newVolumes: [] },
-    clear: { kind: 'clear', ...place, name: APP, everything: true, volumes: [], leftTo: '' },
+    stop: { kind: 'stop', ...deployment, images: {}, running: true },
+    start: { kind: 'start', ...deployment, newVolumes: [] },
+    clear: { kind: 'clear', ...deployment, name: APP, everything: true, volumes: [], leftTo: '' },
   };
   return { id: `${kind}@${node}`, node, title: kind, afterCommit, action: actions[kind] };
 };
 
-/** Requests for what runs on n1 wait on `to`. */
-async function holding(to: string): Promise<Step> {
+/** Holds the requests for the app on n1 at the node `to`, and returns the matching step. */
+async function holdRequests(to: string): Promise<Step> {
   const hold = { node: to, from: 'n1', operation: 'r', state: 'held' } as const;
   await kv.put(holdKey(APP), formatHold(hold));
   return { ...step('n1', 'stop'), id: 'hold@n1', title: 'hold', action: { kind: 'hold', to } };
 }
 
-/** What a coordinator left: a move from n1 to n2, begun or committed. */
-async function left(committed: boolean, before: readonly Step[] = []): Promise<void> {
+/** Writes the journal of a dead coordinator: a move from n1 to n2, either started or committed. */
+async function writeAbandonedJournal(committed: boolean, before: readonly Step[] = []): Promise<void> {
   const begun = [...before, step('n1', 'stop'), step('n2', 'start')];
   const later = [step('n2', 'clear', true), step('n1', 'clear', true)];
   const plan = { app: APP, operation: 'deploy' as const, steps: [...begun, ...later], warnings: [] };
@@ -56,12 +56,20 @@ async function left(committed: boolean, before: readonly Step[] = []): Promise<v
   await kv.put(`app/${APP}`, JSON.stringify(record));
 }
 
-/** Takes the lock and ends what was left, while `dead` do not answer; what was done. */
-async function next(kind: 'recover' | 'deploy', dead: string[], isMasterLost = false, gone: string[] = []) {
-  const did: string[] = [];
-  const act = async (what: string, node: string) => {
-    if ([...dead, ...gone].includes(node)) throw new CoveyError('unavailable', `${node} does not answer`);
-    did.push(what);
+/**
+ * Runs an operation, and with it recovery, while the `dead` nodes do not respond. Returns the steps
+ * that ran.
+ */
+async function runNextOperation(
+  kind: 'recover' | 'deploy',
+  dead: string[],
+  isMasterLost = false,
+  departed: string[] = [],
+) {
+  const calls: string[] = [];
+  const act = async (call: string, node: string) => {
+    if ([...dead, ...departed].includes(node)) throw new CoveyError('unavailable', `${node} does not answer`);
+    calls.push(call);
   };
   const performer: Performer = {
     run: ({ id, node }) => act(id, node),
@@ -70,7 +78,7 @@ async function next(kind: 'recover' | 'deploy', dead: string[], isMasterLost = f
   const members = ['n1', 'n2', 'n3'].map((name) => ({
     name,
     address: '',
-    state: gone.includes(name) ? 'left' : dead.includes(name) ? 'failed' : 'alive',
+    state: departed.includes(name) ? 'left' : dead.includes(name) ? 'failed' : 'alive',
   }));
   const deps = {
     node: 'n3',
@@ -84,95 +92,113 @@ async function next(kind: 'recover' | 'deploy', dead: string[], isMasterLost = f
     observer: { operation: () => undefined },
     faults: { reach: async () => undefined },
   } as unknown as Deps;
-  const who = { requestId: 'next', by: 'alice' };
-  const request = { app: APP, kind, ...who, isMasterLost, signal };
-  const ended = operate(deps, { ...request, emit: () => undefined }, async () => void did.push('begins'));
+  const requester = { requestId: 'next', by: 'alice' };
+  const request = { app: APP, kind, ...requester, isMasterLost, signal };
+  const ended = operate(deps, { ...request, emit: () => undefined }, async () => void calls.push('begins'));
   const error = await ended.then(
     () => undefined,
     ({ code, message }: CoveyError) => `${code}: ${message}`,
   );
-  return { did, error, open: (await readJournal(kv, APP, signal))?.entry };
+  return { did: calls, error, open: (await readJournal(kv, APP, signal))?.entry };
 }
 
 const NOT_UNDONE = /^unavailable: An earlier deploy of \S+ is not fully undone yet\. .*n\d does not answer/;
 const NOT_FINISHED = /^unavailable: An earlier deploy of \S+ is not finished yet\.$/;
 
-describe('what a dead coordinator had begun', () => {
-  it.each<[string, Parameters<typeof next>, string[], RegExp | undefined]>([
-    ['is undone from its end', ['recover', []], ['undo start@n2', 'undo stop@n1', 'begins'], undefined],
-    ['waits for a node that is away', ['recover', ['n2']], ['undo stop@n1'], NOT_UNDONE],
+describe('recovery of an uncommitted operation', () => {
+  it.each<[string, Parameters<typeof runNextOperation>, string[], RegExp | undefined]>([
     [
-      'does not wait for one that is not the master when something new begins',
+      'undoes the started steps in reverse order',
+      ['recover', []],
+      ['undo start@n2', 'undo stop@n1', 'begins'],
+      undefined,
+    ],
+    ['stays incomplete while a node is down', ['recover', ['n2']], ['undo stop@n1'], NOT_UNDONE],
+    [
+      'lets a new operation start while a node other than the master is down',
       ['deploy', ['n2']],
       ['undo stop@n1', 'begins'],
       undefined,
     ],
-    ['waits for the master', ['deploy', ['n1']], ['undo start@n2'], NOT_UNDONE],
+    ['blocks a new operation while the master is down', ['deploy', ['n1']], ['undo start@n2'], NOT_UNDONE],
     [
-      'does not wait for a node that has left for good',
+      'skips a node that has left the cluster',
       ['recover', [], false, ['n2']],
       ['undo stop@n1', 'begins'],
       undefined,
     ],
     [
-      'waits for a master that has left, since it would have the data',
+      'waits for a master that has left the cluster, because it has the data',
       ['recover', [], false, ['n1']],
       ['undo start@n2'],
       NOT_UNDONE,
     ],
     [
-      'does not even wait for the master when its replica takes over',
+      'lets a failover start while the master is down',
       ['deploy', ['n1'], true],
       ['undo start@n2', 'begins'],
       undefined,
     ],
   ])('%s', async (_, args, did, error) => {
-    await left(false);
-    const outcome = await next(...args);
+    await writeAbandonedJournal(false);
+    const outcome = await runNextOperation(...args);
     expect(outcome).toMatchObject({ did, error: error && expect.stringMatching(error) });
     if (error === undefined) expect(outcome.open).toBeUndefined();
     else expect(outcome.open?.begun).toHaveLength(1);
   });
 });
 
-describe('requests that wait when the old master dies after the stop', () => {
+describe('held requests if the old master dies after the stop', () => {
   const state = async () => parseHold((await kv.get(holdKey(APP)))?.value ?? '')?.state;
 
-  it('go on at once where they wait on another node, and the rest is undone when it is back', async () => {
-    await left(false, [await holding('n2')]);
-    expect(await next('recover', ['n1'])).toMatchObject({
+  it('are released at once in a move, and the remaining steps are undone when the master returns', async () => {
+    await writeAbandonedJournal(false, [await holdRequests('n2')]);
+    expect(await runNextOperation('recover', ['n1'])).toMatchObject({
       did: ['undo start@n2'],
       error: expect.stringMatching(NOT_UNDONE),
       open: { begun: ['stop@n1'] },
     });
     expect(await state()).toBe('returned');
-    expect(await next('recover', [])).toMatchObject({ did: ['undo stop@n1', 'begins'], error: undefined });
+    expect(await runNextOperation('recover', [])).toMatchObject({
+      did: ['undo stop@n1', 'begins'],
+      error: undefined,
+    });
     expect(await state()).toBe('returned');
   });
 
-  it('wait on where the app stays: what it starts by itself when it is back still gets its old data', async () => {
-    await left(false, [await holding('n1')]);
-    expect(await next('recover', ['n1'])).toMatchObject({ open: { begun: ['hold@n1', 'stop@n1'] } });
+  it('stay held in a redeploy until the master returns and its data is put back', async () => {
+    await writeAbandonedJournal(false, [await holdRequests('n1')]);
+    expect(await runNextOperation('recover', ['n1'])).toMatchObject({
+      open: { begun: ['hold@n1', 'stop@n1'] },
+    });
     expect(await state()).toBe('held');
-    expect(await next('recover', [])).toMatchObject({ did: ['undo stop@n1', 'begins'], error: undefined });
+    expect(await runNextOperation('recover', [])).toMatchObject({
+      did: ['undo stop@n1', 'begins'],
+      error: undefined,
+    });
     expect(await state()).toBe('returned');
   });
 });
 
-describe('what a dead coordinator had committed', () => {
-  it.each<[string, Parameters<typeof next>, string[], RegExp | undefined]>([
-    ['is finished', ['recover', []], ['clear@n2', 'clear@n1', 'begins'], undefined],
-    ['stays to be finished where a node is away', ['recover', ['n2']], ['clear@n1'], NOT_FINISHED],
+describe('recovery of a committed operation', () => {
+  it.each<[string, Parameters<typeof runNextOperation>, string[], RegExp | undefined]>([
+    ['runs the remaining steps', ['recover', []], ['clear@n2', 'clear@n1', 'begins'], undefined],
+    ['stays incomplete while a node is down', ['recover', ['n2']], ['clear@n1'], NOT_FINISHED],
     [
-      'is finished without a node that has left for good',
+      'skips a node that has left the cluster',
       ['recover', [], false, ['n2']],
       ['clear@n1', 'begins'],
       undefined,
     ],
-    ['holds up nothing new', ['deploy', ['n2']], ['clear@n1', 'begins'], undefined],
+    [
+      'lets a new operation start while a node is down',
+      ['deploy', ['n2']],
+      ['clear@n1', 'begins'],
+      undefined,
+    ],
   ])('%s', async (_, args, did, error) => {
-    await left(true);
-    const outcome = await next(...args);
+    await writeAbandonedJournal(true);
+    const outcome = await runNextOperation(...args);
     expect(outcome).toMatchObject({ did, error: error && expect.stringMatching(error) });
     expect(outcome.open === undefined).toBe(error === undefined);
   });

@@ -16,7 +16,7 @@ const tcp = (frontend: string, bind: string, backend = `${frontend}-ct`) => ({
     backends: [{ port: 22, peer_port: 23, ct: backend }],
   },
 });
-const refusal = (work: () => void): string => {
+const conflictMessage = (work: () => void): string => {
   try {
     work();
   } catch (thrown) {
@@ -26,7 +26,7 @@ const refusal = (work: () => void): string => {
   return '';
 };
 
-describe('refuseClashes', () => {
+describe('checkClaimConflicts', () => {
   it.each<[string, Partial<AppRecord>, Partial<AppRecord>, RegExp]>([
     [
       'an address',
@@ -38,21 +38,21 @@ describe('refuseClashes', () => {
     ['a backend', { haproxy: tcp('g', '*:1', 'x') }, { haproxy: tcp('h', '*:2', 'x') }, /backend backend-x/],
     ['a volume', { volumes: ['shop-data'] }, { volumes: ['shop-data'] }, /volume shop-data belongs to other/],
     ['a port', { haproxy: tcp('g', '*:7') }, { haproxy: tcp('h', '127.0.0.1:7') }, /bind 7 belongs to other/],
-  ])('refuses %s that another app has', (_, mine, theirs, message) => {
-    expect(refusal(() => refuseClashes(app('mine', mine), [app('other', theirs)]))).toMatch(message);
+  ])('rejects %s that another app has', (_, mine, theirs, message) => {
+    expect(conflictMessage(() => refuseClashes(app('mine', mine), [app('other', theirs)]))).toMatch(message);
   });
 
   it.each<[string, Partial<AppRecord>, Partial<AppRecord>]>([
-    ['nothing at all', {}, {}],
+    ['apps without claims', {}, {}],
     ['different addresses', { urls: 'http://a' }, { urls: 'http://b' }],
-    ['the same host by another scheme', { urls: 'http://a' }, { urls: 'https://a' }],
+    ['the same host with another scheme', { urls: 'http://a' }, { urls: 'https://a' }],
     ['different ports', { haproxy: tcp('g', '*:7') }, { haproxy: tcp('h', '*:8') }],
-  ])('lets pass %s', (_, mine, theirs) => {
-    expect(refusal(() => refuseClashes(app('mine', mine), [app('other', theirs)]))).toBe('');
+  ])('accepts %s', (_, mine, theirs) => {
+    expect(conflictMessage(() => refuseClashes(app('mine', mine), [app('other', theirs)]))).toBe('');
   });
 
-  it('names everything that is taken at once, each with its owner', () => {
-    const message = refusal(() =>
+  it('lists all conflicts in one error, each with its owner', () => {
+    const message = conflictMessage(() =>
       refuseClashes(app('mine', { urls: 'http://a,http://b' }), [
         app('one', { urls: 'http://a' }),
         app('two', { urls: 'http://b' }),
@@ -62,32 +62,32 @@ describe('refuseClashes', () => {
     expect(message).toMatch(/http:\/\/a belongs to one; address http:\/\/b belongs to two/);
   });
 
-  it('is not concerned with what others claim from each other', () => {
+  it('ignores conflicts between other apps', () => {
     const others = [app('one', { urls: 'http://a' }), app('two', { urls: 'http://a' })];
-    expect(refusal(() => refuseClashes(app('mine', { urls: 'http://b' }), others))).toBe('');
+    expect(conflictMessage(() => refuseClashes(app('mine', { urls: 'http://b' }), others))).toBe('');
   });
 
-  it('takes no notice of another app’s broken record, only of one’s own', () => {
+  it("ignores a broken record of another app, but rejects the app's own", () => {
     const broken = { haproxy: { g: 'nonsense' } };
-    expect(refusal(() => refuseClashes(app('mine'), [app('other', broken)]))).toBe('');
+    expect(conflictMessage(() => refuseClashes(app('mine'), [app('other', broken)]))).toBe('');
     expect(() => refuseClashes(app('mine', broken), [])).toThrow(/HAPROXY/);
   });
 });
 
-it('refuses names that containers of others have on the node, where no record tells of them', () => {
+it('rejects names that other containers on the node use, even if no record lists them', () => {
   const seen = (kind: 'volume' | 'container', project: string) =>
-    refusal(() => refuseClashes(app('mine'), [app('other')], [{ kind, value: 'shop', project }]));
+    conflictMessage(() => refuseClashes(app('mine'), [app('other')], [{ kind, value: 'shop', project }]));
   expect(seen('volume', 'other')).toMatch(/volume shop belongs to other/);
   expect(seen('container', 'other')).toMatch(/container shop belongs to other/);
   expect(seen('container', 'byhand')).toMatch(/container shop belongs to the compose project byhand/);
   expect(seen('container', '')).toMatch(/container shop belongs to a container that was created manually/);
-  // It may be a backup that somebody makes.
+  // A user may be making a manual backup.
   expect(seen('volume', '')).toBe('');
-  // What its record says goes before: it may say that the volume is shared.
+  // The other app's record takes precedence, because it may declare the volume as shared.
   const external = [{ name: 'shop', use: 'shared' as const }];
   const other = app('other', { outside: { volumes: [], networks: [], folders: [], external } });
   const found = [{ kind: 'volume' as const, value: 'shop', project: 'other' }];
-  expect(refusal(() => refuseClashes(app('mine'), [other], found))).toBe('');
+  expect(conflictMessage(() => refuseClashes(app('mine'), [other], found))).toBe('');
 });
 
 it.each([
@@ -97,28 +97,34 @@ it.each([
     { external: [{ name: 'office', use: 'alone' as const }] },
     { external: [{ name: 'office', use: 'read' as const }] },
   ],
-])('lets apps go on that share a %s already, and no new one', (kind, its, other) => {
+])('lets apps keep sharing a %s, but rejects a newly shared one', (kind, claims, other) => {
   const none = { volumes: [], external: [], networks: [], folders: [] };
-  const outside = { ...none, ...its };
+  const outside = { ...none, ...claims };
   const mine = app('mine', { outside });
-  const clash = (before?: AppRecord) =>
-    refusal(() => refuseClashes(mine, [app('other', { outside })], [], { before, isTakeover: false }));
-  expect(clash()).toContain(`${kind} office belongs to other`);
-  expect(clash(app('mine', { outside: { ...none, ...other } }).record)).toContain(`${kind} office belongs`);
-  expect(clash(mine.record)).toBe('');
-  // A record of an older version does not tell.
-  expect(clash(app('mine').record)).toBe('');
+  const conflict = (before?: AppRecord) =>
+    conflictMessage(() =>
+      refuseClashes(mine, [app('other', { outside })], [], { before, isTakeover: false }),
+    );
+  expect(conflict()).toContain(`${kind} office belongs to other`);
+  expect(conflict(app('mine', { outside: { ...none, ...other } }).record)).toContain(
+    `${kind} office belongs`,
+  );
+  expect(conflict(mine.record)).toBe('');
+  // A record from an older version does not list these claims.
+  expect(conflict(app('mine').record)).toBe('');
 });
 
-it('lets an app go on that writes to an external volume with one whose record is older', () => {
+it('lets an app keep writing to an external volume that an app with an older record also uses', () => {
   const external = [{ name: 'office', use: 'alone' as const }];
   const mine = app('mine', { outside: { volumes: [], external, networks: [], folders: [] } });
-  const clash = (theirs: Partial<AppRecord>, before?: AppRecord) => {
+  const conflict = (theirs: Partial<AppRecord>, before?: AppRecord) => {
     const seen = [{ kind: 'volume' as const, value: 'office', project: 'other' }];
-    return refusal(() => refuseClashes(mine, [app('other', theirs)], seen, { before, isTakeover: false }));
+    return conflictMessage(() =>
+      refuseClashes(mine, [app('other', theirs)], seen, { before, isTakeover: false }),
+    );
   };
-  expect(clash({}, mine.record)).toBe('');
-  expect(clash({})).toContain('volume office belongs to other');
-  expect(clash({ volumes: ['office'] }, mine.record)).toBe('');
-  expect(clash({ volumes: ['office'] })).toContain('volume office belongs to other');
+  expect(conflict({}, mine.record)).toBe('');
+  expect(conflict({})).toContain('volume office belongs to other');
+  expect(conflict({ volumes: ['office'] }, mine.record)).toBe('');
+  expect(conflict({ volumes: ['office'] })).toContain('volume office belongs to other');
 });

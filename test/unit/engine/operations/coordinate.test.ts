@@ -11,10 +11,7 @@ const { signal } = new AbortController();
 const options = { signal, report: () => undefined, results: new Map() };
 const step = (kind: 'commit' | 'acknowledge') => ({ id: kind, action: { kind } }) as unknown as Step;
 
-/**
- * A coordinator of "shop" whose commit Consul refuses, in a cluster where only node1 serves what it
- * should.
- */
+/** A coordinator for "shop" whose commit Consul rejects. Only node1 serves the new generation. */
 function coordinator() {
   const deps = {
     faults: { reach: async () => undefined },
@@ -39,24 +36,24 @@ function coordinator() {
   return coordinate(deps, context);
 }
 
-it('a commit that Consul refuses changes nothing', async () => {
+it('a commit that Consul rejects fails with a conflict', async () => {
   await expect(coordinator().performer.run(step('commit'), options)).rejects.toMatchObject({
     code: 'conflict',
     message: 'The record app/shop changed during the operation, or the operation lost its lock.',
   });
 });
 
-it('the nodes that do not serve a generation are named, with their reasons', async () => {
-  const made = coordinator();
-  await expect(made.performer.run(step('acknowledge'), options)).rejects.toMatchObject({
+it('the acknowledge step names the nodes that do not serve the generation, with their reasons', async () => {
+  const subject = coordinator();
+  await expect(subject.performer.run(step('acknowledge'), options)).rejects.toMatchObject({
     code: 'unavailable',
     message:
       "node2 cannot apply the app's routes: the port 25 is taken. node3 has not confirmed the app's routes: it hangs.",
   });
-  expect(made.silentNodes()).toEqual(['node3']);
+  expect(subject.silentNodes()).toEqual(['node3']);
 });
 
-it('a commit that leaves the record alone wants it to be what was read', async () => {
+it("a commit without a record change requires that the record's index is unchanged", async () => {
   const asked: unknown[] = [];
   const deps = {
     faults: { reach: async () => undefined },
@@ -74,13 +71,13 @@ it('a commit that leaves the record alone wants it to be what was read', async (
     change: 'unchanged',
     journal: { commitOps: () => ['journal'] },
   } as unknown as CoordinatedOperation;
-  const made = coordinate(deps, context);
-  await made.performer.run(step('commit'), options);
+  const subject = coordinate(deps, context);
+  await subject.performer.run(step('commit'), options);
   expect(asked).toEqual(['guard', { op: 'check-index', key: 'app/shop', index: 5 }, 'journal']);
-  expect(made.generation()).toBe(5);
+  expect(subject.generation()).toBe(5);
 });
 
-it('a record and its releases are committed by one transaction, and go by one', async () => {
+it('a record and its releases are written, or deleted, in one transaction', async () => {
   const asked: unknown[] = [];
   const deps = {
     faults: { reach: async () => undefined },
@@ -99,7 +96,7 @@ it('a record and its releases are committed by one transaction, and go by one', 
     sources: { images: 'build@node1', data: { from: 'snapshot@node1', snapshots: {} } },
     survey: { images: {}, containers: [] },
   };
-  // Without releases the release stays: so it is with a migrate.
+  // A change without `release` leaves the list of releases alone, as in a migrate.
   for (const change of [{ record, release }, { record }, null]) {
     const journal = { commitOps: () => [] };
     const context = {
@@ -107,8 +104,8 @@ it('a record and its releases are committed by one transaction, and go by one', 
       lock: { guard: { op: 'check', key: 'lock' }, signal },
       existing: { index: 5, record },
     };
-    const made = coordinate(deps, { ...context, change, journal } as unknown as CoordinatedOperation);
-    await made.performer.run(step('commit'), { ...options, results });
+    const subject = coordinate(deps, { ...context, change, journal } as unknown as CoordinatedOperation);
+    await subject.performer.run(step('commit'), { ...options, results });
   }
   expect(asked).toEqual([
     'check lock',
@@ -132,20 +129,20 @@ it('a record and its releases are committed by one transaction, and go by one', 
   ]);
 });
 
-/** A coordinator of "shop" that passes its steps on, and what of them comes through. */
-function passing() {
+/** A coordinator for "shop" that records the actions that it delegates to nodes. */
+function delegatingCoordinator() {
   const did: unknown[] = [];
   const performer: Performer = {
     run: async ({ action }) => void did.push(action),
     undo: async () => undefined,
   };
   const deps = { faults: { reach: async () => undefined } } as unknown as Deps;
-  const made = coordinate(deps, { app: 'shop', performer } as unknown as CoordinatedOperation);
-  return { did, run: made.performer.run };
+  const subject = coordinate(deps, { app: 'shop', performer } as unknown as CoordinatedOperation);
+  return { did, run: subject.performer.run };
 }
 
-it('a step gets what an earlier one gave, and is not done without', async () => {
-  const { did, run } = passing();
+it("a step is filled in from an earlier step's result, and fails if that result is missing", async () => {
+  const { did, run } = delegatingCoordinator();
   const at = (action: Partial<Action>) => ({ id: 'x', action }) as Step;
   const results = new Map<string, unknown>([['before', { snapshots: { db: 'db@1' }, bytes: 7 }]]);
   const from = 'before';
@@ -162,8 +159,8 @@ it('a step gets what an earlier one gave, and is not done without', async () => 
   });
 });
 
-it('what another app gives takes the place of the volumes that it is for', async () => {
-  const { did, run } = passing();
+it("a restore maps the source app's snapshots to the target's volumes", async () => {
+  const { did, run } = delegatingCoordinator();
   const of = { from: 'keep', volumes: { shop_db: 'prod_db' } };
   const step = { id: 'x', action: { kind: 'restore', from: '', kept: {}, of } } as unknown as Step;
   const results = new Map([['keep', { snapshots: { prod_db: 'prod_db@1' } }]]);
@@ -172,17 +169,17 @@ it('what another app gives takes the place of the volumes that it is for', async
 });
 
 /**
- * A coordinator that puts an app into maintenance; its key has this value, and Consul refuses these
- * writes.
+ * A coordinator for maintenance steps. The key has `value`, and Consul rejects the operations at
+ * the indexes in `failures`.
  */
-function maintaining(value: string | undefined, failures: number[] = []) {
-  const asked: unknown[] = [];
+function maintenanceCoordinator(value: string | undefined, failures: number[] = []) {
+  const sentOps: unknown[] = [];
   const deps = {
     faults: { reach: async () => undefined },
     kv: {
       get: async () => (value === undefined ? undefined : { value, modifyIndex: 3 }),
       transaction: async (ops: { op: string }[]) => {
-        asked.push(...ops.map(({ op }) => op));
+        sentOps.push(...ops.map(({ op }) => op));
         return failures.length > 0
           ? { ok: false, failures: failures.map((op) => ({ op })) }
           : { ok: true, indexes: new Map() };
@@ -194,52 +191,52 @@ function maintaining(value: string | undefined, failures: number[] = []) {
     lock: { guard: { op: 'guard' }, signal },
   } as unknown as CoordinatedOperation;
   const at = (on: boolean) => ({ id: 'x', action: { kind: 'maintenance', on, operation: 'r1' } }) as Step;
-  return { asked, at, performer: coordinate(deps, context).performer };
+  return { asked: sentOps, at, performer: coordinate(deps, context).performer };
 }
 
-it('an operation puts its app into maintenance under its lock, unless it is in it', async () => {
-  const { asked, at, performer } = maintaining(undefined);
+it('the maintenance step sets the key under the lock, tolerates an existing key, and fails without the lock', async () => {
+  const { asked, at, performer } = maintenanceCoordinator(undefined);
   await performer.run(at(true), options);
   expect(asked).toEqual(['guard', 'check-not-exists', 'set']);
-  const taken = maintaining(undefined, [1]);
-  await taken.performer.run(taken.at(true), options);
-  const lost = maintaining(undefined, [0, 1]);
+  const alreadyOn = maintenanceCoordinator(undefined, [1]);
+  await alreadyOn.performer.run(alreadyOn.at(true), options);
+  const lost = maintenanceCoordinator(undefined, [0, 1]);
   await expect(lost.performer.run(lost.at(true), options)).rejects.toMatchObject({ code: 'conflict' });
 });
 
 it.each([
-  ['its own', '{"operation": "r1"}', ['guard', 'delete-cas']],
-  ["another operation's", '{"operation": "r2"}', []],
-  ['a word', 'by hand', []],
-  ['null', 'null', []],
-  ['none', undefined, []],
-])('it ends a maintenance that is %s, as it was written, or not', async (_, value, wanted) => {
-  for (const ends of ['run', 'undo'] as const) {
-    const { asked, at, performer } = maintaining(value);
-    if (ends === 'run') await performer.run(at(false), options);
+  ['names this operation', '{"operation": "r1"}', ['guard', 'delete-cas']],
+  ['names another operation', '{"operation": "r2"}', []],
+  ['is not JSON', 'by hand', []],
+  ['is null', 'null', []],
+  ['is missing', undefined, []],
+])("ending maintenance deletes only the operation's own key: the key %s", async (_, value, expected) => {
+  for (const method of ['run', 'undo'] as const) {
+    const { asked, at, performer } = maintenanceCoordinator(value);
+    if (method === 'run') await performer.run(at(false), options);
     else await performer.undo(at(true), undefined, options);
-    expect(asked).toEqual(wanted);
+    expect(asked).toEqual(expected);
   }
 });
 
-it('what somebody changes while a maintenance is ended is his; a lost lock is told', async () => {
-  const changed = maintaining('{"operation": "r1"}', [1]);
+it('ending maintenance tolerates a concurrent change of the key, but fails if the lock is lost', async () => {
+  const changed = maintenanceCoordinator('{"operation": "r1"}', [1]);
   await changed.performer.run(changed.at(false), options);
-  const lost = maintaining('{"operation": "r1"}', [0]);
+  const lost = maintenanceCoordinator('{"operation": "r1"}', [0]);
   await expect(lost.performer.run(lost.at(false), options)).rejects.toMatchObject({ code: 'conflict' });
 });
 
-it('a lock that cannot be given back is logged, and holds up nothing', async () => {
-  const said: string[] = [];
+it('the unlock step logs a failure to release the lock, and succeeds', async () => {
+  const logged: string[] = [];
   const deps = {
     faults: { reach: async () => undefined },
-    logger: { warn: (text: string) => said.push(text) },
+    logger: { warn: (text: string) => logged.push(text) },
   };
   const unlock = () => Promise.reject(new Error('no leader'));
-  const made = coordinate(
+  const subject = coordinate(
     deps as unknown as Deps,
     { app: 'shop', unlock } as unknown as CoordinatedOperation,
   );
-  await made.performer.run({ id: 'x', action: { kind: 'unlock', app: 'prod' } } as Step, options);
-  expect(said).toEqual([expect.stringContaining('no leader')]);
+  await subject.performer.run({ id: 'x', action: { kind: 'unlock', app: 'prod' } } as Step, options);
+  expect(logged).toEqual([expect.stringContaining('no leader')]);
 });

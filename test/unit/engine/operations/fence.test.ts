@@ -26,7 +26,7 @@ async function put(lease: Partial<Lease>): Promise<void> {
 
 const unseen = { lease: () => undefined };
 
-async function take(
+async function revoke(
   node: string,
   more: { guard?: { session: string }; seenAfter?: number } = {},
 ): Promise<unknown> {
@@ -42,42 +42,42 @@ async function take(
     hasChanged: true,
   };
   const memory = seenAfter === undefined ? unseen : { lease: () => ({ ...seen, seenAfter }) };
-  const taking = takeLease({ kv, node, memory, time }, { key: 'lock', guard }, fence, signal).then(
+  const revoking = takeLease({ kv, node, memory, time }, { key: 'lock', guard }, fence, signal).then(
     () => undefined,
     (thrown: unknown) => thrown,
   );
   await time.runTo(time.now() + 1_000);
-  return taking;
+  return revoking;
 }
 
 const lease = () => parseLease(consul.entries()[0]?.value ?? '');
 
 describe('the lease of a lost master', () => {
-  it('is taken, so that its renewal fails', async () => {
+  it('is revoked with a new index, so that its renewal fails', async () => {
     await put({});
     const index = consul.entries()[0]?.modifyIndex;
-    expect(await take('node2')).toBeUndefined();
+    expect(await revoke('node2')).toBeUndefined();
     expect(lease()).toMatchObject({ counter: 3, taken_by: 'node2', takes: 1 });
     expect(consul.entries()[0]?.modifyIndex).not.toBe(index);
   });
 
-  it('is taken for another app as well', async () => {
+  it('can be revoked again for another app', async () => {
     await put({ taken_by: 'node3', takes: 1 });
-    expect(await take('node2')).toBeUndefined();
+    expect(await revoke('node2')).toBeUndefined();
     expect(lease()).toMatchObject({ taken_by: 'node2', takes: 2 });
   });
 
-  it('is not taken before the master has stopped, and then only if it is still silent', async () => {
+  it('is not revoked before notBefore, and not at all if it is renewed by then', async () => {
     await put({});
     const kv = consul.from(() => false) as Parameters<typeof takeLease>[0]['kv'];
     const lock = { key: 'lock', guard: { op: 'check-session', key: 'lock', session: '' } as const };
-    const taking = takeLease(
+    const revoking = takeLease(
       { kv, node: 'node2', memory: unseen, time },
       lock,
       { ...fence, notBefore: 9_000 },
       signal,
     );
-    const refused = expect(taking).rejects.toMatchObject({ code: 'refused' });
+    const refused = expect(revoking).rejects.toMatchObject({ code: 'refused' });
     await time.runTo(8_900);
     expect(lease()?.taken_by).toBeUndefined();
     await put({ counter: 4 });
@@ -87,19 +87,19 @@ describe('the lease of a lost master', () => {
 
   it.each<[string, Partial<Lease>]>([
     ['was renewed', { counter: 4 }],
-    ['is that of another life of the peer', { incarnation: 'b' }],
-  ])('is not taken when it %s', async (_what, more) => {
+    ['belongs to another incarnation of the peer', { incarnation: 'b' }],
+  ])('is not revoked if it %s', async (_label, more) => {
     await put(more);
-    expect(await take('node2')).toMatchObject({
+    expect(await revoke('node2')).toMatchObject({
       code: 'refused',
       message: 'node1 has renewed its lease, so it is not lost.',
     });
     expect(lease()?.taken_by).toBeUndefined();
   });
 
-  it('is not taken from a machine that was seen when its apps had to be stopped', async () => {
+  it('is not revoked if the machine was seen alive after its apps should have stopped', async () => {
     await put({});
-    expect(await take('node2', { seenAfter: 5_001 })).toMatchObject({
+    expect(await revoke('node2', { seenAfter: 5_001 })).toMatchObject({
       code: 'refused',
       message:
         'node1 has stopped renewing its lease but was seen alive afterwards, so the app may still be running there.',
@@ -107,18 +107,18 @@ describe('the lease of a lost master', () => {
     expect(lease()?.taken_by).toBeUndefined();
   });
 
-  it('is taken from a machine that was seen for the last time before that', async () => {
+  it('is revoked if the machine was last seen no later than the deadline to stop its apps', async () => {
     await put({});
-    expect(await take('node2', { seenAfter: 5_000 })).toBeUndefined();
+    expect(await revoke('node2', { seenAfter: 5_000 })).toBeUndefined();
   });
 
-  it('is not taken when it is not there', async () => {
-    expect(await take('node2')).toMatchObject({ code: 'refused' });
+  it('is not revoked if it does not exist', async () => {
+    expect(await revoke('node2')).toMatchObject({ code: 'refused' });
   });
 
-  it('is not taken by who has lost the lock of the app', async () => {
+  it("is not revoked by an operation that has lost the app's lock", async () => {
     await put({});
-    const refused = await take('node2', { guard: { session: 'of another' } });
+    const refused = await revoke('node2', { guard: { session: 'of another' } });
     expect(refused).toBeInstanceOf(CoveyError);
     expect(lease()?.taken_by).toBeUndefined();
   });

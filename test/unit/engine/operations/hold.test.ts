@@ -11,13 +11,16 @@ const move = { node: 'n2', from: 'n1' };
 const redeploy = { node: 'n1', from: 'n1' };
 
 /**
- * What a node says to a hold in that state (`record`: to the record, before there is any):
- * `silent`, or an error.
+ * Each node's response in each hold state: `silent` or an error. `record` is the state before any
+ * hold.
  */
-type Says = Partial<Record<string, Partial<Record<HoldState | 'record', string>>>>;
+type Responses = Partial<Record<string, Partial<Record<HoldState | 'record', string>>>>;
 
-/** Nodes n1 to n3 and a Consul in memory; what was written and asked, in order. */
-function cluster(says: Says = {}, { before, lost = false }: { before?: Hold; lost?: boolean } = {}) {
+/** Nodes n1 to n3 with an in-memory Consul. `did` lists the writes and the responses in order. */
+function cluster(
+  responses: Responses = {},
+  { before, lost = false }: { before?: Hold; lost?: boolean } = {},
+) {
   const did: string[] = [];
   const warnings: string[] = [];
   let stored = before && formatHold(before);
@@ -37,13 +40,13 @@ function cluster(says: Says = {}, { before, lost = false }: { before?: Hold; los
     },
     peer: fakePeers({
       AwaitGeneration: async (node, { generation }, { signal: until }) => {
-        const asked = generation === 5 ? 'record' : state();
-        expect(generation).toBe(asked === 'record' ? 5 : 8);
-        const said = says[node]?.[asked] ?? '';
-        if (said === 'silent')
+        const queriedState = generation === 5 ? 'record' : state();
+        expect(generation).toBe(queriedState === 'record' ? 5 : 8);
+        const response = responses[node]?.[queriedState] ?? '';
+        if (response === 'silent')
           await new Promise((_, reject) => until.addEventListener('abort', () => reject(until.reason)));
-        did.push(`${node} ${asked}`);
-        return { error: said };
+        did.push(`${node} ${queriedState}`);
+        return { error: response };
       },
     }),
   } as unknown as Deps;
@@ -53,7 +56,7 @@ function cluster(says: Says = {}, { before, lost = false }: { before?: Hold; los
   return { did, warnings, held, stored: () => stored && parseHold(stored) };
 }
 
-it('lets the two masters be ready before anybody sends there, and all live nodes follow', async () => {
+it('a move prepares both masters before it holds requests, and then queries all live nodes', async () => {
   const { held, did, warnings, stored } = cluster();
   expect(held.waited() !== undefined).toBe(false);
   await held.begin(move, 5, signal);
@@ -65,52 +68,60 @@ it('lets the two masters be ready before anybody sends there, and all live nodes
   expect([held.waited() !== undefined, warnings]).toEqual([true, []]);
 });
 
-it('needs no preparation where the app stays, nor the others, on which nothing changes', async () => {
+it('a redeploy holds requests without preparation and without querying other nodes', async () => {
   const { held, did, warnings } = cluster({ n3: { held: 'silent' } });
   await held.begin(redeploy, 5, signal);
   expect(did).toEqual(['n1 record', 'held', 'n1 held']);
   expect(warnings).toEqual([]);
 });
 
-it.each<[string, Says, string]>([
+it.each<[string, Responses, string]>([
   [
-    'is silent',
+    'does not respond',
     { n3: { held: 'silent' } },
     "n3 has not confirmed the app's routes: The operation was aborted due to timeout. n3 still sends requests to n1, which forwards them.",
   ],
   [
-    'cannot',
+    'rejects the routes',
     { n3: { held: 'port 25 is taken' } },
     "n3 cannot apply the app's routes: port 25 is taken. n3 still sends requests to n1, which forwards them.",
   ],
-])('a node that has no part in it and %s is named, and nobody waits for it', async (_, says, warning) => {
-  const { held, did, warnings } = cluster(says);
+])('warns about an uninvolved node that %s, without waiting for it', async (_, responses, warning) => {
+  const { held, did, warnings } = cluster(responses);
   await held.begin(move, 5, signal);
-  if (says.n3?.held === 'silent') expect([did.at(-1), warnings]).toEqual(['n2 held', []]);
+  if (responses.n3?.held === 'silent') expect([did.at(-1), warnings]).toEqual(['n2 held', []]);
   expect(held.waited()).toBeDefined();
   await expect.poll(() => warnings).toEqual([warning]);
 });
 
-it.each<[string, Says, string]>([
-  ['the new master is silent', { n2: { preparing: 'silent' } }, "n2 has not confirmed the app's routes: "],
+it.each<[string, Responses, string]>([
   [
-    'the old master cannot pass on',
+    'the new master does not respond',
+    { n2: { preparing: 'silent' } },
+    "n2 has not confirmed the app's routes: ",
+  ],
+  [
+    'the old master cannot forward requests',
     { n1: { preparing: 'refused' } },
     "n1 cannot apply the app's routes: refused.",
   ],
-  ['the new master cannot', { n2: { held: 'refused' } }, "n2 cannot apply the app's routes: refused."],
-  ['the old master is silent', { n1: { held: 'silent' } }, "n1 has not confirmed the app's routes: "],
-])('fails where %s, and nothing is held', async (_, says, why) => {
-  const { held } = cluster(says);
+  [
+    'the new master cannot hold requests',
+    { n2: { held: 'refused' } },
+    "n2 cannot apply the app's routes: refused.",
+  ],
+  ['the old master does not respond', { n1: { held: 'silent' } }, "n1 has not confirmed the app's routes: "],
+])('fails and holds nothing if %s', async (_, responses, reason) => {
+  const { held } = cluster(responses);
   await expect(held.begin(move, 5, signal)).rejects.toMatchObject({
     code: 'unavailable',
-    message: expect.stringContaining(`Cannot hold the requests for shop: ${why}`),
+    message: expect.stringContaining(`Cannot hold the requests for shop: ${reason}`),
     hint: 'Run `covey doctor --all` to check that HAProxy and Caddy are running, then run the command again.',
   });
   expect(held.waited() !== undefined).toBe(false);
 });
 
-it('holds nothing where a node does not even serve the record: the operation may mend just that', async () => {
+it('warns and holds nothing if a master cannot serve the current record, which the operation may fix', async () => {
   const { held, did, warnings } = cluster({ n1: { record: 'line 3: unknown directive' } });
   await held.begin(redeploy, 5, signal);
   expect(did).toEqual(['n1 record']);
@@ -118,45 +129,61 @@ it('holds nothing where a node does not even serve the record: the operation may
     "Requests are not held during this operation: n1 cannot apply the app's routes: line 3: unknown directive.",
   ]);
   expect(held.waited() !== undefined).toBe(false);
-  // The record that is committed is another one, so what an earlier hold says is over.
+  // The commit writes a new record, so it deletes any earlier hold.
   expect(held.endOps('open')).toEqual([{ op: 'delete', key: KEY }]);
   expect(held.endOps('returned')).toEqual([]);
 });
 
-it.each(['open', 'returned'] as const)('ends with the commit, %s', async (state) => {
+it.each(['open', 'returned'] as const)('the commit ends the hold with the state %s', async (state) => {
   const { held } = cluster();
   await held.begin(move, 5, signal);
   const value = formatHold({ ...move, operation: 'r', state });
   expect(held.endOps(state)).toEqual([{ op: 'set', key: KEY, value }]);
 });
 
-const back = {
+const undoSequences = {
   n1: ['returned', 'n1 returned'],
   moved: ['returning', 'n1 returning', 'returned', 'n1 returned'],
 };
 it.each<[string, Hold | undefined, string[]]>([
-  ['a move', { ...move, operation: 'r', state: 'held' }, back.moved],
-  ['a move, tried again', { ...move, operation: 'r', state: 'returning' }, back.moved],
-  ['a move that was only prepared', { ...move, operation: 'r', state: 'preparing' }, back.n1],
-  ['a redeploy', { ...redeploy, operation: 'r', state: 'held' }, back.n1],
-  ['what had not begun', undefined, []],
-  ['what is undone already', { ...move, operation: 'r', state: 'returned' }, []],
-  ['what is committed', { ...move, operation: 'r', state: 'open' }, []],
-  ["another operation's", { ...move, operation: 'r2', state: 'held' }, []],
-])('is undone: %s', async (_, before, expected) => {
+  [
+    'returns the requests of a move in two stages',
+    { ...move, operation: 'r', state: 'held' },
+    undoSequences.moved,
+  ],
+  [
+    'repeats both stages if it is retried for a move',
+    { ...move, operation: 'r', state: 'returning' },
+    undoSequences.moved,
+  ],
+  [
+    'returns a move that was only prepared in one stage',
+    { ...move, operation: 'r', state: 'preparing' },
+    undoSequences.n1,
+  ],
+  [
+    'returns the requests of a redeploy in one stage',
+    { ...redeploy, operation: 'r', state: 'held' },
+    undoSequences.n1,
+  ],
+  ['does nothing if there is no hold', undefined, []],
+  ['does nothing if the hold is undone already', { ...move, operation: 'r', state: 'returned' }, []],
+  ['does nothing if the hold is committed', { ...move, operation: 'r', state: 'open' }, []],
+  ["does nothing to another operation's hold", { ...move, operation: 'r2', state: 'held' }, []],
+])('the undo %s', async (_, before, expected) => {
   const { held, did } = cluster({}, before && { before });
   await held.giveBack(signal);
   expect(did).toEqual(expected);
 });
 
-it('is undone also where the old master does not answer', async () => {
-  const says = { n1: { returning: 'silent', returned: 'silent' } };
-  const { held, did } = cluster(says, { before: { ...move, operation: 'r', state: 'held' } });
+it('the undo completes even if the old master does not respond', async () => {
+  const responses = { n1: { returning: 'silent', returned: 'silent' } };
+  const { held, did } = cluster(responses, { before: { ...move, operation: 'r', state: 'held' } });
   await held.giveBack(signal);
   expect(did).toEqual(['returning', 'returned']);
 });
 
-it('is nobody’s who has lost the lock', async () => {
+it('an operation that has lost the lock can neither start nor undo a hold', async () => {
   const before: Hold = { ...move, operation: 'r', state: 'held' };
   const { held, stored } = cluster({}, { before, lost: true });
   const conflict = { code: 'conflict', message: 'The operation lost its lock on shop.' };
@@ -165,15 +192,15 @@ it('is nobody’s who has lost the lock', async () => {
   expect(stored()).toEqual(before);
 });
 
-it('ends at once where its operation does', async () => {
-  const ending = new AbortController();
+it('starting a hold rejects at once if the operation is aborted', async () => {
+  const controller = new AbortController();
   const { held } = cluster({ n2: { held: 'silent' } });
-  const begun = held.begin(move, 5, ending.signal);
-  ending.abort(new Error('who asked has gone'));
-  await expect(begun).rejects.toThrow('who asked has gone');
+  const starting = held.begin(move, 5, controller.signal);
+  controller.abort(new Error('who asked has gone'));
+  await expect(starting).rejects.toThrow('who asked has gone');
 });
 
-it('gives requests more time where the stop may take longer, in each state, and counts it as none', async () => {
+it('keeps the extra time for a slow stop in every state, and does not count it as waiting time', async () => {
   const { held, stored } = cluster();
   await held.begin({ ...redeploy, longer: 30 }, 5, signal);
   expect(stored()).toEqual({ ...redeploy, longer: 30, operation: 'r', state: 'held' });

@@ -4,7 +4,7 @@ import type { Deps } from '../../../../src/handlers/deps.ts';
 
 afterEach(() => vi.useRealTimers());
 
-it('who waits for another operation for long hears of it again before the connection is given up', async () => {
+it("repeats the warning about a locked app before the client's idle timeout expires", async () => {
   vi.useFakeTimers();
   const free = Promise.withResolvers<void>();
   const deps = {
@@ -19,11 +19,11 @@ it('who waits for another operation for long hears of it again before the connec
   const warnings: (string | undefined)[] = [];
   const { signal } = new AbortController();
   const request = { app: 'shop', kind: 'deploy', requestId: 'q', by: 'ops', wait: true, signal } as const;
-  const taking = takeLocks(deps, { ...request, emit: ({ warning }) => void warnings.push(warning) });
+  const acquiring = takeLocks(deps, { ...request, emit: ({ warning }) => void warnings.push(warning) });
   await vi.advanceTimersByTimeAsync(14 * 60_000);
   expect(warnings).toHaveLength(3);
   expect(new Set(warnings)).toEqual(new Set([expect.stringMatching(/^Waiting for shop, which is /)]));
   free.resolve();
-  await taking;
+  await acquiring;
   expect(vi.getTimerCount()).toBe(0);
 });

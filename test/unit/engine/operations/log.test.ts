@@ -12,7 +12,7 @@ function makeObserver() {
   return { events, observer: { operation: (event: OperationEvent) => void events.push(event) } };
 }
 
-/** The events and the writes of operations, one after the other. */
+/** Returns a function that logs one operation, and the events and writes that result. */
 function makeLogs() {
   const { events, observer } = makeObserver();
   const written: string[] = [];
@@ -28,27 +28,27 @@ function makeLogs() {
   const deps = { kv: kv as Kv, node: 'n1', observer, logger: createLogger({ level: 'silent' }) };
   const lock = { key: 'lock', fence: 1, guard: { op: 'check-session', key: 'lock', session: 's' } } as const;
   const log = async (
-    asked: Partial<Parameters<typeof openLog>[1]>,
+    overrides: Partial<Parameters<typeof openLog>[1]>,
     {
       failure,
       places,
       isLeft = false,
     }: { failure?: CoveyError; places?: Pick<OperationDraft, 'from' | 'to'>; isLeft?: boolean } = {},
   ) => {
-    const opened = openLog(deps, { ...request, ...asked }, { lock, begun: 1 });
+    const opened = openLog(deps, { ...request, ...overrides }, { lock, begun: 1 });
     if (places) opened.plan({ app: 'shop', operation: 'deploy', steps: [], warnings: [] }, places);
     await opened.end(failure, isLeft);
   };
   return { events, written, values, log };
 }
 
-it('what is left of an operation is written once more where Consul has forgotten it', async () => {
+it('rewrites the journal of an unfinished operation if Consul has lost it', async () => {
   const { values, log } = makeLogs();
   await log({}, { isLeft: true });
   await vi.waitFor(() => expect(values.join()).toContain('"anew":true'));
 });
 
-it('an operation is told when it begins and when it has ended, with how it did', async () => {
+it('emits an event when an operation starts, and one with the outcome when it finishes', async () => {
   const { events, log } = makeLogs();
   await log({});
   await log({}, { failure: new CoveyError('failed', 'no image') });
@@ -63,7 +63,7 @@ it('an operation is told when it begins and when it has ended, with how it did',
   ]);
 });
 
-it('a deploy that went elsewhere is a move, one from the replica a takeover', async () => {
+it('reports a deploy to another master as a move, and one from the replica as a takeover', async () => {
   const { events, log } = makeLogs();
   const places = { from: { master: 'node1', slave: null }, to: { master: 'node2', slave: null } };
   await log({}, { places });
@@ -79,14 +79,14 @@ it('a deploy that went elsewhere is a move, one from the replica a takeover', as
   ]);
 });
 
-it('a deploy for newer images alone is an update, also in the history', async () => {
+it('reports a deploy for newer images as an update, in events and in the history', async () => {
   const { events, values, log } = makeLogs();
   await log({ isUpdate: true }, { places: {} });
   expect(events.map(({ kind }) => kind)).toEqual(['update', 'update']);
   expect(values.at(-1)).toContain('"operation":"update"');
 });
 
-it('a dry run has nothing to tell, and writes nothing', async () => {
+it('a dry run emits no events and writes nothing', async () => {
   const { events, written, log } = makeLogs();
   await log({ dryRun: true }, { failure: new CoveyError('failed', 'no image') });
   expect([events, written]).toEqual([[], []]);
@@ -94,7 +94,7 @@ it('a dry run has nothing to tell, and writes nothing', async () => {
   expect(written).toEqual(['check-session lock', 'cas covey/history/shop']);
 });
 
-it('an observer that fails touches neither the others nor the operation', async () => {
+it("an observer's error is logged, and affects neither other observers nor the operation", async () => {
   const { events, observer } = makeObserver();
   const logged = Promise.withResolvers<string>();
   const broken = {

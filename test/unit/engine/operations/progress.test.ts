@@ -17,23 +17,23 @@ const collect = async <T>(source: AsyncIterable<T>): Promise<{ got: T[]; failed?
 };
 const turn = () => new Promise<void>((resolve) => setImmediate(resolve));
 
-describe('streamed', () => {
-  it('gives all messages in order, those of one moment and those of later', async () => {
+describe('streamMessages', () => {
+  it('yields all messages in order, whether they are emitted together or later', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.array(fc.integer())), async (moments) => {
+      fc.asyncProperty(fc.array(fc.array(fc.integer())), async (batches) => {
         const stream = streamed<number>(async (emit) => {
-          for (const moment of moments) {
-            for (const message of moment) emit(message);
+          for (const batch of batches) {
+            for (const message of batch) emit(message);
             await turn();
           }
         });
-        expect(await collect(stream)).toEqual({ got: moments.flat() });
+        expect(await collect(stream)).toEqual({ got: batches.flat() });
       }),
       { numRuns: 50 },
     );
   });
 
-  it('gives the messages before a failure, then the failure', async () => {
+  it('yields the messages before a failure, then throws the failure', async () => {
     const error = new CoveyError('failed', 'it broke');
     const stream = streamed<string>(async (emit) => {
       emit('one');
@@ -44,53 +44,56 @@ describe('streamed', () => {
     expect(await collect(stream)).toEqual({ got: ['one', 'two'], failed: error });
   });
 
-  it('gives the failure also where there was no message', async () => {
+  it('throws a failure that comes before any message', async () => {
     const stream = streamed<string>(async () => {
       throw new CoveyError('failed', 'at once');
     });
     expect(await collect(stream)).toMatchObject({ got: [], failed: { message: 'at once' } });
   });
 
-  it('begins when it is read, and not before', async () => {
-    let begun = false;
+  it('starts the operation only when the stream is read', async () => {
+    let hasStarted = false;
     const stream = streamed<string>(async (emit) => {
-      begun = true;
+      hasStarted = true;
       emit('one');
     });
     await turn();
-    expect(begun).toBe(false);
+    expect(hasStarted).toBe(false);
     expect(await collect(stream)).toEqual({ got: ['one'] });
   });
 
   it.each([
-    ['ends well', undefined],
+    ['succeeds', undefined],
     ['fails', new CoveyError('failed', 'nobody listens')],
-  ])('goes on when the reader leaves, and an operation that %s hurts nobody', async (_, error) => {
-    const unhandled: unknown[] = [];
-    const onUnhandled = (reason: unknown) => unhandled.push(reason);
-    process.on('unhandledRejection', onUnhandled);
-    const proceed = Promise.withResolvers<void>();
-    const ended = Promise.withResolvers<void>();
-    const stream = streamed<string>(async (emit) => {
-      emit('one');
-      await proceed.promise;
-      emit('two');
-      ended.resolve();
-      if (error) throw error;
-    });
-    for await (const message of stream) {
-      expect(message).toBe('one');
-      break;
-    }
-    proceed.resolve();
-    await ended.promise;
-    await turn();
-    process.off('unhandledRejection', onUnhandled);
-    expect(unhandled).toEqual([]);
-  });
+  ])(
+    'lets an operation that %s continue after the reader leaves, without an unhandled rejection',
+    async (_, error) => {
+      const unhandled: unknown[] = [];
+      const onUnhandled = (reason: unknown) => unhandled.push(reason);
+      process.on('unhandledRejection', onUnhandled);
+      const proceed = Promise.withResolvers<void>();
+      const ended = Promise.withResolvers<void>();
+      const stream = streamed<string>(async (emit) => {
+        emit('one');
+        await proceed.promise;
+        emit('two');
+        ended.resolve();
+        if (error) throw error;
+      });
+      for await (const message of stream) {
+        expect(message).toBe('one');
+        break;
+      }
+      proceed.resolve();
+      await ended.promise;
+      await turn();
+      process.off('unhandledRejection', onUnhandled);
+      expect(unhandled).toEqual([]);
+    },
+  );
 });
 
-describe('what is told', () => {
+describe('progress messages', () => {
   const step: Step = {
     id: 'health@n1',
     node: 'n1',
@@ -98,17 +101,17 @@ describe('what is told', () => {
     afterCommit: false,
     action: { kind: 'health', folder: '/deploy/foo', project: 'foo', sites: [] },
   };
-  const told = (work: (emit: (progress: Progress) => void) => void) => {
+  const messagesOf = (work: (emit: (progress: Progress) => void) => void) => {
     const messages: Progress[] = [];
     work((message) => messages.push(message));
     return messages;
   };
 
-  it('is a plan without the insides of its steps', () => {
+  it('describe a plan without the actions of its steps', () => {
     const warning = createWarning('slow-stop', { message: 'It is slow.', fix: 'Wait.' });
     const plan: Plan = { app: 'foo', operation: 'deploy', steps: [step], warnings: [warning] };
     const { action: _, ...shown } = step;
-    expect(told((emit) => emitPlan(emit, plan))).toEqual([
+    expect(messagesOf((emit) => emitPlan(emit, plan))).toEqual([
       {
         plan: {
           app: 'foo',
@@ -124,9 +127,9 @@ describe('what is told', () => {
     ]);
   });
 
-  it('is each change of a step', () => {
+  it('describe each change of a step', () => {
     const change = { state: 'RUNNING', percent: 40, detail: 'waiting for web', elapsedMs: 12 } as const;
-    expect(told((emit) => emitStep(emit)({ step, ...change }))).toEqual([
+    expect(messagesOf((emit) => emitStep(emit)({ step, ...change }))).toEqual([
       { step: { id: 'health@n1', node: 'n1', title: 'wait', ...change } },
     ]);
   });

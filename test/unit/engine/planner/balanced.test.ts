@@ -18,16 +18,19 @@ const survey = (more: Partial<Survey> = {}): Survey => ({
   ...more,
 });
 
-interface Place {
+interface Placement {
   master?: string;
   slave?: string | null;
   nodes?: string[] | null;
   domains?: string[];
-  /** Volumes of which each node has its own. */
+  /** The per-node volumes. */
   own?: string[];
 }
 
-function record(deployId: string, { master = 'n1', slave = null, nodes, domains, own }: Place): AppRecord {
+function record(
+  deployId: string,
+  { master = 'n1', slave = null, nodes, domains, own }: Placement,
+): AppRecord {
   return parseRecord(
     'shop',
     JSON.stringify({
@@ -45,7 +48,7 @@ function record(deployId: string, { master = 'n1', slave = null, nodes, domains,
   );
 }
 
-function plan(before: Place | undefined, after: Place, more: Partial<DeployInput> = {}) {
+function plan(before: Placement | undefined, after: Placement, more: Partial<DeployInput> = {}) {
   const volume = (full: string, replicated: boolean) => ({
     short: full,
     full,
@@ -90,7 +93,7 @@ const ids = (...args: Parameters<typeof plan>) =>
   plan(...args).steps.map(({ id, afterCommit }) => (afterCommit ? `(${id})` : id));
 
 describe('a deploy to several nodes', () => {
-  it('of a new app brings it to all of them before it is recorded', () => {
+  it('starts a new app on all nodes before the commit', () => {
     expect(ids(undefined, { nodes: ['n1', 'n2', 'n3'] })).toEqual([
       ...['build@n1', 'check@n1', 'fetch@n2', 'build@n2', 'fetch@n3', 'build@n3'],
       ...['start@n2', 'health@n2', 'start@n3', 'health@n3'],
@@ -98,7 +101,7 @@ describe('a deploy to several nodes', () => {
     ]);
   });
 
-  it('rolls over them, one after the other, and nobody waits', () => {
+  it('updates the nodes one at a time without holding requests', () => {
     expect(ids({ nodes: ['n1', 'n2', 'n3'] }, { nodes: ['n1', 'n2', 'n3'] })).toEqual([
       ...['build@n1', 'check@n1', 'fetch@n2', 'build@n2', 'fetch@n3', 'build@n3'],
       ...['balance-out@n2', 'stop@n2', 'start@n2', 'health@n2', 'balance-in@n2'],
@@ -108,7 +111,7 @@ describe('a deploy to several nodes', () => {
     ]);
   });
 
-  it('takes of other nodes these services alone', () => {
+  it('runs only the balanced services on the additional nodes', () => {
     const { steps } = plan({ nodes: ['n1', 'n2'] }, { nodes: ['n1', 'n2'] });
     const actions = Object.fromEntries(steps.map(({ id, action }) => [id, action]));
     expect(actions['fetch@n2']).toMatchObject({
@@ -122,7 +125,7 @@ describe('a deploy to several nodes', () => {
       services: ['web'],
       running: true,
     });
-    // the replicated one is not theirs to remove
+    // The undo on an additional node must not remove the replicated volume.
     expect(actions['start@n2']).toMatchObject({ services: ['web'], newVolumes: ['shop_cache'] });
     expect(actions['health@n2']).toMatchObject({
       sites: [{ container: 'shop-web-1', port: 80, http: true }],
@@ -132,27 +135,27 @@ describe('a deploy to several nodes', () => {
     expect(actions['start@n1']).not.toHaveProperty('services');
   });
 
-  it.each<[string, Place]>([
-    ['not all sites are on several nodes', { domains: ['a.example.com', 'b.example.com'] }],
-    ['they were on the master alone before', { nodes: null }],
-  ])('lets requests wait for the master where %s', (_why, before) => {
+  it.each<[string, Placement]>([
+    ['not all sites run on several nodes', { domains: ['a.example.com', 'b.example.com'] }],
+    ['the previous release ran on the master only', { nodes: null }],
+  ])('holds requests while the master is updated if %s', (_label, before) => {
     const steps = ids({ nodes: ['n1', 'n2'], ...before }, { nodes: ['n1', 'n2'] });
     expect(steps).toContain('hold@n1');
     expect(steps).not.toContain('balance-out@n1');
     expect(steps.indexOf('health@n2')).toBeLessThan(steps.indexOf('hold@n1'));
   });
 
-  it('lets them wait where no other node answers', () => {
+  it('holds requests if no other node is running or reachable', () => {
     const further = { n2: survey({ running: false }) };
     expect(ids({ nodes: ['n1', 'n2'] }, { nodes: ['n1', 'n2'] }, { further })).toContain('hold@n1');
     expect(ids({ nodes: ['n1', 'n2'] }, { nodes: ['n1', 'n2'] }, { further: {} })).toContain('hold@n1');
   });
 
   it.each<[string, Survey['answers']]>([
-    ['has not all certificates', { http: true, https: false }],
-    ['does not answer', { http: false, https: false }],
-    ['is of an older version and does not tell', undefined],
-  ])('lets them wait where the only other node %s', (_why, answers) => {
+    ['is missing certificates', { http: true, https: false }],
+    ['does not serve the sites', { http: false, https: false }],
+    ['is too old to report whether it serves the sites', undefined],
+  ])('holds requests if the only other node %s', (_label, answers) => {
     const further = { n2: survey({ answers }) };
     const steps = ids({ nodes: ['n1', 'n2'] }, { nodes: ['n1', 'n2'] }, { further });
     expect(steps).toContain('hold@n1');
@@ -161,9 +164,9 @@ describe('a deploy to several nodes', () => {
   });
 
   it.each<[string, Partial<Survey>]>([
-    ['runs nothing', { running: false, answers: { http: false, https: false } }],
-    ['begins again and again', { running: true, answers: { http: false, https: false } }],
-  ])('changes the master first where that %s: the others go on until it answers', (_why, master) => {
+    ['runs no containers', { running: false, answers: { http: false, https: false } }],
+    ['is in a crash loop', { running: true, answers: { http: false, https: false } }],
+  ])('updates a master that %s first, while the other nodes keep serving', (_label, master) => {
     const nodes = { nodes: ['n1', 'n2', 'n3'] };
     expect(ids(nodes, { nodes: ['n1', 'n2'] }, { survey: survey(master) })).toEqual([
       ...['build@n1', 'check@n1', 'fetch@n2', 'build@n2'],
@@ -173,7 +176,7 @@ describe('a deploy to several nodes', () => {
     ]);
   });
 
-  it('changes it first also where it runs, and other sites wait for it', () => {
+  it('updates a crashing master first, and holds requests if some sites run only there', () => {
     const before = { nodes: ['n1', 'n2'], domains: ['a.example.com', 'b.example.com'] };
     const crashing = survey({ answers: { http: false, https: false } });
     const steps = ids(before, { nodes: ['n1', 'n2'] }, { survey: crashing });
@@ -182,7 +185,7 @@ describe('a deploy to several nodes', () => {
     expect(steps.indexOf('health@n1')).toBeLessThan(steps.indexOf('balance-out@n2'));
   });
 
-  it('moves to a node that answers already before others change, where the old master does not run', () => {
+  it('brings the new master up before it updates the other nodes if the old master is not running', () => {
     const before = { master: 'n1', nodes: ['n1', 'n2', 'n3'] };
     const after = { master: 'n2', nodes: ['n2', 'n1', 'n3'] };
     const dead = survey({ running: false });
@@ -191,7 +194,7 @@ describe('a deploy to several nodes', () => {
     expect(steps.indexOf('balance-out@n3')).toBeLessThan(steps.indexOf('commit@n4'));
   });
 
-  it('begins with the others where all nodes are down', () => {
+  it('updates the additional nodes first if the app runs on no node', () => {
     const down = survey({ running: false });
     const steps = ids(
       { nodes: ['n1', 'n2'] },
@@ -201,7 +204,7 @@ describe('a deploy to several nodes', () => {
     expect(steps.indexOf('start@n2')).toBeLessThan(steps.indexOf('start@n1'));
   });
 
-  it('says that nobody is answered during a slow stop only where no other node answers', () => {
+  it('warns about a slow stop only if no other node serves the sites', () => {
     const nodes = { nodes: ['n1', 'n2'] };
     const warned = (answers: Survey['answers']) =>
       plan(nodes, nodes, { survey: survey({ slowStop: 50 }), further: { n2: survey({ answers }) } }).warnings;
@@ -211,7 +214,7 @@ describe('a deploy to several nodes', () => {
     ]);
   });
 
-  it('goes on without a node that does not answer, and says so', () => {
+  it('skips an unreachable node with a warning', () => {
     const { steps, warnings } = plan(
       { nodes: ['n1', 'n2', 'n3'] },
       { nodes: ['n1', 'n2', 'n3'] },
@@ -223,7 +226,7 @@ describe('a deploy to several nodes', () => {
     ]);
   });
 
-  it('leaves a node that is none of them any more out before, and clears it then', () => {
+  it('routes requests away from a removed node before the commit, and cleans it up afterwards', () => {
     const steps = ids({ nodes: ['n1', 'n2', 'n3'] }, { nodes: ['n1', 'n2'] });
     expect(steps.slice(steps.indexOf('balance-in@n1'))).toEqual([
       ...['balance-in@n1', 'balance-out@n3', 'commit@n4', '(acknowledge@n4)'],
@@ -233,7 +236,7 @@ describe('a deploy to several nodes', () => {
     expect(last?.action).toMatchObject({ everything: true, folder: '' });
   });
 
-  it('leaves each node its own volumes, and takes them from one that has no part any more', () => {
+  it('keeps the per-node volumes, except on a node that no longer has a role', () => {
     const own = ['shop_rows'];
     const before = { nodes: ['n1', 'n2', 'n3'], own };
     const { steps } = plan(before, { master: 'n2', nodes: ['n2', 'n1'], own });
@@ -245,7 +248,7 @@ describe('a deploy to several nodes', () => {
     });
   });
 
-  it('ends them all where the label is gone', () => {
+  it('removes the app from the additional nodes if the label is removed', () => {
     const steps = ids({ nodes: ['n1', 'n2'] }, { nodes: null });
     expect(steps).toContain('hold@n1');
     expect(steps.slice(-5)).toEqual([
@@ -253,7 +256,7 @@ describe('a deploy to several nodes', () => {
     ]);
   });
 
-  it('moves to a node that has the services already: they make room, and the old master follows by itself', () => {
+  it('moves to a node that already runs the services by stopping them first, and skips the old master', () => {
     const before = { master: 'n1', nodes: ['n1', 'n2', 'n3'] };
     const after = { master: 'n2', nodes: ['n2', 'n1', 'n3'] };
     expect(ids(before, after)).toEqual([
@@ -268,28 +271,35 @@ describe('a deploy to several nodes', () => {
     expect(cleared?.action).toMatchObject({ everything: true, folder: '/deploy/shop-new' });
   });
 
-  it('keeps its containers where the slave becomes one of several', () => {
+  it('keeps the containers of a slave that becomes an additional node', () => {
     const { steps } = plan({ slave: 'n2' }, { nodes: ['n1', 'n2'] });
     expect(steps.find(({ id }) => id === 'clear@n2')?.action).toMatchObject({ everything: false });
   });
 
-  it.each<[string, Place, Place]>([
-    ['stays one of them', { nodes: ['n1', 'n2'] }, { nodes: ['n1', 'n2'] }],
-    ['stays the slave too', { slave: 'n2', nodes: ['n1', 'n2'] }, { slave: 'n2', nodes: ['n1', 'n2'] }],
+  it.each<[string, Placement, Placement]>([
+    ['stays an additional node', { nodes: ['n1', 'n2'] }, { nodes: ['n1', 'n2'] }],
+    [
+      'stays an additional node and the slave',
+      { slave: 'n2', nodes: ['n1', 'n2'] },
+      { slave: 'n2', nodes: ['n1', 'n2'] },
+    ],
     ['becomes the slave instead', { nodes: ['n1', 'n2'] }, { slave: 'n2', nodes: null }],
-    ['is none any more', { nodes: ['n1', 'n2'] }, { nodes: null }],
-  ])('keeps what git has of releases before as long as it keeps the release: %s', (_what, before, after) => {
-    const cleared = plan(before, after).steps.flatMap(({ action }) =>
-      action.kind === 'clear' ? [[action.folder, action.past]] : [],
-    );
-    const isLeft = after.nodes === null && !after.slave;
-    expect(cleared).toEqual([
-      ['/deploy/shop-new', ['shop-old']],
-      isLeft ? ['', []] : ['/deploy/shop-new', ['shop-old']],
-    ]);
-  });
+    ['loses its role', { nodes: ['n1', 'n2'] }, { nodes: null }],
+  ])(
+    'keeps earlier release directories only on nodes that keep the release: a node that %s',
+    (_label, before, after) => {
+      const cleared = plan(before, after).steps.flatMap(({ action }) =>
+        action.kind === 'clear' ? [[action.folder, action.past]] : [],
+      );
+      const isRemoved = after.nodes === null && !after.slave;
+      expect(cleared).toEqual([
+        ['/deploy/shop-new', ['shop-old']],
+        isRemoved ? ['', []] : ['/deploy/shop-new', ['shop-old']],
+      ]);
+    },
+  );
 
-  it('gets a release that the slave has fetched by itself but once', () => {
+  it('fetches the release only once on a slave that is also an additional node', () => {
     const fetches = ids(undefined, { slave: 'n2', nodes: ['n1', 'n2'] }).filter((id) => id === 'fetch@n2');
     expect(fetches).toHaveLength(1);
   });

@@ -27,14 +27,14 @@ const volume = (short: string, replicated = true): Volume => ({
 export interface App {
   master: string;
   slave?: string | null;
-  /** Short names of replicated volumes, and of local ones. */
+  /** The short names of the replicated volumes. `local` lists the others. */
   volumes?: string[];
   local?: string[];
   urls?: string[];
   caddyfile?: string;
   haproxy?: AppRecord['haproxy'];
   domains?: string[];
-  /** The slave may take over by itself. */
+  /** Whether automatic failover is enabled. */
   takeover?: boolean;
 }
 
@@ -87,25 +87,25 @@ export interface Case {
   script?: boolean;
   live?: string[];
   coordinator?: string;
-  /** Full names of the volumes that are on the master. */
+  /** The full names of the volumes that exist on the new master. */
   held?: string[];
   /**
-   * The old master is lost; short names of the volumes that the new one has replicas of, an hour
-   * old.
+   * Set for a failover: the short names of the volumes whose hour-old replicas the new master has.
    */
   replicas?: string[];
-  /** It takes over by itself. */
+  /** Set for an automatic failover. */
   fence?: FenceAction;
   inMaintenance?: boolean;
-  /** The old release runs; false: somebody has stopped it. */
+  /** Whether the previous release is running. False if a user has stopped it. */
   running?: boolean;
-  /** The nodes that let requests wait: all, where none are named. */
+  /** The nodes that have request holding enabled. Defaults to all nodes. */
   holding?: string[];
-  /** What runs of the app on the master; and what of the release may run beside it. */
+  /** The app's containers on the master. `swap` lists the services that may start next to them. */
   containers?: Survey['containers'];
   swap?: Release['swap'];
   /**
-   * A new master can create containers beforehand: it has none of the app, and its peer knows how.
+   * Whether a new master can create containers in advance: it has none of the app's, and its peer
+   * supports the step.
    */
   creating?: boolean;
 }
@@ -180,7 +180,7 @@ export const input = ({
 });
 
 export const plan = (each: Case): Plan => planDeploy(input(each));
-/** A container of the survey. */
+/** Returns a running container for a survey. */
 export const running = (service: string, more: Partial<Survey['containers'][number]> = {}) => ({
   id: `old-${service}`,
   service,

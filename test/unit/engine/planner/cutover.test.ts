@@ -12,15 +12,15 @@ const WITH_DATA = { volumes: ['d'] };
 const FRONT = ['build@n1', 'check@n1'];
 const RUN = ['start@n1', 'health@n1', 'register@n1', 'commit@n4', 'acknowledge@n4', 'clear@n1'];
 
-describe('requests wait', () => {
+describe('requests are held', () => {
   it.each<[string, Case, string[]]>([
     [
-      'while a release takes the place of another one, from when all is built until it is recorded',
+      'in a redeploy, from after the build until the commit',
       { before: at('n1'), after: at('n1') },
       [...FRONT, 'hold@n1', 'drain@n1', 'stop@n1', ...RUN],
     ],
     [
-      'while an app moves, once most of its data is there',
+      'in a move, once most of the data has been sent',
       { before: at('n1', WITH_DATA), after: at('n2', WITH_DATA) },
       [
         'build@n2',
@@ -43,18 +43,18 @@ describe('requests wait', () => {
       ],
     ],
   ])('%s', (_, each, expected) => {
-    const made = plan(each);
-    expect(ids(made)).toEqual(expected);
+    const planned = plan(each);
+    expect(ids(planned)).toEqual(expected);
     const { master } = each.after;
-    expect(actionOf(made, 'hold@n1')).toEqual({ kind: 'hold', to: master });
-    // The old release has to answer again before those who wait come to it.
-    expect(actionOf(made, 'drain@n1')).toEqual({
+    expect(actionOf(planned, 'hold@n1')).toEqual({ kind: 'hold', to: master });
+    // In an undo, the previous release must respond again before the held requests reach it.
+    expect(actionOf(planned, 'drain@n1')).toEqual({
       kind: 'drain',
       project: identity.project,
       sites: [UPSTREAM],
       ...(each.before?.volumes?.length && { flush: true }),
     });
-    const healthy = made.steps.find(({ action }) => action.kind === 'health');
+    const healthy = planned.steps.find(({ action }) => action.kind === 'health');
     expect(healthy?.action).toMatchObject({ sites: [UPSTREAM] });
   });
 
@@ -62,7 +62,7 @@ describe('requests wait', () => {
     [30, 30],
     [3_590, 240],
   ])(
-    'longer where a stop may take %d s longer, as far as browsers do, and the plan says so',
+    'longer if the stop may take %d s more, up to the limit of browsers, with a warning',
     (slowStop, longer) => {
       const given = input({ before: at('n1'), after: at('n1') });
       const slow = planDeploy({ ...given, survey: { ...given.survey, slowStop } });
@@ -76,7 +76,7 @@ describe('requests wait', () => {
     },
   );
 
-  it('on the node where the app will be, and the plan says so', () => {
+  it("on the new master, which the step's title names", () => {
     const titles = (each: Case) =>
       plan(each).steps.flatMap(({ title, action }) =>
         ['hold', 'drain'].includes(action.kind) ? [title] : [],
@@ -88,96 +88,101 @@ describe('requests wait', () => {
     expect(titles({ before: at('n1'), after: at('n2') })[0]).toBe('hold new requests on n2');
   });
 
-  it('while a snapshot is made, or put in place, of an app that is stopped for it', () => {
+  it('while an app is stopped for a snapshot or a restore', () => {
     const { survey } = input({ before: at('n1'), after: at('n1') });
     const existing = { name: identity.name, record: record(at('n1', WITH_DATA), 'old'), index: 5 };
-    const place = { coordinator: 'n4', root: '/deploy', project: identity.project };
-    const about = { ...place, existing, survey, inMaintenance: false };
-    const kept = planSnapshot({ ...about, volumes: full(['d']), stop: true });
-    const restored = planRestore({ ...about, choices: [], live: NODES, now: 0 });
-    for (const made of [kept, restored])
-      expect(ids(made).slice(0, 3)).toEqual(['hold@n1', 'drain@n1', 'stop@n1']);
-    const slow = { ...about, survey: { ...survey, slowStop: 30 } };
-    const says = expect.stringContaining('up to 40 s to stop');
+    const location = { coordinator: 'n4', root: '/deploy', project: identity.project };
+    const common = { ...location, existing, survey, inMaintenance: false };
+    const snapshotPlan = planSnapshot({ ...common, volumes: full(['d']), stop: true });
+    const restorePlan = planRestore({ ...common, choices: [], live: NODES, now: 0 });
+    for (const planned of [snapshotPlan, restorePlan])
+      expect(ids(planned).slice(0, 3)).toEqual(['hold@n1', 'drain@n1', 'stop@n1']);
+    const slow = { ...common, survey: { ...survey, slowStop: 30 } };
+    const slowStopText = expect.stringContaining('up to 40 s to stop');
     expect(warningTexts(planSnapshot({ ...slow, volumes: full(['d']), stop: true }).warnings)).toEqual([
-      says,
+      slowStopText,
     ]);
     expect(planSnapshot({ ...slow, volumes: full(['d']), stop: false }).warnings).toEqual([]);
     expect(warningTexts(planRestore({ ...slow, choices: [], live: NODES, now: 0 }).warnings)).toContainEqual(
-      says,
+      slowStopText,
     );
-    expect(ids(planRestore({ ...about, inMaintenance: true, choices: [], live: NODES, now: 0 }))[0]).toBe(
+    expect(ids(planRestore({ ...common, inMaintenance: true, choices: [], live: NODES, now: 0 }))[0]).toBe(
       'stop@n1',
     );
   });
 });
 
-describe('visitors who show certificates are said to be told to connect anew', () => {
+describe('the warning that clients with certificates must reconnect', () => {
   const auth = 'client_auth {\n mode request\n }';
-  const asks = `foo.example.com {\n tls {\n ${auth}\n }\n reverse_proxy foo-web-1:8080\n}`;
+  const withClientAuth = `foo.example.com {\n tls {\n ${auth}\n }\n reverse_proxy foo-web-1:8080\n}`;
   const imported = `(who) {\n tls {\n ${auth}\n }\n}\nfoo.example.com {\n import who\n reverse_proxy foo-web-1:8080\n}`;
   it.each<[string, Case, boolean]>([
     [
-      'where the app moves',
-      { before: at('n1', { caddyfile: asks }), after: at('n2', { caddyfile: asks }) },
+      'is given if the app moves',
+      { before: at('n1', { caddyfile: withClientAuth }), after: at('n2', { caddyfile: withClientAuth }) },
       true,
     ],
-    ['where its site changes', { before: at('n1', { caddyfile: asks }), after: at('n1') }, true],
-    ['by a snippet too', { before: at('n1'), after: at('n1', { caddyfile: imported }) }, true],
     [
-      'not where all stays',
-      { before: at('n1', { caddyfile: asks }), after: at('n1', { caddyfile: asks }) },
+      'is given if the site changes',
+      { before: at('n1', { caddyfile: withClientAuth }), after: at('n1') },
+      true,
+    ],
+    [
+      'is given if a snippet requests the certificates',
+      { before: at('n1'), after: at('n1', { caddyfile: imported }) },
+      true,
+    ],
+    [
+      'is not given if node and site are unchanged',
+      { before: at('n1', { caddyfile: withClientAuth }), after: at('n1', { caddyfile: withClientAuth }) },
       false,
     ],
-    ['nor where nobody is asked', { before: at('n1'), after: at('n2') }, false],
-    ['nor for a new app', { after: at('n1', { caddyfile: asks }) }, false],
+    ['is not given if the site requests no certificates', { before: at('n1'), after: at('n2') }, false],
+    ['is not given for a new app', { after: at('n1', { caddyfile: withClientAuth }) }, false],
   ])('%s', (_, each, expected) => {
-    const said = withReason(plan(each).warnings, 'client-certificates');
-    expect(said).toHaveLength(expected ? 1 : 0);
+    const warnings = withReason(plan(each).warnings, 'client-certificates');
+    expect(warnings).toHaveLength(expected ? 1 : 0);
   });
 });
 
 const PORTS = { ssh: { frontend: { mode: 'tcp', bind: ['*:2222'] }, backends: [] } };
 
-describe('connections to ports of HAPROXY wait', () => {
-  it('also where the app has no site', () => {
+describe('connections to HAPROXY ports', () => {
+  it('are held even if the app has no site', () => {
     const app = { master: 'n1', haproxy: PORTS };
-    const made = plan({ before: app, after: app });
-    expect(ids(made)).toEqual([...FRONT, 'hold@n1', 'drain@n1', 'stop@n1', ...RUN]);
-    expect(actionOf(made, 'drain@n1')).toMatchObject({ sites: [] });
+    const planned = plan({ before: app, after: app });
+    expect(ids(planned)).toEqual([...FRONT, 'hold@n1', 'drain@n1', 'stop@n1', ...RUN]);
+    expect(actionOf(planned, 'drain@n1')).toMatchObject({ sites: [] });
   });
 });
 
-describe('no requests wait', () => {
+describe('no requests are held', () => {
   it.each<[string, Case]>([
     ['for a new app', { after: at('n1') }],
     ['for an app without a site', { before: { master: 'n1' }, after: { master: 'n1' } }],
     [
-      'for an app whose HAPROXY has rules of sites alone',
+      'for an app whose HAPROXY only has rules for sites',
       {
         before: { master: 'n1', haproxy: { 'http-in': {} } },
         after: { master: 'n1', haproxy: { 'http-in': {} } },
       },
     ],
     [
-      'where only the new release has ports',
+      'if only the new release has ports',
       { before: { master: 'n1' }, after: { master: 'n1', haproxy: PORTS } },
     ],
     [
-      'where one of both has no site, whatever ports they have',
+      'if only one release has a site, even if both have ports',
       { before: at('n1', { haproxy: PORTS }), after: { master: 'n1', haproxy: PORTS } },
     ],
-    ['where the new release has no site', { before: at('n1'), after: { master: 'n1' } }],
-    ['where the old one had none', { before: { master: 'n1' }, after: at('n1') }],
-    ['in maintenance', { before: at('n1'), after: at('n1'), inMaintenance: true }],
-    ['for an app that somebody has stopped', { before: at('n1'), after: at('n1'), running: false }],
-    ['where the setting is off, or the peer old', { before: at('n1'), after: at('n1'), holding: ['n2'] }],
-    ['where it is so at the old master', { before: at('n1'), after: at('n2'), holding: ['n2'] }],
-    ['where it is so at the new master', { before: at('n1'), after: at('n2'), holding: ['n1'] }],
-    [
-      'where the old master is lost',
-      { before: at('n1', WITH_DATA), after: at('n2', WITH_DATA), replicas: ['d'] },
-    ],
+    ['if the new release has no site', { before: at('n1'), after: { master: 'n1' } }],
+    ['if the previous release has no site', { before: { master: 'n1' }, after: at('n1') }],
+    ['for an app in maintenance', { before: at('n1'), after: at('n1'), inMaintenance: true }],
+    ['for an app that a user has stopped', { before: at('n1'), after: at('n1'), running: false }],
+    ['if holding is disabled or the peer is too old', { before: at('n1'), after: at('n1'), holding: ['n2'] }],
+    ['if the old master does not hold requests', { before: at('n1'), after: at('n2'), holding: ['n2'] }],
+    ['if the new master does not hold requests', { before: at('n1'), after: at('n2'), holding: ['n1'] }],
+    ['in a failover', { before: at('n1', WITH_DATA), after: at('n2', WITH_DATA), replicas: ['d'] }],
   ])('%s', (_, each) => {
     const kinds = plan(each).steps.map(({ action }) => action.kind);
     expect(kinds).not.toContain('hold');

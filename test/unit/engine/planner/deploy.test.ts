@@ -4,66 +4,66 @@ import { actionOf, type Case, identity, ids, plan, release } from './cases.ts';
 const FRONT = ['build@n1', 'check@n1'];
 
 const RUN = ['start@n1', 'health@n1', 'register@n1', 'commit@n4', 'acknowledge@n4'];
-describe('a deploy', () => {
+describe('a deploy plan', () => {
   it.each<[string, Case, string[]]>([
-    ['of a new app', { after: { master: 'n1' } }, [...FRONT, ...RUN]],
+    ['a new app', { after: { master: 'n1' } }, [...FRONT, ...RUN]],
     [
-      'of a new app with volumes: there is nothing to keep yet',
+      'a new app with volumes, which needs no snapshot',
       { after: { master: 'n1', volumes: ['data'] } },
       [...FRONT, ...RUN],
     ],
     [
-      'of a new app with a slave',
+      'a new app with a slave',
       { after: { master: 'n1', slave: 'n2' } },
       ['fetch@n2', ...FRONT, ...RUN, 'build-ready@n2'],
     ],
     [
-      'again, without volumes',
+      'a redeploy without volumes',
       { before: { master: 'n1' }, after: { master: 'n1' } },
       [...FRONT, 'stop@n1', ...RUN, 'clear@n1'],
     ],
     [
-      'again, with volumes',
+      'a redeploy with volumes',
       { before: { master: 'n1', volumes: ['data'] }, after: { master: 'n1', volumes: ['data'] } },
       [...FRONT, 'stop@n1', 'snapshot@n1', ...RUN, 'clear@n1'],
     ],
     [
-      'again, with the same slave',
+      'a redeploy with the same slave',
       { before: { master: 'n1', slave: 'n2' }, after: { master: 'n1', slave: 'n2' } },
       ['fetch@n2', ...FRONT, 'stop@n1', ...RUN, 'clear@n1', 'clear@n2', 'build-ready@n2'],
     ],
     [
-      'that adds a slave',
+      'a redeploy that adds a slave',
       { before: { master: 'n1' }, after: { master: 'n1', slave: 'n2' } },
       ['fetch@n2', ...FRONT, 'stop@n1', ...RUN, 'clear@n1', 'build-ready@n2'],
     ],
     [
-      'that changes the slave',
+      'a redeploy that changes the slave',
       { before: { master: 'n1', slave: 'n2' }, after: { master: 'n1', slave: 'n3' } },
       ['fetch@n3', ...FRONT, 'stop@n1', ...RUN, 'clear@n1', 'clear@n2', 'build-ready@n3'],
     ],
     [
-      'that drops the slave',
+      'a redeploy that drops the slave',
       { before: { master: 'n1', slave: 'n2' }, after: { master: 'n1' } },
       [...FRONT, 'stop@n1', ...RUN, 'clear@n1', 'clear@n2'],
     ],
     [
-      'that drops a dead slave',
+      'a redeploy that drops a dead slave',
       { before: { master: 'n1', slave: 'n2' }, after: { master: 'n1' }, live: ['n1', 'n4'] },
       [...FRONT, 'stop@n1', ...RUN, 'clear@n1'],
     ],
     [
-      'with volumes that appear',
+      'a redeploy that adds volumes',
       { before: { master: 'n1' }, after: { master: 'n1', volumes: ['data'] } },
       [...FRONT, 'stop@n1', 'snapshot@n1', ...RUN, 'clear@n1'],
     ],
     [
-      'with volumes that go',
+      'a redeploy that drops volumes',
       { before: { master: 'n1', volumes: ['data'] }, after: { master: 'n1' } },
       [...FRONT, 'stop@n1', 'snapshot@n1', ...RUN, 'clear@n1'],
     ],
     [
-      'that swaps master and slave',
+      'a move that swaps master and slave',
       {
         before: { master: 'n1', slave: 'n2', volumes: ['d'] },
         after: { master: 'n2', slave: 'n1', volumes: ['d'] },
@@ -89,7 +89,7 @@ describe('a deploy', () => {
       ],
     ],
     [
-      'to a third node without a slave',
+      'a move to a third node without a slave',
       { before: { master: 'n1', slave: 'n2', volumes: ['d'] }, after: { master: 'n3', volumes: ['d'] } },
       [
         'build@n3',
@@ -111,7 +111,7 @@ describe('a deploy', () => {
       ],
     ],
     [
-      'to another node, of an app without data',
+      'a move of an app without data',
       { before: { master: 'n1' }, after: { master: 'n2' } },
       [
         'build@n2',
@@ -129,26 +129,26 @@ describe('a deploy', () => {
       ],
     ],
     [
-      'with update.sh, after the snapshots and before the start',
+      'update.sh, which runs between the snapshots and the start',
       { before: { master: 'n1', volumes: ['d'] }, after: { master: 'n1', volumes: ['d'] }, update: true },
       [...FRONT, 'stop@n1', 'snapshot@n1', 'script@n1', ...RUN, 'clear@n1'],
     ],
     [
-      'that asks for update.sh where there is none',
+      'a request for update.sh if the release has none',
       { after: { master: 'n1' }, update: true, script: false },
       [...FRONT, ...RUN],
     ],
-  ])('%s', (_, each, expected) => {
+  ])('has the expected steps for %s', (_, each, expected) => {
     expect(ids(plan(each))).toEqual(expected);
   });
 
-  it('run by its master has the same steps', () => {
+  it('has the same steps if the master is the coordinator', () => {
     expect(ids(plan({ after: { master: 'n1' }, coordinator: 'n1' }))).toEqual(
       [...FRONT, ...RUN].map((id) => id.replace('n4', 'n1')),
     );
   });
 
-  it('gives the slave the very commit that was inspected', () => {
+  it('lets the slave fetch exactly the commit that was inspected', () => {
     expect(actionOf(plan({ after: { master: 'n1', slave: 'n2' } }), 'fetch@n2')).toMatchObject({
       repo: identity.repoUrl,
       branch: 'master',
@@ -157,7 +157,7 @@ describe('a deploy', () => {
     });
   });
 
-  it('stops the old release in its own folder, with the names of its images', () => {
+  it('stops the previous release in its own directory, and records its images', () => {
     expect(actionOf(plan({ before: { master: 'n1' }, after: { master: 'n1' } }), 'stop@n1')).toEqual({
       kind: 'stop',
       folder: `/deploy/${identity.name}-old`,
@@ -168,10 +168,10 @@ describe('a deploy', () => {
   });
 
   it.each([
-    ['again', { master: 'n1', slave: 'n2' }],
-    ['that swaps master and slave', { master: 'n2', slave: 'n1' }],
-    ['of a new app', undefined],
-  ])('%s lets the slave take the release from the master, at its commit', (_what, before) => {
+    ['a redeploy', { master: 'n1', slave: 'n2' }],
+    ['a swap of master and slave', { master: 'n2', slave: 'n1' }],
+    ['a new app', undefined],
+  ])("lets the slave fetch the release's commit from the master in case of %s", (_label, before) => {
     const all = plan({ ...(before ? { before } : {}), after: { master: 'n1', slave: 'n2' } });
     const { commit } = release({ master: 'n1' });
     expect(actionOf(all, 'fetch@n2')).toMatchObject({ from: 'n1', commit });
@@ -179,7 +179,7 @@ describe('a deploy', () => {
     expect(all.steps.filter(({ action }) => action.kind === 'fetch')).toHaveLength(1);
   });
 
-  it('gives update.sh the repository and the branch', () => {
+  it('passes the repository and the branch to update.sh', () => {
     expect(actionOf(plan({ after: { master: 'n1' }, update: true }), 'script@n1')).toMatchObject({
       script: 'update.sh',
       args: ['-r', identity.repoUrl, '-b', 'master'],

@@ -28,7 +28,7 @@ it.each([
   expect(plan.warnings).toContainEqual(aWarning('volume-imported', { volume: DATA }));
 });
 
-it('stops the app for the copy even if the release could start beside it', () => {
+it('stops the app for the copy even if a start-first deploy would be possible', () => {
   const swap = { services: ['web'], kept: [], changed: [], asked: true };
   const base = input({ before: onBtrfs, after: onBtrfs, swap, containers: [running('web')] });
   expect(ids(planDeploy(base))).toContain('beside@n1');
@@ -58,7 +58,7 @@ it('refuses a move to a node where a local volume has the same name', () => {
   expect(() => planDeploy(move)).toThrow(`n2 has another Docker volume named ${DATA}`);
 });
 
-/** A takeover by n2, which has `outsideStore`. */
+/** A failover to n2, which has `outsideStore`. */
 function takeover(outsideStore: Survey['outsideStore']): DeployInput {
   const base = input({
     before: onBtrfs,
@@ -69,7 +69,7 @@ function takeover(outsideStore: Survey['outsideStore']): DeployInput {
   return { ...base, survey: { ...base.survey, outsideStore } };
 }
 
-it('a takeover saves and removes a local volume that would hide the replica', () => {
+it('a failover saves and removes a local volume that would hide the replica', () => {
   const plan = planDeploy(takeover(local));
   const order = ['import@n2', 'adopt@n2', 'start@n2'];
   expect(ids(plan).filter((id) => order.includes(id) || id.startsWith('import'))).toEqual(order);
@@ -78,7 +78,7 @@ it('a takeover saves and removes a local volume that would hide the replica', ()
   expect(plan.warnings).toContainEqual(aWarning('volume-hides-replica', { node: 'n2', volume: DATA }));
 });
 
-it('a takeover is refused if the volume that would hide the replica is a mount of other storage', () => {
+it('a failover is refused if the volume that would hide the replica is a mount of other storage', () => {
   const nfs = { [DATA]: { driver: 'local', isPlain: false } };
   expect(() => planDeploy(takeover(nfs))).toThrow(`n2 has another Docker volume named ${DATA}`);
 });

@@ -18,8 +18,8 @@ const releases = ['sha256:0', 'sha256:1'].map((id, index) => ({
   ended: null,
 }));
 
-/** The plan of a deploy on n1 where n2 stays one of the app's nodes, and n3 is none any more. */
-function spread(known: typeof releases) {
+/** Plans a deploy on n1 in which n2 stays an additional node and n3 is removed. */
+function planMultiNode(pastReleases: typeof releases) {
   const given = input({ before: { master: 'n1' }, after: { master: 'n1' } });
   const on = (...nodes: string[]) => ({ balanced: { nodes, services: ['web'], hosts: [] } });
   const { existing } = given;
@@ -28,13 +28,13 @@ function spread(known: typeof releases) {
     existing: existing && { ...existing, record: { ...existing.record, ...on('n1', 'n2', 'n3') } },
     record: { ...given.record, ...on('n1', 'n2') },
     further: { n2: survey, n3: survey },
-    releases: known,
+    releases: pastReleases,
   });
 }
 
-describe('the nodes besides the master', () => {
-  it('take the images from the master, and let go of those before once the new ones are recorded', () => {
-    const plan = spread(releases);
+describe('the additional nodes', () => {
+  it('copy the images from the master, and prune the old ones after the commit', () => {
+    const plan = planMultiNode(releases);
     const all = ids(plan);
     expect(all.slice(0, all.indexOf('build@n2') + 1)).toEqual([
       ...['build@n1', 'check@n1', 'fetch@n2', 'build@n2'],
@@ -43,24 +43,24 @@ describe('the nodes besides the master', () => {
       from: 'build@n1',
       giver: 'n1',
       services: ['web'],
-      // what runs there keeps its images until then
+      // The running containers keep their images until the commit.
       images: survey.images,
     });
     expect(all.slice(all.indexOf('clear@n3') + 1)).toEqual(['prune@n1', 'prune@n2', 'prune@n3']);
-    // one of them may have been the master, and have what a rollback needs
+    // The node may have been the master once, and may have the images that a rollback needs.
     expect(actionOf(plan, 'prune@n2')?.keep).toEqual(['sha256:0', 'sha256:1']);
   });
 
-  it('have none before where nothing is known of the app', () => {
-    expect(ids(spread([])).filter((id) => /^prune@n[23]/.test(id))).toEqual([]);
+  it('prune nothing if the app has no earlier releases', () => {
+    expect(ids(planMultiNode([])).filter((id) => /^prune@n[23]/.test(id))).toEqual([]);
   });
 });
 
-it('master and slave keep what it takes to go back without git, the newest of each commit', () => {
-  const places = { master: 'n1', slave: 'n2' };
-  const given = input({ before: places, after: places });
+it('master and slave keep the newest directory of each earlier commit, for a rollback without git', () => {
+  const placement = { master: 'n1', slave: 'n2' };
+  const given = input({ before: placement, after: placement });
   const past = ['c1', 'c1', 'c2', given.release.commit].map((commit, index) => ({
-    record: { ...record(places, `r${index}`), commit },
+    record: { ...record(placement, `r${index}`), commit },
     images: { node: 'n1', ids: {} },
     ended: null,
   }));
@@ -69,12 +69,12 @@ it('master and slave keep what it takes to go back without git, the newest of ea
   const plan = planDeploy({ ...given, existing: old, releases: past });
   const names = ['r1', 'r2', 'old'].map((id) => `${identity.name}-${id}`);
   for (const node of ['n1', 'n2'] as const) expect(actionOf(plan, `clear@${node}`)?.past).toEqual(names);
-  const moved = planDeploy({ ...input({ before: places, after: { master: 'n2' } }), releases: past });
+  const moved = planDeploy({ ...input({ before: placement, after: { master: 'n2' } }), releases: past });
   expect(actionOf(moved, 'clear@n1')?.past).toEqual([]);
 });
 
-it('a slave lets go of the images before once it has the new ones', () => {
-  const places = { master: 'n1', slave: 'n2' };
-  const plan = planDeploy({ ...input({ before: places, after: places }), releases });
+it('a slave prunes the old images after it has received the new ones', () => {
+  const placement = { master: 'n1', slave: 'n2' };
+  const plan = planDeploy({ ...input({ before: placement, after: placement }), releases });
   expect(ids(plan).slice(-3)).toEqual(['prune@n1', 'build-ready@n2', 'prune-ready@n2']);
 });

@@ -7,23 +7,23 @@ import { planRestore } from '../../../../src/engine/planner/restore.ts';
 import { planSnapshot } from '../../../../src/engine/planner/snapshot.ts';
 import { type Case, full, input, running } from './cases.ts';
 
-const ran = [
+const previousContainers = [
   running('web', { imageId: 'sha256:w' }),
   running('db', { imageId: 'sha256:d' }),
   running('task', { imageId: undefined }),
 ];
-const here: Case = { before: { master: 'n1' }, after: { master: 'n1' }, containers: ran };
-const away: Case = { before: { master: 'n1' }, after: { master: 'n2' } };
+const redeploy: Case = { before: { master: 'n1' }, after: { master: 'n1' }, containers: previousContainers };
+const move: Case = { before: { master: 'n1' }, after: { master: 'n2' } };
 
-interface More {
-  /** The commit that ran, where it is not the release's. */
+interface Overrides {
+  /** The commit that ran before, if it differs from the release's. */
   commit?: string | undefined;
   built?: string[];
   unchanged?: string[];
 }
 
-/** A deploy of an app that ran before as `ran`. */
-function deploy(each: Case, { built = [], unchanged = [], ...more }: More = {}): Plan {
+/** Plans a deploy of an app whose previous containers are `previousContainers`. */
+function deploy(each: Case, { built = [], unchanged = [], ...more }: Overrides = {}): Plan {
   const given = input(each);
   const { existing, oldSurvey } = given;
   const commit = 'commit' in more ? more.commit : given.release.commit;
@@ -31,54 +31,79 @@ function deploy(each: Case, { built = [], unchanged = [], ...more }: More = {}):
     ...given,
     existing: existing && { ...existing, record: { ...existing.record, commit } },
     release: { ...given.release, built, unchanged },
-    oldSurvey: oldSurvey && { ...oldSurvey, containers: ran },
+    oldSurvey: oldSurvey && { ...oldSurvey, containers: previousContainers },
   };
   return planDeploy(all);
 }
 
-/** Of the one gate of the plan. */
+/** Returns the known good services of each health step. A plan has exactly one. */
 const knownIn = ({ steps }: Plan) =>
   steps.flatMap(({ action }) => (action.kind === 'health' ? [action.known ?? {}] : []));
 
 const ALL = { web: 'sha256:w', db: 'sha256:d' };
 
-describe('a deploy knows to run', () => {
-  it.each<[string, Case, More, object]>([
-    ['all that ran, at the same commit', here, {}, ALL],
-    ['the same on another node', away, {}, ALL],
-    ['what is built, with any image', away, { built: ['web'] }, { ...ALL, web: null }],
-    ['what is as it was, at another commit', here, { commit: 'f00', unchanged: ['db'] }, { db: 'sha256:d' }],
+describe('the known good services of a deploy', () => {
+  it.each<[string, Case, Overrides, object]>([
+    ['are all running services if the commit is unchanged', redeploy, {}, ALL],
+    ['are all running services if the same commit moves to another node', move, {}, ALL],
+    ['include a rebuilt service with any image', move, { built: ['web'] }, { ...ALL, web: null }],
     [
-      'so too where nobody knows what ran',
-      here,
+      'are only the unchanged services if the commit changes',
+      redeploy,
+      { commit: 'f00', unchanged: ['db'] },
+      { db: 'sha256:d' },
+    ],
+    [
+      'are only the unchanged services if the previous commit is unknown',
+      redeploy,
       { commit: undefined, unchanged: ['db'] },
       { db: 'sha256:d' },
     ],
-    ['not what did not run', here, { commit: 'f00', unchanged: ['task', 'other'] }, {}],
-    ['nothing of another commit on another node', away, { commit: 'f00', unchanged: ['db'] }, {}],
-    ['nothing of a commit that nobody knows', here, { commit: undefined }, {}],
-    ['nothing where update.sh runs', { ...here, update: true }, { unchanged: ['db'] }, {}],
-    ['all where there is none', { ...here, update: true, script: false }, {}, ALL],
-    ['nothing of a new app', { after: { master: 'n1' }, containers: ran }, { unchanged: ['db'] }, {}],
+    ['exclude services that were not running', redeploy, { commit: 'f00', unchanged: ['task', 'other'] }, {}],
+    ['are none if a new commit runs on another node', move, { commit: 'f00', unchanged: ['db'] }, {}],
     [
-      'all on volumes that go with it',
+      'are none if the previous commit is unknown and no service is unchanged',
+      redeploy,
+      { commit: undefined },
+      {},
+    ],
+    ['are none if update.sh runs', { ...redeploy, update: true }, { unchanged: ['db'] }, {}],
+    [
+      'are all running services if update.sh is requested but missing',
+      { ...redeploy, update: true, script: false },
+      {},
+      ALL,
+    ],
+    [
+      'are none for a new app',
+      { after: { master: 'n1' }, containers: previousContainers },
+      { unchanged: ['db'] },
+      {},
+    ],
+    [
+      'are all running services if the volumes move with the app',
       { before: { master: 'n1', volumes: ['a'] }, after: { master: 'n2', volumes: ['a'] } },
       {},
       ALL,
     ],
     [
-      'nothing where a volume begins empty',
+      'are none if a volume starts empty',
       { before: { master: 'n1', local: ['a'] }, after: { master: 'n2', local: ['a'] } },
       {},
       {},
     ],
-    ['nothing where no peer tells', { ...here, containers: [running('web'), running('db')] }, {}, {}],
+    [
+      'are none if the peer reports no image IDs',
+      { ...redeploy, containers: [running('web'), running('db')] },
+      {},
+      {},
+    ],
   ])('%s', (_, each, more, known) => {
     expect(knownIn(deploy(each, more))).toEqual([known]);
   });
 
-  it('of an update only what gets no other image, built ones not at all', () => {
-    const given = input(here);
+  it('must have the same image in an update, even if they are rebuilt', () => {
+    const given = input(redeploy);
     const { commit } = given.release;
     const existing = given.existing && { ...given.existing, record: { ...given.existing.record, commit } };
     const release = { ...given.release, built: ['web'] };
@@ -86,44 +111,49 @@ describe('a deploy knows to run', () => {
     expect(knownIn(planDeploy({ ...given, existing, release, newest: true }))).toEqual([ALL]);
   });
 
-  it('nothing on replicas: their data is another one', () => {
-    const lost: Case = { ...away, replicas: [] };
+  it('are none in a failover, because the replicas contain other data', () => {
+    const lost: Case = { ...move, replicas: [] };
     const { existing, survey, ...rest } = input(lost);
     const record = existing && { ...existing.record, commit: rest.release.commit };
-    const taken = {
+    const failover = {
       ...rest,
       existing: existing && record && { ...existing, record },
-      survey: { ...survey, containers: ran },
+      survey: { ...survey, containers: previousContainers },
     };
-    expect(knownIn(planDeploy(taken))).toEqual([{}]);
+    expect(knownIn(planDeploy(failover))).toEqual([{}]);
   });
 });
 
-describe('of other operations', () => {
-  const given = input({ ...here, before: { master: 'n1', volumes: ['a'] } });
+describe('the known good services of other operations', () => {
+  const given = input({ ...redeploy, before: { master: 'n1', volumes: ['a'] } });
   const { commit } = given.release;
   const existing = { name: 'foo', index: 5, record: { ...given.record, commit } };
-  const about = { ...given, project: 'foo', existing };
+  const sharedInput = { ...given, project: 'foo', existing };
 
-  it('a snapshot knows all that ran, since the release stays with its data', () => {
-    const plan = planSnapshot({ ...about, volumes: full(['a']), stop: true });
+  it('are all running services for a snapshot, because release and data are unchanged', () => {
+    const plan = planSnapshot({ ...sharedInput, volumes: full(['a']), stop: true });
     expect(knownIn(plan)).toEqual([ALL]);
   });
 
-  it('a restore knows nothing, since the data is another one', () => {
-    expect(knownIn(planRestore({ ...about, choices: [] }))).toEqual([{}]);
+  it('are none for a restore, because the data changes', () => {
+    expect(knownIn(planRestore({ ...sharedInput, choices: [] }))).toEqual([{}]);
   });
 
-  it('nor does a migrate', () => {
+  it('are none for a migrate', () => {
     const common = { pairs: [], nonmigrable: [], missing: [], unwanted: [] };
-    const plan = planMigrate({ ...about, requestId: 'r', source: { ...existing, name: 'bar' }, common });
+    const plan = planMigrate({
+      ...sharedInput,
+      requestId: 'r',
+      source: { ...existing, name: 'bar' },
+      common,
+    });
     expect(knownIn(plan)).toEqual([{}]);
   });
 
-  it('nor a rollback, since the release is an older one', () => {
+  it('are none for a rollback, because the release changes', () => {
     const target = { record: existing.record, images: { node: 'n1', ids: {} }, ended: null };
     const release = { ...given.release, unchanged: ['db'] };
-    const plan = planDeploy({ ...about, release, target, images: target.images });
+    const plan = planDeploy({ ...sharedInput, release, target, images: target.images });
     expect(knownIn(plan)).toEqual([{}]);
   });
 });

@@ -11,7 +11,7 @@ import { aWarning } from '../../../support/warnings.ts';
 const SOURCE = 'shop_prod.ddb14';
 const TARGET = 'shop_qualif.ddb14';
 
-interface Given {
+interface Options {
   source?: object;
   target?: object;
   volumes?: string[];
@@ -29,7 +29,7 @@ const existing = (name: string, branch: string, volumes: string[], more: object)
   return { name, index: 5, record: parseRecord(name, JSON.stringify(record)) };
 };
 
-function input(given: Given = {}): MigrateInput {
+function input(given: Options = {}): MigrateInput {
   const { volumes = ['db', 'files', 'conf'], ofSource = ['db', 'files', 'logs'], nonmigrable = [] } = given;
   const release = (project: string, names: string[], own: string[]) => ({
     volumes: names.map((short) => ({
@@ -69,14 +69,14 @@ function input(given: Given = {}): MigrateInput {
   };
 }
 
-const plan = (given?: Given) => planMigrate(input(given));
+const plan = (given?: Options) => planMigrate(input(given));
 const ids = ({ steps }: Plan) => steps.map(({ id }) => id);
 const actionOf = ({ steps }: Plan, id: string) => steps.find((step) => step.id === id)?.action;
 
 describe('a migrate', () => {
-  it('across nodes has the data there before it stops, and puts aside before it replaces', () => {
-    const made = plan();
-    expect(ids(made)).toEqual([
+  it('across nodes sends the data before the stop, and takes safety snapshots before the restore', () => {
+    const planned = plan();
+    expect(ids(planned)).toEqual([
       'keep-source@n1',
       'expect@n2',
       'send-source@n1',
@@ -96,8 +96,8 @@ describe('a migrate', () => {
       'send@n2',
       'drop@n2',
     ]);
-    expect(made.steps.find(({ afterCommit }) => afterCommit)?.id).toBe('maintenance-end@n2');
-    expect(actionOf(made, 'send-source@n1')).toEqual({
+    expect(planned.steps.find(({ afterCommit }) => afterCommit)?.id).toBe('maintenance-end@n2');
+    expect(actionOf(planned, 'send-source@n1')).toEqual({
       kind: 'send',
       volumes: ['prod_db', 'prod_files'],
       to: 'n2',
@@ -105,13 +105,13 @@ describe('a migrate', () => {
       from: 'keep-source@n1',
       passing: true,
     });
-    expect(actionOf(made, 'snapshot@n2')).toEqual({
+    expect(actionOf(planned, 'snapshot@n2')).toEqual({
       kind: 'snapshot',
       volumes: ['qualif_db', 'qualif_files'],
       label: 'before-migrate',
       project: 'qualif',
     });
-    expect(actionOf(made, 'restore@n2')).toEqual({
+    expect(actionOf(planned, 'restore@n2')).toEqual({
       kind: 'restore',
       project: 'qualif',
       snapshots: {},
@@ -120,16 +120,16 @@ describe('a migrate', () => {
       present: ['qualif_db', 'qualif_files'],
       of: { from: 'keep-source@n1', volumes: { qualif_db: 'prod_db', qualif_files: 'prod_files' } },
     });
-    expect(actionOf(made, 'send@n2')).toMatchObject({ to: 'n3', from: 'keep@n2' });
-    expect(actionOf(made, 'drop@n2')).toMatchObject({ from: 'keep-source@n1' });
-    for (const { action } of made.steps) expect(actionSchema.parse(action)).toEqual(action);
+    expect(actionOf(planned, 'send@n2')).toMatchObject({ to: 'n3', from: 'keep@n2' });
+    expect(actionOf(planned, 'drop@n2')).toMatchObject({ from: 'keep-source@n1' });
+    for (const { action } of planned.steps) expect(actionSchema.parse(action)).toEqual(action);
   });
 
-  it('calls the scripts with their options, the URLs without .git', () => {
+  it('passes the repositories and branches to the scripts, with URLs that omit .git', () => {
     const own = ['-r', 'https://h/shop', '-b', 'qualif'];
     const post = ['-R', 'https://h/shop', '-B', 'prod', ...own];
-    const where = { folder: `/deploy/${TARGET}-id`, project: 'qualif', newVolumes: [], inherits: true };
-    const script = (name: string, args: string[]) => ({ kind: 'script', ...where, script: name, args });
+    const deployment = { folder: `/deploy/${TARGET}-id`, project: 'qualif', newVolumes: [], inherits: true };
+    const script = (name: string, args: string[]) => ({ kind: 'script', ...deployment, script: name, args });
     expect(actionOf(plan(), 'script-post_migrate@n2')).toEqual(script('post_migrate.sh', post));
     expect(actionOf(plan(), 'script@n2')).toEqual(script('update.sh', own));
     expect(ids(plan({ update: false }))).not.toContain('script@n2');
@@ -137,8 +137,8 @@ describe('a migrate', () => {
     expect(ids(plan({ scripts: false })).filter((id) => id.startsWith('script'))).toEqual([]);
   });
 
-  it('runs those of a tenant in what has started, with the same options', () => {
-    const made = plan({ target: { owner: 'alice' } });
+  it("runs a tenant's scripts in the started containers, with the same arguments", () => {
+    const planned = plan({ target: { owner: 'alice' } });
     const scripts = [
       'unlock@n2',
       'start@n2',
@@ -147,12 +147,12 @@ describe('a migrate', () => {
       'health@n2',
       'commit@n9',
     ];
-    expect(ids(made).slice(7, 13)).toEqual(scripts);
+    expect(ids(planned).slice(7, 13)).toEqual(scripts);
     const { newVolumes: _, inherits: __, ...same } = actionOf(plan(), 'script@n2') as Record<string, unknown>;
-    expect(actionOf(made, 'inside@n2')).toEqual({ ...same, kind: 'inside' });
+    expect(actionOf(planned, 'inside@n2')).toEqual({ ...same, kind: 'inside' });
   });
 
-  it('on one node, and to the slave of the source, leaves nothing to be taken away', () => {
+  it("leaves no temporary snapshots if the target runs on the source's master or slave", () => {
     const one = ids(plan({ source: { master: 'n2' } }));
     expect(one.filter((id) => /^(send-source|expect|drop)@/.test(id))).toEqual([]);
     expect(one[0]).toBe('keep-source@n2');
@@ -161,19 +161,19 @@ describe('a migrate', () => {
     expect(actionOf(slave, 'send-source@n1')).toMatchObject({ passing: false });
   });
 
-  it('leaves alone the maintenance of an app that is in it, and sends nothing to a slave that is not there', () => {
-    const made = plan({ inMaintenance: true });
-    expect(ids(made).filter((id) => id.startsWith('maintenance'))).toEqual([]);
-    expect(made.warnings).toContainEqual(aWarning('maintenance-stays-on'));
-    const away = plan({ live: ['n1', 'n2', 'n9'] });
-    expect([ids(away).includes('send@n2'), away.warnings.at(-1)]).toEqual([
+  it('keeps an existing maintenance mode, and sends nothing to a slave that is down or absent', () => {
+    const planned = plan({ inMaintenance: true });
+    expect(ids(planned).filter((id) => id.startsWith('maintenance'))).toEqual([]);
+    expect(planned.warnings).toContainEqual(aWarning('maintenance-stays-on'));
+    const slaveDown = plan({ live: ['n1', 'n2', 'n9'] });
+    expect([ids(slaveDown).includes('send@n2'), slaveDown.warnings.at(-1)]).toEqual([
       false,
       aWarning('replica-outdated', { node: 'n3' }),
     ]);
     expect(ids(plan({ target: { slave: null } }))).not.toContain('send@n2');
   });
 
-  it('says of each volume what becomes of it', () => {
+  it('warns about the effect on each volume', () => {
     expect(plan({ nonmigrable: ['files'] }).warnings).toEqual([
       aWarning('volume-replaced', { volume: 'qualif_db', subject: 'prod_db' }),
       aWarning('volume-skipped', {
@@ -189,12 +189,12 @@ describe('a migrate', () => {
     ]);
   });
 
-  it('names what was put aside, and neither what it took nor what is the newest now', () => {
-    const kept = (name: string) => ({ snapshots: { db: name } });
+  it("reports only the safety snapshots, not the source's or the final ones", () => {
+    const resultWith = (name: string) => ({ snapshots: { db: name } });
     const results = new Map([
-      ['keep-source@n1', kept('prod_db@1')],
-      ['snapshot@n2', kept('qualif_db@1@+before-migrate')],
-      ['keep@n2', kept('qualif_db@2')],
+      ['keep-source@n1', resultWith('prod_db@1')],
+      ['snapshot@n2', resultWith('qualif_db@1@+before-migrate')],
+      ['keep@n2', resultWith('qualif_db@2')],
     ]);
     expect(snapshotsMade(plan(), results)).toEqual(['qualif_db@1@+before-migrate']);
   });
@@ -216,45 +216,47 @@ const cases = fc
   })
   .filter(({ source, target }) => source.master !== source.slave && target.master !== target.slave);
 
-describe('any migrate', () => {
-  it('only reads of the source: nothing of it is stopped, replaced, removed or undone', () => {
+describe('every migrate plan', () => {
+  it('only reads the source, and never stops, replaces, removes or undoes anything of it', () => {
     fc.assert(
       fc.property(cases, (given) => {
         for (const { action, app } of plan(given).steps) {
           const isRead = action.kind === 'keep' || action.kind === 'send';
-          // `of` names them beside what is put in their place elsewhere.
+          // Ignore `of`, which only maps the source's volume names to the target's.
           const { of: _, ...rest } = action as { of?: unknown };
-          const about = JSON.stringify(rest);
-          if (about.includes('prod_')) expect([isRead, app]).toEqual([true, SOURCE]);
+          const actionText = JSON.stringify(rest);
+          if (actionText.includes('prod_')) expect([isRead, app]).toEqual([true, SOURCE]);
           if (app !== undefined) expect(isRead).toBe(true);
         }
       }),
     );
   });
 
-  it('keeps all that is there before it is replaced, and replaces nothing that is not migrable', () => {
+  it('saves every existing volume before replacing it, and replaces no non-migrable volume', () => {
     fc.assert(
       fc.property(cases, (given) => {
         const { steps } = plan(given);
         const at = (kind: string) => steps.findIndex(({ action }) => action.kind === kind);
-        const put = steps[at('restore')]?.action;
-        const aside = steps[at('snapshot')]?.action;
-        if (put?.kind !== 'restore') throw new Error('nothing is put in place');
-        const replaced = Object.keys(put.of?.volumes ?? {});
-        const wanted = replaced.filter((volume) => given.present.includes(volume.replace('qualif_', '')));
-        expect(aside?.kind === 'snapshot' ? aside.volumes : []).toEqual(wanted);
-        expect(put.present).toEqual(wanted);
-        if (aside) expect(at('snapshot')).toBeLessThan(at('restore'));
-        expect(at('stop')).toBeLessThan(aside ? at('snapshot') : at('restore'));
+        const restore = steps[at('restore')]?.action;
+        const safety = steps[at('snapshot')]?.action;
+        if (restore?.kind !== 'restore') throw new Error('nothing is put in place');
+        const replaced = Object.keys(restore.of?.volumes ?? {});
+        const existingVolumes = replaced.filter((volume) =>
+          given.present.includes(volume.replace('qualif_', '')),
+        );
+        expect(safety?.kind === 'snapshot' ? safety.volumes : []).toEqual(existingVolumes);
+        expect(restore.present).toEqual(existingVolumes);
+        if (safety) expect(at('snapshot')).toBeLessThan(at('restore'));
+        expect(at('stop')).toBeLessThan(safety ? at('snapshot') : at('restore'));
         for (const volume of given.nonmigrable) expect(replaced).not.toContain(`qualif_${volume}`);
         const short = given.volumes.filter((name) => given.ofSource.includes(name));
-        const meant = short.filter((name) => !given.nonmigrable.includes(name));
-        expect(replaced).toEqual(meant.map((name) => `qualif_${name}`));
+        const migrable = short.filter((name) => !given.nonmigrable.includes(name));
+        expect(replaced).toEqual(migrable.map((name) => `qualif_${name}`));
       }),
     );
   });
 
-  it('gives back what it took: the lock once the data is in place, maintenance and snapshots after the commit', () => {
+  it("releases the source's lock after the restore, and ends maintenance and drops snapshots after the commit", () => {
     fc.assert(
       fc.property(cases, (given) => {
         const { steps } = plan(given);

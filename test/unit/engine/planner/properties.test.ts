@@ -4,7 +4,7 @@ import { kinds } from '../../../../src/engine/actions/table.ts';
 import type { ActionKind, Plan } from '../../../../src/engine/plan.ts';
 import { type App, type Case, full, identity, NODES, plan } from './cases.ts';
 
-describe('every plan', () => {
+describe('every deploy plan', () => {
   const names = fc.uniqueArray(fc.constantFrom('a', 'b', 'c', 'd'), { maxLength: 3 });
   const app = (master: string): fc.Arbitrary<App> =>
     fc.record({
@@ -30,25 +30,25 @@ describe('every plan', () => {
         creating: fc.boolean(),
       }) as fc.Arbitrary<Case>,
   );
-  // Both masters are alive: without them there is no plan.
+  // Both masters must be alive, or there would be no plan.
   const plans = cases.map((some) => {
     const masters = [some.after.master, ...(some.before ? [some.before.master] : [])];
     const each = { ...some, live: [...new Set([...(some.live ?? []), ...masters])] };
     return { each, plan: plan(each) };
   });
-  const holds = (predicate: (plan: Plan, each: Case) => void) =>
+  const forAllPlans = (predicate: (plan: Plan, each: Case) => void) =>
     fc.assert(fc.property(plans, ({ plan, each }) => predicate(plan, each)));
 
-  it('has each id once, made of what is done and where', () => {
-    holds(({ steps }) => {
+  it('has unique step IDs that consist of the kind and the node', () => {
+    forAllPlans(({ steps }) => {
       expect(new Set(steps.map(({ id }) => id)).size).toBe(steps.length);
       for (const { id, node, action } of steps)
         expect(id.replace(/-(first|ready)@/, '@')).toBe(`${action.kind}@${node}`);
     });
   });
 
-  it('marks what comes after the commit, and only that', () => {
-    holds(({ steps }) => {
+  it('marks exactly the steps that follow the commit', () => {
+    forAllPlans(({ steps }) => {
       const commit = steps.findIndex(({ action }) => action.kind === 'commit');
       expect(steps.map(({ afterCommit }) => afterCommit)).toEqual(steps.map((_, index) => index > commit));
       expect(steps[commit + 1]?.action.kind).toBe('acknowledge');
@@ -56,20 +56,20 @@ describe('every plan', () => {
     });
   });
 
-  it('can undo whatever stops or writes before the commit', () => {
-    const known = kinds.flatMap(({ schema, undo }) => (undo ? [schema.shape.kind.value] : []));
-    // These change nothing that runs or is kept.
+  it('can undo every step before the commit that stops or writes anything', () => {
+    const undoable = kinds.flatMap(({ schema, undo }) => (undo ? [schema.shape.kind.value] : []));
+    // These steps change nothing that is running or stored.
     const harmless = new Set<ActionKind>(['check', 'health', 'commit', 'send']);
-    holds(({ steps }) => {
+    forAllPlans(({ steps }) => {
       const kinds = steps.filter(({ afterCommit }) => !afterCommit).map(({ action }) => action.kind);
       for (const kind of kinds) {
-        if (!harmless.has(kind)) expect(known).toContain(kind);
+        if (!harmless.has(kind)) expect(undoable).toContain(kind);
       }
     });
   });
 
-  it('builds and checks before it stops anything, and clears only after the commit', () => {
-    holds(({ steps }) => {
+  it('builds and validates before it stops anything, and cleans up only after the commit', () => {
+    forAllPlans(({ steps }) => {
       const at = (kind: ActionKind) => steps.findIndex(({ action }) => action.kind === kind);
       if (at('stop') >= 0) {
         expect(at('build')).toBeLessThan(at('stop'));
@@ -81,8 +81,8 @@ describe('every plan', () => {
     });
   });
 
-  it('lets requests wait before it stops what answers them, and no longer than it has to', () => {
-    holds(({ steps }, { inMaintenance }) => {
+  it('holds requests directly before the stop, after all slow steps', () => {
+    forAllPlans(({ steps }, { inMaintenance }) => {
       const kinds = steps.map(({ action }) => action.kind);
       const at = kinds.indexOf('hold');
       expect(kinds.includes('drain')).toBe(at >= 0);
@@ -91,27 +91,28 @@ describe('every plan', () => {
       expect(kinds.slice(at, at + 3)).toEqual(['hold', 'drain', 'stop']);
       for (const long of ['build', 'check', 'fetch', 'create'] as const)
         expect(kinds.indexOf(long)).toBeLessThan(at);
-      // They are undone in the opposite order: what they come back to has been started before.
+      // They are undone in reverse on one node, so the app restarts before the requests are
+      // released.
       expect(new Set(steps.slice(at, at + 3).map(({ node }) => node)).size).toBe(1);
     });
   });
 
-  it('never clears what the new record names', () => {
-    holds(({ steps }, { before, after }) => {
-      const kept = new Set([after.master, after.slave]);
+  it('never removes anything that the new record names', () => {
+    forAllPlans(({ steps }, { before, after }) => {
+      const retainedNodes = new Set([after.master, after.slave]);
       for (const { node, action } of steps) {
-        if (action.kind !== 'clear' || !kept.has(node)) continue;
+        if (action.kind !== 'clear' || !retainedNodes.has(node)) continue;
         expect(action.folder).toBe(`/deploy/${identity.name}-new`);
-        // A master that becomes the slave keeps snapshots, and nothing live.
+        // A master that becomes the slave keeps snapshots, but no live volumes.
         if (node === before?.master && node !== after.master) continue;
         expect(action.everything).toBe(false);
-        for (const gone of action.volumes) expect(full(after.volumes)).not.toContain(gone);
+        for (const removed of action.volumes) expect(full(after.volumes)).not.toContain(removed);
       }
     });
   });
 
-  it('asks nothing of a node that is dead, but for the slave that was asked for', () => {
-    holds(({ steps }, { live = [], after, coordinator }) => {
+  it('has no step on a dead node, except for the requested slave', () => {
+    forAllPlans(({ steps }, { live = [], after, coordinator }) => {
       for (const { node } of steps) expect([...live, after.slave, coordinator]).toContain(node);
     });
   });

@@ -3,7 +3,7 @@ import { planDeploy } from '../../../../src/engine/planner/deploy.ts';
 import { actionOf, identity, input, plan } from './cases.ts';
 
 describe('a deploy', () => {
-  it('registers the new addresses, and would go back to the old ones', () => {
+  it('registers checks for the new addresses, and keeps the old ones for the undo', () => {
     const before = { master: 'n1', urls: ['http://a', 'http://b'] };
     const after = { master: 'n1', urls: ['http://b', 'http://c'] };
     expect(actionOf(plan({ before, after }), 'register@n1')).toMatchObject({
@@ -13,14 +13,14 @@ describe('a deploy', () => {
     expect(actionOf(plan({ after }), 'register@n1')).toMatchObject({ before: null });
   });
 
-  it('registers URLs besides the addresses, and service.json; an old record and a move go back to what was', () => {
+  it('registers check URLs and service.json, and keeps the previous registration of each node for the undo', () => {
     const given = input({
       before: { master: 'n1', urls: ['http://a'] },
       after: { master: 'n1', urls: ['http://a'] },
     });
     const [own, old] = ['{"name": "new"}', '{"name": "old"}'];
-    const asked = { ...given.record, check_urls: ['http://b/', 'http://a'], service_json: own };
-    expect(actionOf(planDeploy({ ...given, record: asked }), 'register@n1')).toEqual({
+    const withChecks = { ...given.record, check_urls: ['http://b/', 'http://a'], service_json: own };
+    expect(actionOf(planDeploy({ ...given, record: withChecks }), 'register@n1')).toEqual({
       kind: 'register',
       name: identity.name,
       urls: ['http://a', 'http://b/'],
@@ -40,11 +40,11 @@ describe('a deploy', () => {
     });
     expect(actionOf(moved, 'register@n2')).toMatchObject({ definition: own, before: null });
 
-    // a takeover asks nothing of the old master, and an undo leaves nothing on the new one
-    const taking = input({ before: { master: 'n1' }, after: { master: 'n2' }, live: ['n2'], replicas: [] });
-    const taken = planDeploy({ ...taking, record: { ...taking.record, service_json: own } });
-    expect(actionOf(taken, 'register@n1')).toBeUndefined();
-    expect(actionOf(taken, 'register@n2')).toMatchObject({
+    // A failover has no step on the old master, and its undo leaves no checks on the new one.
+    const failover = input({ before: { master: 'n1' }, after: { master: 'n2' }, live: ['n2'], replicas: [] });
+    const failoverPlan = planDeploy({ ...failover, record: { ...failover.record, service_json: own } });
+    expect(actionOf(failoverPlan, 'register@n1')).toBeUndefined();
+    expect(actionOf(failoverPlan, 'register@n2')).toMatchObject({
       definition: own,
       before: null,
       definitionBefore: '',

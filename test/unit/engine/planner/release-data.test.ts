@@ -7,7 +7,7 @@ const site = (master: string) => ({ ...data(master), caddyfile: 'a.example.com {
 const domains = ['a.example.com'];
 
 describe('a move creates the containers on the new master', () => {
-  it('once a first copy of the volumes is there, and before anything waits or stops', () => {
+  it('after the first copy of the volumes, and before requests are held or the app stops', () => {
     const moving = plan({ before: { ...site('n1'), domains }, after: { ...site('n2'), domains } });
     const all = ids(moving);
     const from = all.indexOf('send-first@n1');
@@ -29,18 +29,18 @@ describe('a move creates the containers on the new master', () => {
       newVolumes: full(['cache']),
       scripted: false,
     });
-    // What `start` finds has to be the same, and what is put in place is held by it.
+    // `start` must find the same containers, and `adopt` replaces the volumes that they mount.
     const { folder, project } = actionOf(moving, 'start@n2') ?? {};
     expect(actionOf(moving, 'create@n2')).toMatchObject({ folder, project });
     expect(actionOf(moving, 'adopt@n2')).toMatchObject({ project, present: [] });
   });
 
-  it('of an app without volumes too', () => {
+  it('even if the app had no volumes', () => {
     const moving = plan({ before: { master: 'n1' }, after: { master: 'n2', volumes: ['a'] } });
     expect(actionOf(moving, 'create@n2')).toMatchObject({ volumes: [], from: '', newVolumes: full(['a']) });
   });
 
-  it('and may fail at that where update.sh comes after it', () => {
+  it('and marks the step as scripted only if update.sh runs afterwards', () => {
     const moved = { before: data('n1'), after: data('n2') };
     const scripted = (more: Partial<Case>) => actionOf(plan({ ...moved, ...more }), 'create@n2')?.scripted;
     expect([scripted({ update: true }), scripted({ update: true, script: false }), scripted({})]).toEqual([
@@ -51,17 +51,23 @@ describe('a move creates the containers on the new master', () => {
   });
 });
 
-describe('no containers are created before', () => {
+describe('no containers are created in advance', () => {
   it.each<[string, Case]>([
-    ['of a new app', { after: data('n1') }],
-    ['where the app stays', { before: data('n1'), after: data('n1') }],
+    ['for a new app', { after: data('n1') }],
+    ['if the app stays on its master', { before: data('n1'), after: data('n1') }],
     [
-      'where the new master is of an older version, or has some',
+      'if the new master is too old or has containers of the app',
       { before: data('n1'), after: data('n2'), creating: false },
     ],
-    ['where the new master has such a volume', { before: data('n1'), after: data('n2'), held: full(['b']) }],
-    ['where it has a local one', { before: data('n1'), after: data('n2'), held: full(['cache']) }],
-    ['where the old master is lost', { before: data('n1'), after: data('n2'), replicas: ['a', 'b'] }],
+    [
+      'if the new master has one of the replicated volumes',
+      { before: data('n1'), after: data('n2'), held: full(['b']) },
+    ],
+    [
+      'if the new master has one of the local volumes',
+      { before: data('n1'), after: data('n2'), held: full(['cache']) },
+    ],
+    ['in a failover', { before: data('n1'), after: data('n2'), replicas: ['a', 'b'] }],
   ])('%s', (_, each) => {
     const kinds = plan(each).steps.map(({ action }) => action.kind);
     expect(kinds).not.toContain('create');
@@ -69,11 +75,11 @@ describe('no containers are created before', () => {
   });
 });
 
-it('who finds the journal of a move undoes what it planned', () => {
+it('the actions of a move are unchanged when read back from a journal', () => {
   const { steps } = plan({ before: data('n1'), after: data('n2') });
   for (const { action } of steps)
     expect(actionSchema.parse(JSON.parse(JSON.stringify(action)))).toEqual(action);
-  // What an older version wrote says nothing of containers that were there before.
+  // An `adopt` action from an older version has no `project` for containers created in advance.
   const adopted = { kind: 'adopt', volumes: [], snapshots: {}, from: '', present: [] };
   expect(actionSchema.parse(adopted)).toEqual(adopted);
 });

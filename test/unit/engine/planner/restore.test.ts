@@ -13,7 +13,7 @@ import { actionsWith } from '../../../support/steps.ts';
 import { aWarning, warningTexts } from '../../../support/warnings.ts';
 
 const NOW = Date.UTC(2026, 2, 1, 10);
-const MINUTE = 60_000;
+const MINUTE_MS = 60_000;
 const app = (more: object = {}) => ({
   name: 'shop_master.ddb14',
   index: 5,
@@ -30,7 +30,7 @@ const app = (more: object = {}) => ({
     }),
   ),
 });
-const here = (more: object = {}, volumes = ['shop_db', 'shop_files']): OnMaster => ({
+const planInput = (more: object = {}, volumes = ['shop_db', 'shop_files']): OnMaster => ({
   coordinator: 'n3',
   root: '/deploy',
   project: 'shop',
@@ -47,7 +47,7 @@ const here = (more: object = {}, volumes = ['shop_db', 'shop_files']): OnMaster 
   inMaintenance: false,
 });
 const at = (minutesAgo: number, volume = 'shop_db') =>
-  formatSnapshotName(volume, (NOW - minutesAgo * MINUTE) * 1000);
+  formatSnapshotName(volume, (NOW - minutesAgo * MINUTE_MS) * 1000);
 const choice = (name: string) => ({
   volume: assertSnapshotName(name).volume,
   snapshot: assertSnapshotName(name),
@@ -59,8 +59,8 @@ const restore = (given: OnMaster, live = ['n1', 'n2', 'n3']) =>
   planRestore({ ...given, choices, live, now: NOW });
 
 describe('a restore', () => {
-  it('stops, puts aside, puts in place, starts; then it counts, and goes to the slave', () => {
-    const plan = restore(here());
+  it('stops the app, saves and replaces the data, starts it, and replicates after the commit', () => {
+    const plan = restore(planInput());
     expect(ids(plan)).toEqual([
       'stop@n1',
       'snapshot@n1',
@@ -98,43 +98,43 @@ describe('a restore', () => {
     for (const { action } of plan.steps) expect(actionSchema.parse(action)).toEqual(action);
   });
 
-  it('starts what compose 1 made under its names', () => {
-    const plan = restore(here({ ct: { web: 'shop_web_1' } }));
+  it('keeps the container names of an app that Compose 1 created', () => {
+    const plan = restore(planInput({ ct: { web: 'shop_web_1' } }));
     for (const id of ['stop@n1', 'start@n1']) expect(actionOf(plan, id)).toMatchObject({ underscores: true });
     for (const { action } of plan.steps) expect(actionSchema.parse(action)).toEqual(action);
   });
 
-  it('says how old each state is, and what becomes of the present one', () => {
-    expect(warningTexts(restore(here()).warnings)).toEqual([
+  it('warns about the age of each snapshot, and says where the current data is saved', () => {
+    expect(warningTexts(restore(planInput()).warnings)).toEqual([
       `Volume shop_db is restored from snapshot ${at(12)}, which is 12 min old.`,
       `Volume shop_files is restored from snapshot ${at(90, 'shop_files')}, which is 90 min old.`,
       'The current data is saved as safety snapshots named VOLUME@TIME@+before-restore. covey never restores them automatically. To get that data back, run `covey restore shop_master.ddb14 --snapshot NAME`.',
     ]);
   });
 
-  it('sends nothing to a slave that is dead, and says what that one holds; nor where there is none, or no replication', () => {
-    const away = restore(here(), ['n1', 'n3']);
-    expect(ids(away)).not.toContain('send@n1');
-    expect(away.warnings.at(-1)).toEqual(aWarning('replica-outdated', { node: 'n2' }));
+  it('sends nothing if the slave is down, absent or not replicated to, and warns if it is down', () => {
+    const slaveDown = restore(planInput(), ['n1', 'n3']);
+    expect(ids(slaveDown)).not.toContain('send@n1');
+    expect(slaveDown.warnings.at(-1)).toEqual(aWarning('replica-outdated', { node: 'n2' }));
     for (const more of [
       { slave: null },
       { schedules: ['shop_db', 'shop_files'].map((volume) => ({ volume, replicate: 'off' })) },
     ]) {
-      const plan = restore(here(more), ['n1', 'n3']);
+      const plan = restore(planInput(more), ['n1', 'n3']);
       expect([ids(plan).at(-1), plan.warnings.length]).toEqual(['promote@n1', 3]);
     }
   });
 
-  it('brings a volume that is lost back, with nothing to put aside', () => {
-    const plan = restore(here({}, []));
+  it('recreates a missing volume without a safety snapshot', () => {
+    const plan = restore(planInput({}, []));
     expect(ids(plan)).not.toContain('snapshot@n1');
     expect(actionOf(plan, 'restore@n1')).toMatchObject({ from: '', present: [] });
   });
 
-  it('into another volume leaves the app alone', () => {
+  it('to another volume does not stop the app', () => {
     const to = (volumes: string[]) =>
       planRestoreTo({
-        ...here({}, volumes),
+        ...planInput({}, volumes),
         choices,
         choice: choice(at(12)),
         to: 'rescue',
@@ -149,42 +149,42 @@ describe('a restore', () => {
       present: [],
     });
     expect(fresh.warnings).toEqual([aWarning('volume-restored', { volume: 'rescue', subject: at(12) })]);
-    const over = to(['shop_db', 'rescue']);
-    expect(ids(over)).toEqual(['snapshot@n1', 'restore@n1', 'commit@n3']);
-    expect(over.warnings[1]).toEqual(aWarning('safety-snapshot', { volume: 'rescue' }));
+    const overwriting = to(['shop_db', 'rescue']);
+    expect(ids(overwriting)).toEqual(['snapshot@n1', 'restore@n1', 'commit@n3']);
+    expect(overwriting.warnings[1]).toEqual(aWarning('safety-snapshot', { volume: 'rescue' }));
   });
 });
 
 describe('a snapshot', () => {
   const plan = (stop: boolean, running = true) => {
-    const given = here();
+    const given = planInput();
     const survey = { ...given.survey, running };
     return planSnapshot({ ...given, survey, volumes: ['shop_db'], stop });
   };
 
-  it('of a running app has nothing to undo', () => {
+  it('of a running app has no step to undo', () => {
     expect(ids(plan(false))).toEqual(['keep@n1', 'commit@n3']);
   });
 
-  it('stops the app if asked to, unless it is stopped anyhow', () => {
+  it('stops and restarts the app on request, unless it is stopped already', () => {
     expect(ids(plan(true))).toEqual(['stop@n1', 'keep@n1', 'start@n1', 'health@n1', 'commit@n3']);
     expect(ids(plan(true, false))).toEqual(['keep@n1', 'commit@n3']);
   });
 
-  it('is named in the outcome, and so is what a restore put aside', () => {
-    const kept = new Map([['keep@n1', { snapshots: { shop_db: 'a@1' } }]]);
-    expect(snapshotsMade(plan(false), kept)).toEqual(['a@1']);
-    const aside = new Map([['snapshot@n1', { snapshots: { shop_db: 'a@2@+before-restore' } }]]);
-    expect(snapshotsMade(restore(here()), aside)).toEqual(['a@2@+before-restore']);
+  it('is named in the outcome, as are the safety snapshots of a restore', () => {
+    const snapshotResults = new Map([['keep@n1', { snapshots: { shop_db: 'a@1' } }]]);
+    expect(snapshotsMade(plan(false), snapshotResults)).toEqual(['a@1']);
+    const safetyResults = new Map([['snapshot@n1', { snapshots: { shop_db: 'a@2@+before-restore' } }]]);
+    expect(snapshotsMade(restore(planInput()), safetyResults)).toEqual(['a@2@+before-restore']);
   });
 });
 
-it('a clone is one step', () => {
-  const plan = planClone({ ...here(), volume: 'shop_db', to: 'trial' });
+it('a clone is one step plus the commit', () => {
+  const plan = planClone({ ...planInput(), volume: 'shop_db', to: 'trial' });
   expect(ids(plan)).toEqual(['clone@n1', 'commit@n3']);
 });
 
-it('what is done without an undo can be left as it is', () => {
+it('undoing a keep or clone step does nothing', () => {
   const { undo } = actionsWith({ dockerConfig: '' } as StepFakes);
   const options = {
     signal: new AbortController().signal,
@@ -197,10 +197,14 @@ it('what is done without an undo can be left as it is', () => {
   ]);
 });
 
-describe('the choice', () => {
-  const held = (snapshots: string[], unfinished: string[] = []) => ({ node: 'n1', snapshots, unfinished });
+describe('choosing snapshots', () => {
+  const onMaster = (snapshots: string[], unfinished: string[] = []) => ({
+    node: 'n1',
+    snapshots,
+    unfinished,
+  });
 
-  it('is the newest plain snapshot of that time or before, whatever else there is', () => {
+  it('by time selects the newest plain snapshot at or before that time', () => {
     const entry = fc.record({
       at: fc.integer({ min: 0, max: 1_000_000 }),
       label: fc.constantFrom(undefined, 'before-restore'),
@@ -214,28 +218,28 @@ describe('the choice', () => {
             ({ at, label, volume }) => volume === 'shop_db' && !label && (until === null || at <= until),
           )
           .map(({ at }) => at);
-        const choose = () => newestOfEach(['shop_db'], held(names), until);
+        const choose = () => newestOfEach(['shop_db'], onMaster(names), until);
         if (good.length === 0) expect(choose).toThrow(/^n1 has no snapshot of volume shop_db/);
         else expect(choose()).toEqual([choice(formatSnapshotName('shop_db', Math.max(...good)))]);
       }),
     );
   });
 
-  it('fails for all volumes without one, and says from when', () => {
-    expect(() => newestOfEach(['shop_db', 'a', 'b'], held([at(1)]), (NOW - MINUTE) * 1000)).toThrow(
+  it('by time fails with the time and all volumes that have no snapshot', () => {
+    expect(() => newestOfEach(['shop_db', 'a', 'b'], onMaster([at(1)]), (NOW - MINUTE_MS) * 1000)).toThrow(
       'n1 has no snapshot of volumes a, b from 2026-03-01T09:59:00.000Z or earlier.',
     );
   });
 
   it.each<[string, string[], object]>([
     [
-      'one that is no name',
+      'an invalid name',
       ['../x'],
       { code: 'invalid', message: expect.stringContaining('is not a snapshot name') },
     ],
-    ['one with a path', ['shop_db@2026/../../x'], { code: 'invalid' }],
+    ['a name that contains a path', ['shop_db@2026/../../x'], { code: 'invalid' }],
     [
-      'one of another app',
+      'a snapshot of another app',
       [at(1, 'other_db')],
       {
         code: 'refused',
@@ -243,7 +247,7 @@ describe('the choice', () => {
       },
     ],
     [
-      'one that is half received',
+      'a partly received snapshot',
       [at(5)],
       {
         code: 'refused',
@@ -251,7 +255,7 @@ describe('the choice', () => {
       },
     ],
     [
-      'a part of a first copy',
+      'a part of an initial transfer',
       [`${at(1)}@+part-257-40`],
       {
         code: 'refused',
@@ -259,23 +263,23 @@ describe('the choice', () => {
       },
     ],
     [
-      'one that is not there',
+      'a snapshot that does not exist',
       [at(9)],
       { code: 'not-found', message: `n1, the master of the app, has no snapshot ${at(9)}.` },
     ],
     [
-      'two of a volume',
+      'two snapshots of one volume',
       [at(1), at(2)],
       { code: 'invalid', message: 'More than one snapshot of volume shop_db was specified.' },
     ],
-  ])('by name refuses %s', (_, wanted, error) => {
-    const all = held([at(1), at(2), at(1, 'other_db')], [at(5)]);
-    const choose = async () => named(wanted, all, (volume) => volume.startsWith('shop_'));
+  ])('by name rejects %s', (_, requested, error) => {
+    const all = onMaster([at(1), at(2), at(1, 'other_db')], [at(5)]);
+    const choose = async () => named(requested, all, (volume) => volume.startsWith('shop_'));
     return expect(choose()).rejects.toMatchObject(error);
   });
 
-  it('by name may be one that was put aside', () => {
+  it('by name accepts a safety snapshot', () => {
     const name = `${at(1)}@+before-restore`;
-    expect(named([name], held([name]), () => true)).toEqual([choice(name)]);
+    expect(named([name], onMaster([name]), () => true)).toEqual([choice(name)]);
   });
 });

@@ -3,25 +3,25 @@ import { worthAnotherRound } from '../../../../src/engine/planner/rounds.ts';
 
 const MIB = 1024 * 1024;
 
-describe('another round while the app runs', () => {
+describe('another send round while the app runs', () => {
   it.each<[string, number[], number, boolean]>([
-    ['after much', [2048], 5, true],
-    ['not after little: it is as quick after the stop', [16], 5, false],
-    ['not where nothing had to be sent', [0], 5, false],
-    ['when less than half was left', [2048, 1000], 5, true],
-    ['not when half was left: the app writes as fast', [2048, 1024], 5, false],
-    ['not when it grew', [100, 2048], 5, false],
-    ['when only the last two shrink', [100, 2048, 1000], 5, true],
-    ['not when little is left', [2048, 16], 5, false],
-    ['when a little more is left', [2048, 17], 5, true],
-    ['up to the limit', [2048, 1000, 400, 100], 5, true],
-    ['not beyond the limit', [2048, 1000, 400, 100, 40], 5, false],
-    ['never where one was asked for', [2048], 1, false],
-  ])('%s: %j MiB of at most %i', (_, sent, most, expected) => {
+    ['follows a large round', [2048], 5, true],
+    ['is skipped after a small round, which is quick enough during the stop', [16], 5, false],
+    ['is skipped if nothing was sent', [0], 5, false],
+    ['follows a round of less than half the previous size', [2048, 1000], 5, true],
+    ['is skipped after a round of half the previous size', [2048, 1024], 5, false],
+    ['is skipped after a round that grew', [100, 2048], 5, false],
+    ['depends only on the last two rounds', [100, 2048, 1000], 5, true],
+    ['is skipped once a round has shrunk to 16 MiB', [2048, 16], 5, false],
+    ['follows a round of just over 16 MiB', [2048, 17], 5, true],
+    ['follows below the round limit', [2048, 1000, 400, 100], 5, true],
+    ['is skipped at the round limit', [2048, 1000, 400, 100, 40], 5, false],
+    ['is skipped if only one round was requested', [2048], 1, false],
+  ])('%s: %j MiB with a limit of %i rounds', (_, sent, maxRounds, expected) => {
     expect(
       worthAnotherRound(
         sent.map((mib) => mib * MIB),
-        most,
+        maxRounds,
       ),
     ).toBe(expected);
   });

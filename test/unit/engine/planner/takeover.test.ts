@@ -4,7 +4,7 @@ import { planDestroy } from '../../../../src/engine/planner/destroy.ts';
 import { aWarning } from '../../../support/warnings.ts';
 import { type App, actionOf, type Case, full, identity, ids, plan, record } from './cases.ts';
 
-describe('a takeover from the replica', () => {
+describe('a failover', () => {
   const lost: Case = {
     before: { master: 'n1', slave: 'n2', volumes: ['a', 'gone'], urls: ['http://a'] },
     after: { master: 'n2', slave: 'n3', volumes: ['a', 'new'], urls: ['http://a'] },
@@ -13,7 +13,7 @@ describe('a takeover from the replica', () => {
     coordinator: 'n4',
   };
 
-  it('asks nothing of the old master, and starts on the replicas', () => {
+  it('has no step on the old master, and starts from the replicas', () => {
     const all = plan(lost);
     expect(all.steps.filter(({ node }) => node === 'n1')).toEqual([]);
     expect(ids(all)).toEqual([
@@ -39,7 +39,7 @@ describe('a takeover from the replica', () => {
     expect(actionOf(all, 'start@n2')?.newVolumes).toEqual(full(['new']));
   });
 
-  it('says how old the data is, and what becomes of the rest', () => {
+  it('warns about the age of the replicas, the old master and dropped volumes', () => {
     const [a, gone] = full(['a', 'gone']);
     expect(plan(lost).warnings).toEqual([
       aWarning('failover-data-loss', {
@@ -53,14 +53,14 @@ describe('a takeover from the replica', () => {
     ]);
   });
 
-  it('tells of the volumes that are lost with the old master, since they were never replicated', () => {
+  it('warns about non-replicated volumes, which are lost with the old master', () => {
     const [cache] = full(['cache']);
     expect(plan({ ...lost, after: { ...lost.after, local: ['cache'] } }).warnings).toContainEqual(
       aWarning('volume-not-moved', { volume: cache }),
     );
   });
 
-  it('says so where it is not the slave that takes over', () => {
+  it('warns if the new master is not the slave', () => {
     const all = plan({
       ...lost,
       before: { ...lost.after, master: 'n1', slave: 'n3' },
@@ -70,11 +70,11 @@ describe('a takeover from the replica', () => {
     expect(plan(lost).warnings).not.toContainEqual(aWarning('failover-other-replica'));
   });
 
-  it('puts aside what is live on the new master, and brings it back if it is undone', () => {
+  it('lists the live volumes on the new master, so that they are saved and restored by an undo', () => {
     expect(actionOf(plan({ ...lost, held: full(['a']) }), 'adopt@n2')?.present).toEqual(full(['a']));
   });
 
-  it('of an app without volumes only starts it elsewhere', () => {
+  it('of an app without volumes only starts the app on the new master', () => {
     const all = plan({ before: { master: 'n1' }, after: { master: 'n2' }, live: ['n2'], replicas: [] });
     expect(ids(all)).not.toContain('adopt@n2');
     expect(ids(all)).toContain('start@n2');
@@ -82,7 +82,7 @@ describe('a takeover from the replica', () => {
 });
 
 describe('a destroy', () => {
-  const held = (app: App) => ({
+  const surveyOf = (app: App) => ({
     volumes: full(app.volumes),
     images: {},
     running: true,
@@ -102,11 +102,11 @@ describe('a destroy', () => {
       project: identity.project,
       existing: { name: identity.name, record: { ...record(app, 'old'), outside }, index: 5 },
       live,
-      survey: lost ? null : held(app),
+      survey: lost ? null : surveyOf(app),
     });
   const app: App = { master: 'n1', slave: 'n2', volumes: ['a'], urls: ['http://a'] };
 
-  it('leaves external volumes there, also by names that look like none', () => {
+  it('spares external volumes, even if their names look anonymous', () => {
     const external = [{ name: 'c'.repeat(64), use: 'alone' as const }];
     const cleared = (outside?: AppRecord['outside']) =>
       actionOf(destroy(app, ['n1'], { outside }), 'clear@n1');
@@ -129,7 +129,7 @@ describe('a destroy', () => {
       existing: { name: identity.name, record: { ...record(app, 'old'), outside, balanced }, index: 5 },
       spared: ['shared'],
       survey: {
-        ...held(app),
+        ...surveyOf(app),
         unnamed: ['db:/data'],
         outsideStore: { [hidden]: { driver: 'local', isPlain: true } },
       },
@@ -142,13 +142,13 @@ describe('a destroy', () => {
     expect(destroy(app, ['n1', 'n2'], { outside: { ...outside, volumes: [] } }).warnings).toEqual([]);
   });
 
-  it('does without a master that is lost, and says what stays', () => {
+  it('skips a lost master, and warns that it is not cleaned up', () => {
     const all = destroy(app, ['n3', 'n2'], { lost: true });
     expect(ids(all)).toEqual(['commit@n4', 'acknowledge@n4', 'clear@n2', 'clear@n3', 'prune@n2', 'prune@n3']);
     expect(all.warnings).toEqual([aWarning('node-not-cleaned', { node: 'n1' })]);
   });
 
-  it('stops, removes the record, then what is left on every live node', () => {
+  it('stops the app, deletes the record, then cleans up every live node', () => {
     const all = destroy(app, ['n3', 'n1', 'n2']);
     expect(ids(all)).toEqual([
       'stop@n1',
@@ -174,14 +174,14 @@ describe('a destroy', () => {
     expect(actionOf(all, 'register@n1')).toMatchObject({ urls: null, before: ['http://a'] });
   });
 
-  it('leaves out a dead slave, and says so', () => {
+  it('skips a dead slave with a warning', () => {
     const all = destroy(app, ['n1', 'n4']);
     expect(ids(all).filter((id) => id.startsWith('clear'))).toEqual(['clear@n1', 'clear@n4']);
     expect(all.warnings).toEqual([aWarning('volume-deleted'), aWarning('node-not-cleaned', { node: 'n2' })]);
   });
 });
 
-describe('an automatic takeover', () => {
+describe('an automatic failover', () => {
   const fence = { kind: 'fence', holder: 'n1', incarnation: 'x', counter: 3, notBefore: 0 } as const;
   const lost: Case = {
     before: { master: 'n1', slave: 'n2', volumes: ['a'], takeover: true },
@@ -192,16 +192,16 @@ describe('an automatic takeover', () => {
     fence,
   };
 
-  it('takes the lease of the old master before anything of the app is touched or started', () => {
+  it("revokes the old master's lease before it changes the data or starts the app", () => {
     const all = plan(lost);
     expect(ids(all).slice(0, 5)).toEqual(['build@n2', 'check@n2', 'fence@n2', 'adopt@n2', 'start@n2']);
     expect(actionOf(all, 'fence@n2')).toEqual(fence);
   });
 
-  it('pulls no image that is there', () => {
+  it('pulls only missing images', () => {
     expect(actionOf(plan(lost), 'build@n2')?.missing).toBe(true);
-    const { fence: _, ...asked } = lost;
-    expect(actionOf(plan(asked), 'build@n2')?.missing).toBeUndefined();
+    const { fence: _, ...manual } = lost;
+    expect(actionOf(plan(manual), 'build@n2')?.missing).toBeUndefined();
   });
 });
 
@@ -212,8 +212,8 @@ describe('a slave', () => {
     ...(live && { live }),
   });
 
-  it.each([true, false])('that may take over by itself (%s) gets the images once all is recorded', (may) => {
-    const all = plan(deployed(may));
+  it.each([true, false])('gets the images after the commit (automatic failover: %s)', (isAutomatic) => {
+    const all = plan(deployed(isAutomatic));
     expect(ids(all).indexOf('build-ready@n2')).toBeGreaterThan(ids(all).indexOf('commit@n4'));
     const { action, title } = all.steps.find(({ id }) => id === 'build-ready@n2') ?? {};
     expect(title).toBe('copy the images from n1');
@@ -221,7 +221,7 @@ describe('a slave', () => {
     expect(action).not.toHaveProperty('services');
   });
 
-  it('that is away is not waited for', () => {
+  it('gets no images while it is down', () => {
     expect(ids(plan(deployed(true, ['n1', 'n3', 'n4'])))).not.toContain('build-ready@n2');
   });
 });

@@ -6,31 +6,31 @@ const plan = (each: Case, owner?: string) => {
   const given = input(each);
   return planDeploy({ ...given, record: { ...given.record, ...(owner && { owner }) } });
 };
-const again: Case = {
+const redeploy: Case = {
   before: { master: 'n1', slave: 'n2' },
   after: { master: 'n1', slave: 'n2' },
   update: true,
 };
 
-describe('a deploy of an app of a tenant', () => {
-  it('is admitted before all else, and runs update.sh in what has started', () => {
-    expect(ids(plan(again, 'alice'))).toEqual([
+describe("a deploy of a tenant's app", () => {
+  it('starts with the admit step, and runs update.sh in the started containers', () => {
+    expect(ids(plan(redeploy, 'alice'))).toEqual([
       ...['admit@n1', 'fetch@n2', 'build@n1', 'check@n1', 'stop@n1'],
       ...['start@n1', 'inside@n1', 'health@n1', 'register@n1', 'commit@n4', 'acknowledge@n4'],
       ...['clear@n1', 'clear@n2', 'build-ready@n2'],
     ]);
   });
 
-  it('says to all whose it is', () => {
-    const made = plan(again, 'alice');
-    expect(made.steps.flatMap(({ action }) => (action.kind === 'build' ? [action.owner] : []))).toEqual([
+  it('passes the owner to the admit step and every build step', () => {
+    const planned = plan(redeploy, 'alice');
+    expect(planned.steps.flatMap(({ action }) => (action.kind === 'build' ? [action.owner] : []))).toEqual([
       'alice',
       'alice',
     ]);
-    expect(actionOf(made, 'admit@n1')).toEqual({ kind: 'admit', tenant: 'alice', grows: true });
+    expect(actionOf(planned, 'admit@n1')).toEqual({ kind: 'admit', tenant: 'alice', grows: true });
   });
 
-  it('is not held up by his limits where he takes over', () => {
+  it("is not blocked by the tenant's quotas in a failover", () => {
     const lost: Case = {
       before: { master: 'n1' },
       after: { master: 'n2' },
@@ -41,8 +41,8 @@ describe('a deploy of an app of a tenant', () => {
   });
 });
 
-it('an app of operators has none of it', () => {
-  const made = plan(again);
-  expect(ids(made)).toContain('script@n1');
-  expect(JSON.stringify(made)).not.toMatch(/admit|inside|owner/);
+it("a deploy of an operator's app has no tenant steps and no owner", () => {
+  const planned = plan(redeploy);
+  expect(ids(planned)).toContain('script@n1');
+  expect(JSON.stringify(planned)).not.toMatch(/admit|inside|owner/);
 });

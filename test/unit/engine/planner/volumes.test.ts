@@ -6,7 +6,7 @@ import { aWarning } from '../../../support/warnings.ts';
 import { actionOf, full, identity, input, plan } from './cases.ts';
 
 describe('a deploy', () => {
-  it('keeps snapshots of what was and of what will be', () => {
+  it('snapshots the volumes of both the previous and the new release', () => {
     const changed = plan({
       before: { master: 'n1', volumes: ['a', 'b'] },
       after: { master: 'n1', volumes: ['b', 'c'] },
@@ -14,7 +14,7 @@ describe('a deploy', () => {
     expect(actionOf(changed, 'snapshot@n1')?.volumes).toEqual(full(['a', 'b', 'c']));
   });
 
-  it('may take back only volumes that were not there', () => {
+  it('lets the undo remove only volumes that did not exist before', () => {
     const each = plan({
       before: { master: 'n1', volumes: ['a'] },
       after: { master: 'n1', volumes: ['a', 'b', 'c'], local: ['cache', 'tmp'] },
@@ -23,36 +23,44 @@ describe('a deploy', () => {
     expect(actionOf(each, 'start@n1')?.newVolumes).toEqual(full(['b', 'cache']));
   });
 
-  it('removes and warns of volumes that are no longer declared, here and on the slave that stays', () => {
+  it('removes volumes that are no longer declared from the master and the slave, with a warning', () => {
     const each = plan({
       before: { master: 'n1', slave: 'n2', volumes: ['a', 'b'] },
       after: { master: 'n1', slave: 'n2', volumes: ['b'] },
     });
-    const folder = `/deploy/${identity.name}-new`;
-    expect(actionOf(each, 'clear@n1')).toMatchObject({ everything: false, volumes: full(['a']), folder });
-    expect(actionOf(each, 'clear@n2')).toMatchObject({ everything: false, volumes: full(['a']), folder });
+    const directory = `/deploy/${identity.name}-new`;
+    expect(actionOf(each, 'clear@n1')).toMatchObject({
+      everything: false,
+      volumes: full(['a']),
+      folder: directory,
+    });
+    expect(actionOf(each, 'clear@n2')).toMatchObject({
+      everything: false,
+      volumes: full(['a']),
+      folder: directory,
+    });
     expect(each.warnings).toEqual([aWarning('volume-removed', { volume: `${identity.project}_a` })]);
   });
 
   it.each([
     ['external', { external: [{ name: full(['a'])[0] ?? '', use: 'alone' as const }], volumes: [] }],
     ['no longer replicated', { external: [], volumes: full(['a']) }],
-  ])('leaves a volume that the release uses on, though it is %s', (_, its) => {
+  ])('keeps a volume that the release still uses, although it is now %s', (_, declared) => {
     const given = input({ before: { master: 'n1', volumes: ['a', 'b'] }, after: { master: 'n1' } });
-    const outside = { networks: [], folders: [], ...its };
+    const outside = { networks: [], folders: [], ...declared };
     const each = planDeploy({ ...given, record: { ...given.record, outside } });
     expect(actionOf(each, 'clear@n1')).toMatchObject({ everything: false, volumes: full(['b']) });
     expect(each.warnings).toEqual([aWarning('volume-removed', { volume: `${identity.project}_b` })]);
   });
 
-  it('leaves an external volume on the node that the app leaves, though compose made it for the app', () => {
+  it('keeps an external volume on the old master, even if Compose created it for the app', () => {
     const given = input({ before: { master: 'n1' }, after: { master: 'n2' } });
     const external = [{ name: full(['a'])[0] ?? '', use: 'alone' as const }];
     const record = { ...given.record, outside: { volumes: [], external, networks: [], folders: [] } };
     expect(actionOf(planDeploy({ ...given, record }), 'clear@n1')).toMatchObject({ spared: full(['a']) });
   });
 
-  it('removes everything from a slave that is none any more', () => {
+  it('removes everything from a former slave', () => {
     const each = plan({
       before: { master: 'n1', slave: 'n2', volumes: ['a'] },
       after: { master: 'n1', slave: 'n3', volumes: ['a'] },
@@ -60,13 +68,13 @@ describe('a deploy', () => {
     expect(actionOf(each, 'clear@n2')).toMatchObject({ everything: true, folder: '', volumes: full(['a']) });
   });
 
-  it('moves the volumes that both releases declare, and says which are there already', () => {
+  it('moves the volumes that both releases declare, and lists those that exist on the new master', () => {
     const each = plan({
       before: { master: 'n1', volumes: ['a', 'b'] },
       after: { master: 'n2', volumes: ['b', 'c'], local: ['cache'] },
       held: full(['b']),
     });
-    // Again and again while the app runs, and once when it stands still.
+    // Several rounds while the app runs, and one after it has stopped.
     expect(actionOf(each, 'send-first@n1' as 'send@n1')).toMatchObject({ volumes: full(['b']), rounds: 5 });
     expect(actionOf(each, 'send@n1')).toMatchObject({ volumes: full(['b']), to: 'n2', rounds: 1 });
     expect(actionOf(each, 'adopt@n2')).toMatchObject({
@@ -83,7 +91,7 @@ describe('a deploy', () => {
     expect(each.warnings).toEqual([aWarning('volume-removed', { volume: `${identity.project}_a` })]);
   });
 
-  it('warns of volumes that are not replicated: they do not move', () => {
+  it('warns that non-replicated volumes do not move', () => {
     const before = { master: 'n1', volumes: ['a'], local: ['cache'] };
     const moved = plan({ before, after: { ...before, master: 'n2' } });
     expect(moved.warnings).toEqual([
@@ -95,7 +103,7 @@ describe('a deploy', () => {
     expect(plan({ before, after: before }).warnings).toEqual([]);
   });
 
-  it('does not say of a volume that goes now that it stays behind when the app moves', () => {
+  it('replaces the general warning about a non-replicated volume with the specific one in a move', () => {
     const before = { master: 'n1', local: ['cache'] };
     const [cache = ''] = full(['cache']);
     const outside = { volumes: [cache], external: [], networks: [], folders: ['/srv/inbox'] };
@@ -111,7 +119,7 @@ describe('a deploy', () => {
     expect(warned('n2')).toEqual([aWarning('volume-not-moved'), warnings[1]]);
   });
 
-  it('says that there is no replica any more where the slave is left out, and how to keep it', () => {
+  it('warns that there is no replica if the slave is omitted, and explains how to keep it', () => {
     const before = { master: 'n1', slave: 'n2', volumes: ['a'] };
     const forgotten = plan({ before, after: { master: 'n1', volumes: ['a'] } });
     expect(forgotten.warnings).toEqual([
@@ -127,13 +135,17 @@ describe('a deploy', () => {
     expect(plan({ before, after: { ...before, slave: 'n3' } }).warnings).toEqual([]);
   });
 
-  it('leaves the old master its folder where it becomes the slave, and nothing live', () => {
+  it('keeps the release directory but no live volumes on an old master that becomes the slave', () => {
     const each = plan({
       before: { master: 'n1', slave: 'n2', volumes: ['a'] },
       after: { master: 'n2', slave: 'n1', volumes: ['a'] },
     });
-    const folder = `/deploy/${identity.name}-new`;
-    expect(actionOf(each, 'clear@n1')).toMatchObject({ everything: true, folder, volumes: full(['a']) });
-    expect(actionOf(each, 'clear@n2')).toMatchObject({ everything: false, folder, volumes: [] });
+    const directory = `/deploy/${identity.name}-new`;
+    expect(actionOf(each, 'clear@n1')).toMatchObject({
+      everything: true,
+      folder: directory,
+      volumes: full(['a']),
+    });
+    expect(actionOf(each, 'clear@n2')).toMatchObject({ everything: false, folder: directory, volumes: [] });
   });
 });

@@ -6,8 +6,8 @@ import { full, input } from './cases.ts';
 
 const [db = ''] = full(['db']);
 
-/** What a deploy says of a container of somebody else that has the volume. */
-function told(after: string, writer?: string, held?: string[]): Problem[] {
+/** Returns a deploy's warnings about another container that mounts the app's volume. */
+function inUseWarnings(after: string, writer?: string, held?: string[]): Problem[] {
   const app = { volumes: ['db'] };
   const given = input({
     before: { master: 'n1', ...app },
@@ -19,8 +19,8 @@ function told(after: string, writer?: string, held?: string[]): Problem[] {
   return withReason(warnings, 'volume-in-use');
 }
 
-it('a redeploy names who may write to a volume that its undo puts back', () => {
-  expect(told('n1', 'backup')).toEqual([
+it('a redeploy warns about a container that can write to a volume that the undo would restore', () => {
+  expect(inUseWarnings('n1', 'backup')).toEqual([
     aWarning('volume-in-use', {
       volume: db,
       subject: 'backup',
@@ -30,8 +30,8 @@ it('a redeploy names who may write to a volume that its undo puts back', () => {
   ]);
 });
 
-it('a move names who is in the way of a volume that it replaces', () => {
-  expect(told('n2', 'backup', [db])).toEqual([
+it('a move warns about a container that blocks the replacement of a volume', () => {
+  expect(inUseWarnings('n2', 'backup', [db])).toEqual([
     aWarning('volume-in-use', {
       volume: db,
       subject: 'backup',
@@ -40,6 +40,6 @@ it('a move names who is in the way of a volume that it replaces', () => {
   ]);
 });
 
-it('says nothing of what does not write now, nor of a volume that a move does not find', () => {
-  expect([told('n1'), told('n2', 'backup')]).toEqual([[], []]);
+it('gives no warning if the container cannot write, or if the new master does not have the volume', () => {
+  expect([inUseWarnings('n1'), inUseWarnings('n2', 'backup')]).toEqual([[], []]);
 });
