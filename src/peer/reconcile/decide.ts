@@ -6,62 +6,83 @@ import type { Container } from '../../docker/containers.ts';
 export interface Situation {
   node: string;
   deployRoot: string;
-  /** As the records say; undefined: there is none of it. */
+  /** The app according to the records, or undefined if it has no record. */
   app: ViewedApp | undefined;
-  /** The records are Consul's since the peer started; else what this node knew last. */
+  /**
+   * True once the records have been read from Consul. Until then they are this node's stored copy.
+   */
   isCurrent: boolean;
-  /** The peer comes up: what runs here may have been another node's for long. */
+  /** The peer is starting, so an app that runs here may have moved to another node long ago. */
   isBoot: boolean;
-  /** Its record is gone that this node knew last, and there are records of others. */
+  /** The app had a record when this node last ran and has none now, while other apps have one. */
   isDestroyed: boolean;
-  /** It has not run since the peer came up, or covey stopped it. Of all else people decide. */
+  /**
+   * The app has not run since the peer started, or covey stopped it. An app that a user stopped is
+   * not due and stays stopped.
+   */
   isDue: boolean;
-  /** When the machine booted, in milliseconds since the epoch. */
+  /** When the machine booted, in Unix milliseconds. */
   bootedAt: number;
-  /** Of its compose project, in any state. */
+  /** The containers of the app's Compose project, in any state. */
   containers: readonly Container[];
-  /** Those of its replicated volumes that are live here. */
+  /** The app's replicated volumes that are live on this node. */
   volumes: readonly string[];
   folders: readonly string[];
-  /** Where it runs on several nodes: this one is taken out of the balance. */
+  /** The app runs on several nodes, and this one has been taken out of load balancing. */
   isOut: boolean;
-  /** All of the recorded release is here, or nobody would take over here. */
+  /**
+   * The recorded release is complete on this node, or this node does not need it for a failover.
+   */
   hasRelease: boolean;
-  /** It must not run here without the lease, which this node does not hold. */
+  /** The app may run here only with the lease, and this node does not hold it. */
   isForbidden: boolean;
-  /** What has failed, and is tried again after a while. */
+  /** The kinds of work whose retry delay has not passed yet. */
   later: Pick<ReadonlySet<Work>, 'has'>;
-  /** Undefined: nobody was asked yet. Then the decision says whether it is worth to ask. */
+  /**
+   * The results of the queries that precede any work. They are undefined in the first call, whose
+   * decision shows whether the queries are needed.
+   */
   asked?: Asked | undefined;
 }
 
-/** An app that an operation has started here and not recorded yet: nothing else counts then. */
+/**
+ * The situation of an app that an uncommitted operation has started on this node. It takes
+ * precedence over all other state of the app.
+ */
 export interface Unrecorded {
   node: string;
   app: ViewedApp | undefined;
-  /** The operation's coordinator, and whether this node talks with that. */
+  /** The operation's coordinator. `isReached` is true if this node can reach it. */
   by: string;
   isReached: boolean;
-  /** Consul's leader has not been heard for as long as a new one takes to be there. */
+  /** Consul's leader has been unreachable for longer than an election takes. */
   isSilent: boolean;
 }
 
 export interface Asked {
   isLocked: boolean;
-  /** What an operation has left on this node is to be undone, which starts the app by itself. */
+  /** An interrupted operation must be undone on this node first. The undo then starts the app. */
   isToBeUndone: boolean;
-  /** As Consul's leader says; absent: as recorded, since nobody takes it over by himself. */
+  /**
+   * The master according to Consul's leader. The key is absent if the app has no automatic
+   * failover, and the value is undefined if the app has no record.
+   */
   master?: string | undefined;
-  /** Why the app would start on nothing; absent: it has its data. */
+  /** Describes the data that the app has lost. Absent if its volumes exist. */
   lost?: string | undefined;
 }
 
 /**
- * `start`: bring up the recorded release. `stop`: these containers, or all; they stay. `clear`:
- * take away what is here of another's app, with snapshots of its data, or folders that an own one
- * does not need. `follow`: bring the services
- * beside the master to the recorded release. `fetch`: get the whole release, for a takeover. `ask`:
- * only people can decide. `wait`: `soon` where nobody tells of its end.
+ * The next action for an app on this node:
+ * - `start`: start the recorded release.
+ * - `stop`: stop `containers`, or all of the app's containers. They are not removed.
+ * - `clear`: remove the leftovers of another master's app after snapshotting its data, or remove
+ *   the unneeded release directories of this node's own app.
+ * - `follow`: update the services that run here in addition to the master to the recorded release.
+ * - `fetch`: fetch the complete release for a failover.
+ * - `ask`: an operator has to decide.
+ * - `wait`: do nothing yet. `soon` requests polling, because no event signals the end of the wait.
+ * - `settled`: there is nothing to do.
  */
 export type Decision =
   | { verdict: 'start' | 'clear' | 'follow' | 'fetch' }
@@ -76,92 +97,107 @@ export type ToDo = Extract<Decision, { verdict: Work }>;
 export const isWork = (decision: Decision): decision is ToDo =>
   !['wait', 'ask', 'settled'].includes(decision.verdict);
 
-/** What becomes of one app on this node. All that is decided about it is decided here. */
+/** Decides the next action for one app on this node. This is the only function that does so. */
 export function decide(situation: Situation | Unrecorded): Decision {
-  if ('by' in situation) return decideUnrecorded(situation);
-  const { node, app, isBoot, isDestroyed, asked } = situation;
+  if ('by' in situation) return decideUncommitted(situation);
+  const { node, app, isBoot, isDestroyed, asked: preconditions } = situation;
   if (app === undefined) {
-    // One that was never known here may be just being deployed; without any record all are lost.
-    const running = isBoot && isDestroyed ? situation.containers.filter(isRunningOf(situation)) : [];
+    // An app that this node has never seen may be in its first deploy. If there are no records at
+    // all, Consul has lost them. `isDestroyed` is false in both cases.
+    const running = isBoot && isDestroyed ? situation.containers.filter(isActiveIn(situation)) : [];
     if (running.length === 0) return { verdict: 'settled' };
-    return asked?.isLocked ? busy : stop(running, 'the app was destroyed while this node was offline');
+    return preconditions?.isLocked
+      ? WAIT_FOR_OPERATION
+      : stop(running, 'the app was destroyed while this node was offline');
   }
-  // `covey status` says what is wrong. What did not come up does once that is put right.
+  // `covey status` reports the unreadable record. An app that is due starts once it is fixed.
   if ('error' in app)
     return situation.isDue && !isUp(situation)
       ? { verdict: 'wait', soon: false, why: "the app's record cannot be read" }
       : { verdict: 'settled' };
-  return app.record.master === node ? decideOwn(situation, app) : decideOthers(situation, app);
+  return app.record.master === node ? decideAsMaster(situation, app) : decideForOtherMaster(situation, app);
 }
 
 /**
- * An operation that is cut off from this node is undone without it, by starting the app where it
- * was: so another master's stops here. This node's own runs nowhere else, and goes on: people hear
- * that what it writes is given up by the undo.
+ * If an operation cannot reach this node, it is undone without it, which restarts the app on its
+ * previous master. An app with another master must therefore stop here. An app whose master is this
+ * node runs nowhere else and keeps running, with a logged error that the undo will revert its new
+ * data.
  */
-function decideUnrecorded({ node, app, by, isReached, isSilent }: Unrecorded): Decision {
+function decideUncommitted({
+  node,
+  app,
+  by: coordinator,
+  isReached,
+  isSilent: isLeaderUnreachable,
+}: Unrecorded): Decision {
   const master = masterOf(app);
-  // A new app runs nowhere else. A coordinator here gives up with its lock, and undoes it.
-  if (master === undefined || by === node || isReached || !isSilent)
+  // A new app runs nowhere else. A local coordinator undoes the operation when it loses its lock.
+  if (master === undefined || coordinator === node || isReached || !isLeaderUnreachable)
     return { verdict: 'wait', soon: true, why: 'an operation has not finished' };
   if (master !== node)
     return {
       verdict: 'stop',
       why:
         `the move to this node is not committed, so the app's master is still ${master}, ` +
-        `and neither Consul's leader nor the coordinator ${by} is reachable`,
+        `and neither Consul's leader nor the coordinator ${coordinator} is reachable`,
     };
   return {
     verdict: 'ask',
     why:
       'The app was started by an uncommitted operation, ' +
-      `and neither Consul's leader nor the coordinator ${by} is reachable. The app keeps running. ` +
+      `and neither Consul's leader nor the coordinator ${coordinator} is reachable. The app keeps running. ` +
       'When they are reachable again, the operation is undone, ' +
       'and the data written since it started is saved as a safety snapshot.',
   };
 }
 
-/** This node is the master: all of it runs here, unless somebody has stopped it. */
-function decideOwn(situation: Situation, app: RecordedApp): Decision {
-  const { node, isDue, isForbidden, later, asked } = situation;
-  if (!isDue && hasBesides(situation, app)) {
-    if (later.has('clear')) return hasFailed;
-    return asked?.isLocked ? busy : { verdict: 'clear' };
+/** Decides for an app whose master is this node. All of it must run, unless a user stopped it. */
+function decideAsMaster(situation: Situation, app: RecordedApp): Decision {
+  const { node, isDue, isForbidden, later: inBackOff, asked: preconditions } = situation;
+  if (!isDue && hasUnusedReleaseDirs(situation, app)) {
+    if (inBackOff.has('clear')) return WAIT_FOR_RETRY;
+    return preconditions?.isLocked ? WAIT_FOR_OPERATION : { verdict: 'clear' };
   }
   if (!isDue || isUp(situation)) return { verdict: 'settled' };
   if (isForbidden)
     return { verdict: 'wait', soon: true, why: 'the lease is not held, so the app may have failed over' };
-  if (asked?.isLocked) return busy;
-  if (asked?.isToBeUndone)
+  if (preconditions?.isLocked) return WAIT_FOR_OPERATION;
+  if (preconditions?.isToBeUndone)
     return { verdict: 'wait', soon: true, why: 'an interrupted operation must be undone first' };
-  if (asked && 'master' in asked && asked.master !== node)
+  if (preconditions && 'master' in preconditions && preconditions.master !== node)
     return {
       verdict: 'settled',
-      why: `Not starting the app because ${asked.master === undefined ? 'it has no record' : `its master is ${asked.master}`}`,
+      why: `Not starting the app because ${preconditions.master === undefined ? 'it has no record' : `its master is ${preconditions.master}`}`,
     };
-  if (asked?.lost !== undefined) return { verdict: 'ask', why: asked.lost };
-  return later.has('start') ? hasFailed : { verdict: 'start' };
+  if (preconditions?.lost !== undefined) return { verdict: 'ask', why: preconditions.lost };
+  return inBackOff.has('start') ? WAIT_FOR_RETRY : { verdict: 'start' };
 }
 
-/** Another node is the master: here is what the record wants of this one, and nothing else. */
-function decideOthers(situation: Situation, { name, record }: RecordedApp): Decision {
-  const { node, deployRoot, isBoot, isCurrent, later, asked } = situation;
-  const folder = deployFolder(deployRoot, name, record);
+/**
+ * Decides for an app of another master. This node keeps only the parts that the record assigns it.
+ */
+function decideForOtherMaster(situation: Situation, { name, record }: RecordedApp): Decision {
+  const { node, deployRoot, isBoot, isCurrent, later: inBackOff, asked: preconditions } = situation;
+  const directory = deployFolder(deployRoot, name, record);
   const services = servicesOn(node, record);
-  // Of an older release services would tell visitors what is no longer so.
+  // Services of an older release would serve outdated responses.
   const running = situation.containers
-    .filter(isRunningOf(situation))
-    .filter((one) => !services.includes(one.service) || one.workingDir !== folder);
+    .filter(isActiveIn(situation))
+    .filter((container) => !services.includes(container.service) || container.workingDir !== directory);
   if (isBoot && running.length > 0)
-    return asked?.isLocked ? busy : stop(running, `the app's master is ${record.master}`);
-  // Nothing is taken away by what was known once.
+    return preconditions?.isLocked
+      ? WAIT_FOR_OPERATION
+      : stop(running, `the app's master is ${record.master}`);
+  // Never remove anything based on the stored copy of the records.
   if (!isCurrent) return { verdict: 'wait', soon: false, why: 'the records have not been read yet' };
-  // A record of the original, whose nodes may hold what they like until the next deploy.
+  // The original Python deployer wrote this record. Its nodes are left as they are until the next
+  // deploy.
   if (record.commit === undefined) return { verdict: 'settled' };
 
   const foreign = situation.containers.filter(({ service }) => !services.includes(service));
-  // Who takes over has a release of its own: such a record was edited by hand.
-  if (foreign.some(({ workingDir }) => workingDir === folder))
+  // A new master always gets a new release directory, so this record was edited manually.
+  if (foreign.some(({ workingDir }) => workingDir === directory))
     return {
       verdict: 'ask',
       why:
@@ -169,27 +205,32 @@ function decideOthers(situation: Situation, { name, record }: RecordedApp): Deci
         'but the current release and its data are on this node. If you edited the record manually, ' +
         `set the master back to ${node}, then move the app.`,
     };
-  const isLeft = foreign.length > 0 || situation.volumes.length > 0;
+  const hasLeftovers = foreign.length > 0 || situation.volumes.length > 0;
   const todo: Work[] = [];
-  if (isLeft || (services.length === 0 && hasOldFolders(situation, record, folder))) todo.push('clear');
-  // What is left of a whole app goes before.
+  if (hasLeftovers || (services.length === 0 && hasOldReleaseDirs(situation, record, directory)))
+    todo.push('clear');
+  // Leftovers from the time when this node was the master must be removed first.
   if (
     services.length > 0 &&
     !foreign.some(({ oneOff }) => !oneOff) &&
-    !isAsRecorded(situation, services, folder)
+    !isAsRecorded(situation, services, directory)
   )
     todo.push('follow');
   if (needsOf(node, record)?.images === 'all' && !situation.hasRelease) todo.push('fetch');
-  const next = todo.find((work) => !later.has(work));
-  if (next === undefined) return todo.length === 0 ? { verdict: 'settled' } : hasFailed;
-  return asked?.isLocked ? busy : ({ verdict: next } as Decision);
+  const next = todo.find((work) => !inBackOff.has(work));
+  if (next === undefined) return todo.length === 0 ? { verdict: 'settled' } : WAIT_FOR_RETRY;
+  return preconditions?.isLocked ? WAIT_FOR_OPERATION : ({ verdict: next } as Decision);
 }
 
-/** An operation sees to its own nodes; and it may be just moving the app to this one. */
-const busy: Decision = { verdict: 'wait', soon: true, why: 'an operation is running on the app' };
+/** A running operation manages its own nodes, and may be moving the app to this one. */
+const WAIT_FOR_OPERATION: Decision = {
+  verdict: 'wait',
+  soon: true,
+  why: 'an operation is running on the app',
+};
 
-/** Whoever tried it looks again when its time has come. */
-const hasFailed: Decision = { verdict: 'wait', soon: false, why: 'waiting to retry after a failure' };
+/** The loop sets a timer for the retry when the work fails, so there is no need to poll. */
+const WAIT_FOR_RETRY: Decision = { verdict: 'wait', soon: false, why: 'waiting to retry after a failure' };
 
 const stop = (containers: readonly Container[], why: string): Decision => {
   return { verdict: 'stop', containers, why };
@@ -198,13 +239,15 @@ const stop = (containers: readonly Container[], why: string): Decision => {
 export const masterOf = (app: ViewedApp | undefined): string | undefined =>
   app && 'record' in app ? app.record.master : undefined;
 
-/** Of a release in the deploy folder: what people run from elsewhere is theirs. */
-const isRunningOf =
+/**
+ * Matches active containers of releases in the deploy directory. Other containers belong to users.
+ */
+const isActiveIn =
   ({ deployRoot }: Situation) =>
   ({ workingDir, state }: Container): boolean =>
     workingDir.startsWith(`${deployRoot}/`) && state !== 'exited' && state !== 'created';
 
-/** Whether all of an app runs, or, of a task, has done its work since the boot. */
+/** Returns true if some container runs, and all others are tasks that have succeeded since boot. */
 function isUp({ containers, bootedAt }: Situation): boolean {
   const isDone = ({ state, exitCode, restartable, startedAt }: Container) =>
     state === 'exited' && exitCode === 0 && !restartable && startedAt.getTime() > bootedAt;
@@ -212,32 +255,35 @@ function isUp({ containers, bootedAt }: Situation): boolean {
   return running.length > 0 && running.length + containers.filter(isDone).length === containers.length;
 }
 
-/** Whether the services are here, of that release; what was run by hand is no part of it. */
+/**
+ * Returns true if the services of the release in `directory` are here. Ignores one-off containers.
+ */
 function isAsRecorded(
   { containers, isOut, isDue }: Situation,
   services: readonly string[],
-  folder: string,
+  directory: string,
 ): boolean {
-  const own = containers.filter(({ oneOff }) => !oneOff);
-  if (isOut || own.some(({ workingDir }) => workingDir !== folder)) return false;
+  const serviceContainers = containers.filter(({ oneOff }) => !oneOff);
+  if (isOut || serviceContainers.some(({ workingDir }) => workingDir !== directory)) return false;
   return services.every((service) =>
-    own.some((each) => each.service === service && (!isDue || each.state === 'running')),
+    serviceContainers.some((each) => each.service === service && (!isDue || each.state === 'running')),
   );
 }
 
 /**
- * Whether folders of other releases lie beside the one that is recorded, and is all that was run.
- * An operation clears its own, but for one whose journal was lost with Consul's data.
+ * Returns true if directories of other releases exist, and all containers belong to the recorded
+ * one. An operation removes its own directories, unless its journal was lost with Consul's data.
  */
-function hasBesides(situation: Situation, { name, record }: RecordedApp): boolean {
+function hasUnusedReleaseDirs(situation: Situation, { name, record }: RecordedApp): boolean {
   const { deployRoot, isCurrent, containers, folders } = situation;
-  const own = deployFolder(deployRoot, name, record);
-  if (!isCurrent || record.commit === undefined || folders.length < 2 || !folders.includes(own)) return false;
-  return containers.length > 0 && containers.every(({ workingDir }) => workingDir === own);
+  const recordedDir = deployFolder(deployRoot, name, record);
+  if (!isCurrent || record.commit === undefined || folders.length < 2 || !folders.includes(recordedDir))
+    return false;
+  return containers.length > 0 && containers.every(({ workingDir }) => workingDir === recordedDir);
 }
 
-/** A slave's only folder is left alone, whatever release it is of. */
-function hasOldFolders({ node, folders }: Situation, { slave }: AppRecord, own: string): boolean {
+/** Returns true if there are directories to remove. A slave keeps its only one, of any release. */
+function hasOldReleaseDirs({ node, folders }: Situation, { slave }: AppRecord, recordedDir: string): boolean {
   if (slave !== node) return folders.length > 0;
-  return folders.length > 1 && folders.includes(own);
+  return folders.length > 1 && folders.includes(recordedDir);
 }

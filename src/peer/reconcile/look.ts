@@ -25,27 +25,27 @@ export interface LookDeps {
   store: Pick<Store, 'list' | 'provisional'>;
   locks: Pick<Locks, 'holder'>;
   kv: Pick<Kv, 'get'>;
-  /** What tells the full paths of an app's folders on this node, by one look at the disk. */
+  /** Scans the deploy directory once. The result returns the full paths of an app's releases. */
   deployments(): Promise<(app: string) => string[]>;
   lease: Pick<Keeper, 'forbids' | 'covers'>;
   releases: Pick<Releases, 'isHere'>;
-  /** What this node knew when it last ran. */
+  /** The view that this node stored when it last ran. */
   remembered: View | undefined;
 }
 
-/** All by what they are looked for: there may be thousands of apps. */
+/** The apps' resources on this node. They are indexed, because there may be thousands of apps. */
 export interface Here {
-  /** By the project that they are of. */
+  /** The containers by Compose project. */
   containers: ReadonlyMap<string, readonly Container[]>;
   volumes: ReadonlySet<string>;
-  /** Volume -> apps that have it, or write to it here. */
+  /** For each volume, the apps that own it or write to it on this node. */
   writers: ReadonlyMap<string, readonly string[]>;
   folders: (app: string) => string[];
-  /** When the machine was started, in unix ms. */
+  /** When the machine booted, in Unix milliseconds. */
   bootedAt: number;
 }
 
-/** What the loop itself knows of an app. */
+/** The part of an app's situation that the loop tracks itself. */
 export type Course = Pick<Situation, 'isBoot' | 'isCurrent' | 'isDue' | 'later'>;
 
 export async function lookAt(
@@ -54,7 +54,7 @@ export async function lookAt(
 ): Promise<Here> {
   const containers = await engine.containers({ signal, ...(project === undefined ? {} : { project }) });
   return {
-    containers: Map.groupBy(containers, (one) => one.project),
+    containers: Map.groupBy(containers, (container) => container.project),
     volumes: new Set(await store.list()),
     writers: writersOn(node, recordedIn(view)),
     folders: await deployments(),
@@ -62,45 +62,54 @@ export async function lookAt(
   };
 }
 
-/** The apps of the records, and by their projects' names those of which something is here. */
+/**
+ * Returns the names of the recorded apps, followed by the local Compose projects without a record.
+ */
 export function namesOf({ apps }: View, { containers }: Here): string[] {
   const projects = new Set(apps.map(({ name }) => projectOf(name)));
-  const others = [...containers.keys()].filter((name) => name !== '' && !projects.has(name));
-  return [...apps.map(({ name }) => name), ...others];
+  const unrecorded = [...containers.keys()].filter((name) => name !== '' && !projects.has(name));
+  return [...apps.map(({ name }) => name), ...unrecorded];
 }
 
 export async function situationOf(
   deps: LookDeps,
-  { view, here, name }: { view: View; here: Here; name: string },
-  course: Course,
+  { view, here: local, name }: { view: View; here: Here; name: string },
+  loopState: Course,
 ): Promise<Situation> {
   const { node, deployRoot, lease, remembered } = deps;
   const app = appIn(view, name);
   const recorded = app && 'record' in app ? app : undefined;
   const project = projectOf(name);
-  // Of another master's app those that `leave` takes: none that a third app has too.
-  const isTaken = (volume: string) =>
-    recorded?.record.master === node || !here.writers.get(volume)?.some((other) => other !== name);
+  // For another master's app, only the volumes that `leave` would remove are relevant. It spares
+  // those that another app also uses.
+  const isRelevant = (volume: string) =>
+    recorded?.record.master === node || !local.writers.get(volume)?.some((other) => other !== name);
   return {
     node,
     deployRoot,
     app,
-    ...course,
+    ...loopState,
     isDestroyed:
       app === undefined &&
       view.apps.length > 0 &&
-      (remembered?.apps.some((one) => projectOf(one.name) === project) ?? false),
-    bootedAt: here.bootedAt,
-    containers: here.containers.get(project) ?? [],
-    volumes: (recorded?.record.volumes ?? []).filter((volume) => here.volumes.has(volume) && isTaken(volume)),
-    folders: here.folders(name),
+      (remembered?.apps.some((previous) => projectOf(previous.name) === project) ?? false),
+    bootedAt: local.bootedAt,
+    containers: local.containers.get(project) ?? [],
+    volumes: (recorded?.record.volumes ?? []).filter(
+      (volume) => local.volumes.has(volume) && isRelevant(volume),
+    ),
+    folders: local.folders(name),
     isOut: 'out' in (view.balance?.get(name) ?? {}),
-    hasRelease: !course.isCurrent || !recorded || (await deps.releases.isHere(recorded)),
+    hasRelease: !loopState.isCurrent || !recorded || (await deps.releases.isHere(recorded)),
     isForbidden: lease.forbids(name),
   };
 }
 
-/** Without Consul no operation runs, but a takeover of an app that others may take over. */
+/**
+ * Returns true if an operation holds the app's lock. If Consul is unavailable, returns false,
+ * because no operation can run. For an app with automatic failover it throws instead, because a
+ * failover may be running on the other side of a partition.
+ */
 export async function isLocked(
   { locks, lease }: LookDeps,
   app: string,
@@ -114,30 +123,31 @@ export async function isLocked(
   }
 }
 
-/** What to know before an own app starts. One question leads to the next: none is in vain. */
+/** Queries the preconditions for starting an app as its master. Stops at the first that fails. */
 export async function askBeforeStart(
   deps: LookDeps,
   { name, record }: { name: string; record: AppRecord },
   signal: AbortSignal,
 ): Promise<Asked> {
-  const asked: Asked = { isLocked: await isLocked(deps, name, signal), isToBeUndone: false };
-  if (asked.isLocked) return asked;
-  asked.isToBeUndone = await isToBeUndone(deps, name, record, signal);
-  if (asked.isToBeUndone) return asked;
-  // An app that nobody can take over need not be asked for: it starts without Consul too.
+  const preconditions: Asked = { isLocked: await isLocked(deps, name, signal), isToBeUndone: false };
+  if (preconditions.isLocked) return preconditions;
+  preconditions.isToBeUndone = await hasPendingUndo(deps, name, record, signal);
+  if (preconditions.isToBeUndone) return preconditions;
+  // An app without automatic failover needs no such query, so it also starts without Consul.
   if (deps.lease.covers(name)) {
-    asked.master = await masterOf(deps, name, signal);
-    if (asked.master !== deps.node) return asked;
+    preconditions.master = await readCurrentMaster(deps, name, signal);
+    if (preconditions.master !== deps.node) return preconditions;
   }
-  asked.lost = await lostOf(deps, name, record, signal);
-  return asked;
+  preconditions.lost = await describeLostVolumes(deps, name, record, signal);
+  return preconditions;
 }
 
 /**
- * An undo here may put a volume back, which nothing may have mounted then. A slave that took over,
- * and was lost before that was recorded, may still run the app.
+ * Returns true if an uncommitted operation has to be undone before the app starts. An undo on this
+ * node may restore a volume, which must not be mounted then. And a slave that was lost before it
+ * committed its failover may still be running the app.
  */
-async function isToBeUndone(
+async function hasPendingUndo(
   { kv, node, lease }: LookDeps,
   app: string,
   record: AppRecord,
@@ -149,20 +159,27 @@ async function isToBeUndone(
     if (record.takeover && startersOf(entry).some((other) => other !== node)) return true;
     return begunOf(entry).some(({ step }) => step.node === node);
   } catch (thrown) {
-    // Without Consul nothing is undone, and what can't be read nobody undoes.
+    // No undo runs while Consul is unavailable, or from a journal that cannot be parsed.
     if (['unavailable', 'invalid'].includes(asCoveyError(thrown).code) && !lease.covers(app)) return false;
     throw thrown;
   }
 }
 
-/** The records that this node follows come late, and another may have taken over. */
-async function masterOf({ kv }: LookDeps, app: string, signal: AbortSignal): Promise<string | undefined> {
-  const found = await kv.get(`${APP_PREFIX}${app}`, { signal, consistent: true });
-  return found && parseRecord(app, found.value).master;
+/** Reads the master from Consul's leader, because the local view may not show a failover yet. */
+async function readCurrentMaster(
+  { kv }: LookDeps,
+  app: string,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const entry = await kv.get(`${APP_PREFIX}${app}`, { signal, consistent: true });
+  return entry && parseRecord(app, entry.value).master;
 }
 
-/** The original's records name volumes that no service uses too; those were never made. */
-async function lostOf(
+/**
+ * Returns an error text if the app has lost a volume. Records of the original Python deployer also
+ * list volumes that no service uses. Those were never created and are ignored.
+ */
+async function describeLostVolumes(
   { store, compose, deployRoot }: LookDeps,
   app: string,
   record: AppRecord,
@@ -172,8 +189,8 @@ async function lostOf(
   const present = (await store.list()).filter((volume) => !provisional.includes(volume));
   if (record.volumes.every((volume) => present.includes(volume))) return undefined;
   const project = projectOf(app);
-  const folder = deployFolder(deployRoot, app, record);
-  const config = composeSchema.parse(await compose.config(folder, project, { signal }));
+  const directory = deployFolder(deployRoot, app, record);
+  const config = composeSchema.parse(await compose.config(directory, project, { signal }));
   try {
     assertNoVolumeLost(record, volumeNames(config, project), present);
     return undefined;

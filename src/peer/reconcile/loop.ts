@@ -20,113 +20,130 @@ type BringUpDeps = Parameters<typeof bringUp>[0];
 export interface LoopDeps extends LookDeps, BringUpDeps {
   engine: LookDeps['engine'] & BringUpDeps['engine'] & Pick<Engine, 'stopContainer'>;
   compose: LookDeps['compose'] & BringUpDeps['compose'];
-  /** Takes from this node what it holds of the app and should not, under the app's lock. */
+  /** Removes the parts of the app that no longer belong on this node, under the app's lock. */
   leave(app: string, signal: AbortSignal): Promise<void>;
-  /** Brings this node's services of the app to the recorded release, under the app's lock. */
+  /** Updates this node's services of the app to the recorded release, under the app's lock. */
   follow(app: string, signal: AbortSignal): Promise<void>;
   releases: Releases;
   view(): View | undefined;
-  /** Whether the records have come from Consul since the peer started. */
+  /** Returns true once the records have been read from Consul since the peer started. */
   isCurrent(): boolean;
-  /** Set when there are other records or containers. The loop sets it to look again. */
+  /** Set when the records or containers change. The loop also sets it to request another pass. */
   changes: Pick<Watched<void>, 'set' | 'changes'>;
-  /** Whether an operation has started the app here and not recorded it: see `Uncommitted`. */
+  /** Returns true if an uncommitted operation has started the app here. See `UncommittedGuard`. */
   isUnrecorded(app: string): boolean;
   logger: Logger;
 }
 
-/** Keeps what runs on this node, and what it holds of apps, as the records want it. */
+/** Reconciles the containers, volumes and releases on this node with the records. */
 export interface Loop {
   run(signal: AbortSignal): Promise<void>;
-  /** Resolves when others' apps are stopped and own ones started, if possible, or `run` ends. */
+  /**
+   * Resolves after the first attempt to stop the apps of other masters and start this node's own,
+   * or when `run` ends.
+   */
   begun: Promise<void>;
-  /** Starts an app that covey itself has stopped. */
+  /** Restarts an app that covey itself has stopped. */
   start: StartAgain;
-  /** The same where the lease had it stopped: an operation that has started it may undo that. */
+  /**
+   * Restarts an app that was stopped for lack of the lease. Returns false while an uncommitted
+   * operation has the app running, because an undo may stop it again.
+   */
   startWithLease: StartAgain;
 }
 
-/** How long each is let be when done, and at most when failed, in milliseconds. */
-const KINDS: Record<Work, { rest: number; longest?: number; failed: string }> = {
-  // People wait for it.
+/**
+ * For each kind of work: the minimum delay before it is repeated after a success (`rest`), the
+ * maximum retry delay after a failure (`longest`), both in milliseconds, and the log message.
+ */
+const WORK_SETTINGS: Record<Work, { rest: number; longest?: number; failed: string }> = {
+  // Users are waiting for these, so they are retried quickly.
   start: { rest: 0, longest: 5_000, failed: 'Cannot start the app' },
   stop: { rest: 0, longest: 5_000, failed: 'Cannot stop the app' },
-  // A container that somebody removes may be all that is in the way.
+  // The only obstacle may be a container that a user is about to remove.
   clear: { rest: 60_000, longest: 60_000, failed: "Cannot remove the app's leftovers from this node" },
   follow: { rest: 10_000, failed: "Cannot update the app's services to the current release" },
   fetch: { rest: 60_000, failed: "Cannot fetch the app's release for failover" },
 };
 
-/** A timer may end so much, in milliseconds, before what has failed is due. */
-const EARLY = 10;
+/** Added to retry timers, because a timer can fire slightly before the back-off has expired. */
+const TIMER_SLACK_MS = 10;
 
-/** Until what nobody tells of is looked at again, in milliseconds. */
-const RETRY = 5_000;
+/** The polling interval while an app waits for a condition that triggers no event. */
+const POLL_INTERVAL_MS = 5_000;
 
-/** Between two looks where nothing changes, in milliseconds. */
-const AGAIN = 60_000;
+/** The time between two passes if nothing changes. */
+const IDLE_INTERVAL_MS = 60_000;
 
-/** At least between two looks, in milliseconds: records may change many times a second. */
-const APART = 1_000;
+/** Limits the rate of passes, because the records may change many times per second. */
+const MIN_PASS_INTERVAL_MS = 1_000;
 
 export function createLoop(deps: LoopDeps): Loop {
   const { node, logger, releases } = deps;
   const wake = deps.changes.set;
-  /** See `isDue` of `Situation`. */
+  /** The apps that are due to start. See `ReconcileSituation.isDue`. */
   const due = new Set<string>();
-  const met = new Set<string>();
-  /** Whether it has begun with the records that it remembered, and with those of Consul. */
-  const begunWith = new Set<boolean>();
-  const begun = Promise.withResolvers<void>();
+  const seenAtStartup = new Set<string>();
+  /**
+   * The values of `isCurrent` for which the startup pass has run. It runs once with the stored
+   * records and once with Consul's.
+   */
+  const startupPasses = new Set<boolean>();
+  const ready = Promise.withResolvers<void>();
   const backOff = createBackOff();
-  /** Work and app -> whether it is done, once it has ended. */
-  const doing = new Map<string, Promise<boolean>>();
-  /** The last of each kind: one comes after the other, and no kind waits for another. */
-  const last = new Map<Work, Promise<unknown>>();
+  /** The queued and running work by kind and app. Each promise has the result of `runWork`. */
+  const pending = new Map<string, Promise<boolean>>();
+  /**
+   * The end of each kind's queue. Work of one kind runs in sequence, independently of other kinds.
+   */
+  const queueTails = new Map<Work, Promise<unknown>>();
   const logFilter = createLogFilter();
-  /** Apps of other masters of which Consul has another record. */
+  /** The apps of other masters for which Consul has a conflicting record. */
   let disputed: readonly string[] = [];
 
-  const wakeIn = (ms: number) => void setTimeout(wake, ms + EARLY).unref();
-  let soon: NodeJS.Timeout | undefined;
-  /** For what nobody tells of: one timer for all, else each look would bring another one. */
+  const wakeIn = (ms: number) => void setTimeout(wake, ms + TIMER_SLACK_MS).unref();
+  let pollTimer: NodeJS.Timeout | undefined;
+  /** Schedules a polling pass. All callers share one timer, or each pass would add another. */
   function wakeSoon(): void {
-    if (soon) return;
-    soon = setTimeout(() => {
-      soon = undefined;
+    if (pollTimer) return;
+    pollTimer = setTimeout(() => {
+      pollTimer = undefined;
       wake();
-    }, RETRY).unref();
+    }, POLL_INTERVAL_MS).unref();
   }
 
-  function say(app: string, text: string, level: 'warn' | 'error' = 'warn'): void {
+  function logOnce(app: string, text: string, level: 'warn' | 'error' = 'warn'): void {
     if (logFilter.isNew(text, app)) logger[level]({ app }, text);
   }
 
   const versionOf = (view: View, name: string) => appIn(view, name)?.index ?? 0;
 
-  function situation(view: View, here: Here, name: string, isBoot: boolean) {
+  function situationFor(view: View, local: Here, name: string, isBoot: boolean) {
     const version = versionOf(view, name);
-    const later = { has: (work: Work) => !backOff.isDue(`${work} ${name}`, version) };
-    const course = { isBoot, isCurrent: deps.isCurrent(), isDue: due.has(name), later };
-    return situationOf(deps, { view, here, name }, course);
+    const inBackOff = { has: (work: Work) => !backOff.isDue(`${work} ${name}`, version) };
+    const loopState = { isBoot, isCurrent: deps.isCurrent(), isDue: due.has(name), later: inBackOff };
+    return situationOf(deps, { view, here: local, name }, loopState);
   }
 
-  /** Looks at one app alone, and asks what is to be known before anything is done about it. */
-  async function judge(view: View, name: string, work: Work, signal: AbortSignal): Promise<Decision> {
-    const here = await lookAt(deps, { view, signal, project: projectOf(name) });
-    const seen = await situation(view, here, name, work === 'stop');
-    const { verdict } = decide(seen);
+  /** Decides again for one app, with fresh state and the preconditions of the intended work. */
+  async function recheck(view: View, name: string, work: Work, signal: AbortSignal): Promise<Decision> {
+    const local = await lookAt(deps, { view, signal, project: projectOf(name) });
+    const current = await situationFor(view, local, name, work === 'stop');
+    const { verdict } = decide(current);
     const record = recordOf(view, name);
     if (verdict === 'start' && record)
-      return decide({ ...seen, asked: await askBeforeStart(deps, { name, record }, signal) });
-    // What is fetched needs no lock, and gives way by itself.
-    if (verdict !== 'stop' && verdict !== 'clear' && verdict !== 'follow') return decide(seen);
-    const asked = { isLocked: await isLocked(deps, name, signal), isToBeUndone: false };
-    return decide({ ...seen, asked });
+      return decide({ ...current, asked: await askBeforeStart(deps, { name, record }, signal) });
+    // A fetch needs no lock, and yields to operations automatically.
+    if (verdict !== 'stop' && verdict !== 'clear' && verdict !== 'follow') return decide(current);
+    const preconditions = { isLocked: await isLocked(deps, name, signal), isToBeUndone: false };
+    return decide({ ...current, asked: preconditions });
   }
 
-  /** Errors: `locked` and `cancelled` where it gives way to an operation; those of what is done. */
-  async function act(view: View, name: string, decision: ToDo, signal: AbortSignal): Promise<void> {
+  /**
+   * Executes a decision. Errors: `locked` or `cancelled` if it yields to an operation, and those of
+   * the work itself.
+   */
+  async function execute(view: View, name: string, decision: ToDo, signal: AbortSignal): Promise<void> {
     const project = projectOf(name);
     const record = recordOf(view, name);
     if (decision.verdict === 'clear') await deps.leave(name, signal);
@@ -137,37 +154,42 @@ export function createLoop(deps: LoopDeps): Loop {
       await stop(name, all, decision.why, signal);
     } else if (record) {
       logger.info({ app: name }, 'Starting the app because this node is its master');
-      const folder = deployFolder(deps.deployRoot, name, record);
-      await bringUp(deps, { folder, project, underscores: hasUnderscores(project, record) }, { signal });
+      const directory = deployFolder(deps.deployRoot, name, record);
+      await bringUp(
+        deps,
+        { folder: directory, project, underscores: hasUnderscores(project, record) },
+        { signal },
+      );
     }
   }
 
-  /** What fails keeps no other container running. */
-  async function stop(app: string, containers: readonly Container[], why: string, signal: AbortSignal) {
+  /** Tries to stop all containers, even if some fail. Then throws the first error. */
+  async function stop(app: string, containers: readonly Container[], reason: string, signal: AbortSignal) {
     const failures: unknown[] = [];
     for (const { id, name } of containers) {
-      logger.warn({ app, container: name }, `Stopping the container because ${why}`);
-      await deps.engine.stopContainer(id, { signal }).catch((thrown) => failures.push(thrown)); // thrown below
+      logger.warn({ app, container: name }, `Stopping the container because ${reason}`);
+      // Thrown below.
+      await deps.engine.stopContainer(id, { signal }).catch((thrown) => failures.push(thrown));
     }
     if (failures.length > 0) throw failures[0];
   }
 
-  /** Never fails. Whether nothing of it is left to do. */
-  async function carryOut(work: Work, name: string, signal: AbortSignal): Promise<boolean> {
+  /** Performs one piece of work. Returns true if it is done or no longer needed. Never throws. */
+  async function runWork(work: Work, name: string, signal: AbortSignal): Promise<boolean> {
     const view = deps.view();
     if (view === undefined || signal.aborted) return false;
     const key = `${work} ${name}`;
     const version = versionOf(view, name);
-    const { rest, longest, failed } = KINDS[work];
+    const { rest, longest, failed } = WORK_SETTINGS[work];
     try {
-      // What has waited for its turn may have changed.
-      const decision = await judge(view, name, work, signal);
-      if (!isWork(decision)) return heed(view, name, decision);
+      // The state may have changed while the work was queued.
+      const decision = await recheck(view, name, work, signal);
+      if (!isWork(decision)) return handleNoWork(view, name, decision);
       if (decision.verdict !== work) {
         wakeSoon();
         return false;
       }
-      await act(view, name, decision, signal);
+      await execute(view, name, decision, signal);
       if (work === 'start' || work === 'follow') due.delete(name);
       backOff.succeeded(key, version, rest);
       logFilter.clear(name);
@@ -175,12 +197,12 @@ export function createLoop(deps: LoopDeps): Loop {
       return true;
     } catch (thrown) {
       const { code, message, hint } = asCoveyError(thrown);
-      // Somebody else has the lock, or has asked for it meanwhile; or this peer stops.
+      // Another operation holds the lock or has requested it, or this peer is stopping.
       if (code === 'locked' || code === 'cancelled') wakeSoon();
       else {
         wakeIn(backOff.failed(key, version, { longest }));
         if (work === 'fetch') releases.failed(name, message);
-        say(
+        logOnce(
           name,
           `${failed}: ${joinSentences([singleLine(message), hint ?? ''])}`,
           work === 'start' || work === 'stop' ? 'error' : 'warn',
@@ -190,73 +212,83 @@ export function createLoop(deps: LoopDeps): Loop {
     }
   }
 
-  /** Takes note of what is not to be done now. Whether nothing is left to do. */
-  function heed(view: View, name: string, decision: Exclude<Decision, ToDo>): boolean {
+  /** Handles a decision that involves no work. Returns true if the app is settled. */
+  function handleNoWork(view: View, name: string, decision: Exclude<Decision, ToDo>): boolean {
     if (decision.verdict === 'settled') {
       due.delete(name);
-      if (decision.why !== undefined) say(name, decision.why);
+      if (decision.why !== undefined) logOnce(name, decision.why);
       return true;
     }
     const isOwn = recordOf(view, name)?.master === node;
-    if (decision.verdict === 'ask') say(name, decision.why, isOwn ? 'error' : 'warn');
-    // An own one waits for its data; of what is another's a change of the records tells.
-    const isSoon = decision.verdict === 'wait' ? decision.soon : decision.verdict === 'ask' && isOwn;
-    if (isSoon) wakeSoon();
+    if (decision.verdict === 'ask') logOnce(name, decision.why, isOwn ? 'error' : 'warn');
+    // This node's own app is waiting for its data, which requires polling. Another master's app is
+    // waiting for a new record, which wakes the loop anyway.
+    const needsPolling = decision.verdict === 'wait' ? decision.soon : decision.verdict === 'ask' && isOwn;
+    if (needsPolling) wakeSoon();
     return false;
   }
 
-  /** @param after it waits for that; absent: for the one of its kind before */
-  function take(work: Work, name: string, signal: AbortSignal, after?: Promise<unknown>): Promise<boolean> {
+  /**
+   * Queues the work, unless it is already queued or running.
+   * @param after the promise to wait for. Defaults to the previous work of the same kind.
+   */
+  function enqueue(
+    work: Work,
+    name: string,
+    signal: AbortSignal,
+    after?: Promise<unknown>,
+  ): Promise<boolean> {
     const key = `${work} ${name}`;
-    const under = doing.get(key);
-    if (under) return under;
-    const done = (after ?? last.get(work) ?? Promise.resolve())
-      .then(() => carryOut(work, name, signal))
-      .finally(() => doing.delete(key));
-    doing.set(key, done);
-    if (after === undefined) last.set(work, done);
+    const existing = pending.get(key);
+    if (existing) return existing;
+    const done = (after ?? queueTails.get(work) ?? Promise.resolve())
+      .then(() => runWork(work, name, signal))
+      .finally(() => pending.delete(key));
+    pending.set(key, done);
+    if (after === undefined) queueTails.set(work, done);
     return done;
   }
 
-  async function decisionOf(view: View, here: Here, name: string, isBoot: boolean): Promise<Decision> {
+  async function decideOrWait(view: View, local: Here, name: string, isBoot: boolean): Promise<Decision> {
     try {
-      return decide(await situation(view, here, name, isBoot));
+      return decide(await situationFor(view, local, name, isBoot));
     } catch (thrown) {
-      say(name, `Cannot inspect the app: ${asCoveyError(thrown).message}`);
+      logOnce(name, `Cannot inspect the app: ${asCoveyError(thrown).message}`);
       return { verdict: 'wait', soon: true, why: 'the app cannot be inspected' };
     }
   }
 
-  async function look(view: View, signal: AbortSignal): Promise<void> {
+  async function runPass(view: View, signal: AbortSignal): Promise<void> {
     releases.begin(view, signal);
-    const here = await lookAt(deps, { view, signal });
+    const local = await lookAt(deps, { view, signal });
     const isCurrent = deps.isCurrent();
-    const names = namesOf(view, here).filter((name) => !deps.isUnrecorded(name));
-    if (!begunWith.has(isCurrent)) {
-      for (const name of names) if (!met.has(name)) due.add(name);
-      for (const name of names) met.add(name);
-      // Nothing starts before what is another node's is stopped.
+    const names = namesOf(view, local).filter((name) => !deps.isUnrecorded(name));
+    if (!startupPasses.has(isCurrent)) {
+      for (const name of names) if (!seenAtStartup.has(name)) due.add(name);
+      for (const name of names) seenAtStartup.add(name);
+      // Stop the apps of other masters before starting any app.
       for (const name of names)
-        if ((await decisionOf(view, here, name, true)).verdict === 'stop') await take('stop', name, signal);
-      begunWith.add(isCurrent);
+        if ((await decideOrWait(view, local, name, true)).verdict === 'stop')
+          await enqueue('stop', name, signal);
+      startupPasses.add(isCurrent);
     }
-    // No operation starts here what people have given back to this node (`covey records accept`).
+    // `covey records accept` can return an app to this node, and no operation starts it then.
     for (const name of disputed) if (recordOf(view, name)?.master === node) due.add(name);
     const inDispute = (view.disputes ?? []).map(({ app }) => app);
     disputed = inDispute.filter((app) => recordOf(view, app)?.master !== node);
     const starts: Promise<boolean>[] = [];
     for (const name of names) {
-      const decision = await decisionOf(view, here, name, false);
-      if (!isWork(decision)) heed(view, name, decision);
-      else if (decision.verdict === 'start') starts.push(take('start', name, signal));
-      else void take(decision.verdict, name, signal);
+      const decision = await decideOrWait(view, local, name, false);
+      if (!isWork(decision)) handleNoWork(view, name, decision);
+      else if (decision.verdict === 'start') starts.push(enqueue('start', name, signal));
+      else void enqueue(decision.verdict, name, signal);
     }
-    void Promise.all(starts).then(() => begun.resolve());
+    void Promise.all(starts).then(() => ready.resolve());
   }
 
-  async function tryToLook(view: View, signal: AbortSignal): Promise<void> {
+  async function tryPass(view: View, signal: AbortSignal): Promise<void> {
     try {
-      await look(view, signal);
+      await runPass(view, signal);
     } catch (thrown) {
       if (!signal.aborted)
         logger.warn(`Cannot inspect the apps on this node: ${asCoveyError(thrown).message}`);
@@ -269,30 +301,31 @@ export function createLoop(deps: LoopDeps): Loop {
     if (view === undefined || recordOf(view, name)?.master !== node) return true;
     const wasDue = due.has(name);
     due.add(name);
-    const isDone = await take('start', name, until, Promise.resolve());
-    // Who asks tries again, with a signal that ends with the lease. By itself the loop does not.
+    const isDone = await enqueue('start', name, until, Promise.resolve());
+    // The caller retries with a signal that aborts when the lease is lost. The loop has no such
+    // signal, so it must not retry.
     if (!isDone && !wasDue) due.delete(name);
     return isDone;
   };
 
   return {
-    begun: begun.promise,
+    begun: ready.promise,
     start,
     startWithLease: async (name, until) => !deps.isUnrecorded(name) && start(name, until),
     run: async (signal) => {
-      signal.addEventListener('abort', () => begun.resolve(), { once: true });
-      let again: NodeJS.Timeout | undefined;
+      signal.addEventListener('abort', () => ready.resolve(), { once: true });
+      let idleTimer: NodeJS.Timeout | undefined;
       for await (const _ of deps.changes.changes(signal)) {
-        clearTimeout(again);
+        clearTimeout(idleTimer);
         const view = deps.view();
-        if (view !== undefined) await tryToLook(view, signal);
-        await sleep(APART, signal);
-        // From this look on: what was let be for a minute is due then.
-        again = setTimeout(wake, AGAIN);
+        if (view !== undefined) await tryPass(view, signal);
+        await sleep(MIN_PASS_INTERVAL_MS, signal);
+        // Count from the end of this pass, so that work with a one-minute delay is due at the next.
+        idleTimer = setTimeout(wake, IDLE_INTERVAL_MS);
       }
-      clearTimeout(again);
-      await Promise.all(doing.values());
-      begun.resolve();
+      clearTimeout(idleTimer);
+      await Promise.all(pending.values());
+      ready.resolve();
     },
   };
 }

@@ -17,83 +17,91 @@ export interface ReleasesDeps {
   engine: Pick<Engine, 'image' | 'imageNames'>;
   /** Returns the CPU architecture of the node that runs the app's release, if it is known. */
   sourceArchitecture(app: string, signal: AbortSignal): Promise<string | undefined>;
-  /** Takes the release from the master. Its folder; undefined where it is not wanted any more. */
+  /**
+   * Fetches the release from the master. Returns its directory, or undefined if this node no longer
+   * needs the release.
+   */
   standBy(app: string, signal: AbortSignal): Promise<string | undefined>;
-  /** Tells the others which releases are missing here for a takeover, and why. */
-  tell(lacking: ReadonlyMap<string, string>): void;
+  /** Publishes the apps whose release is missing here for a failover, each with the reason. */
+  tell(missing: ReadonlyMap<string, string>): void;
 }
 
-/** What this node has of the releases whose slave it is: files as git keeps them, and images. */
+/**
+ * Tracks the releases that this node needs as a slave: their git checkouts and their images. Call
+ * `begin` before each pass of the reconciliation loop.
+ */
 export interface Releases {
   begin(view: View, signal: AbortSignal): void;
-  /** Whether all of it is here, or none is wanted. */
+  /** Returns true if the release is complete on this node, or is not needed here. */
   isHere(app: RecordedApp): Promise<boolean>;
-  /** May take hours. Errors: `locked` and `cancelled` where it gives way to an operation. */
+  /** May take hours. Errors: `locked` or `cancelled` if the fetch yields to an operation. */
   fetch(app: string, signal: AbortSignal): Promise<void>;
-  failed(app: string, why: string): void;
+  failed(app: string, reason: string): void;
 }
 
-/** What was whole is looked at again after this time, in milliseconds. */
-const AGAIN = 60_000;
+/** How long a release is assumed to stay complete before it is checked again. */
+const RECHECK_INTERVAL_MS = 60_000;
 
 export function createReleases(deps: ReleasesDeps): Releases {
   const { node, deployRoot, engine } = deps;
-  /** App -> index of its record when all was here. */
-  const whole = new Map<string, number>();
-  let wholeUntil = 0;
-  const lacking = new Map<string, string>();
-  let kept: Promise<ReadonlySet<string>> | undefined;
-  let looking = new AbortController().signal;
+  /** For each app, the index of its record when the release was found to be complete. */
+  const complete = new Map<string, number>();
+  let recheckAt = 0;
+  const missing = new Map<string, string>();
+  let retainedImages: Promise<ReadonlySet<string>> | undefined;
+  let passSignal = new AbortController().signal;
 
-  async function isWhole(app: string, folder: string): Promise<boolean> {
-    const model = await readSealed(folder);
+  async function isComplete(app: string, directory: string): Promise<boolean> {
+    const model = await readSealed(directory);
     const images = imagesOfAll(model);
-    if (images === undefined || !(await exists(join(folder, '.git')))) return false;
-    kept ??= engine.imageNames(keptRepository('*'), { signal: looking }).then((names) => new Set(names));
-    const names = await kept;
+    if (images === undefined || !(await exists(join(directory, '.git')))) return false;
+    retainedImages ??= engine
+      .imageNames(keptRepository('*'), { signal: passSignal })
+      .then((names) => new Set(names));
+    const names = await retainedImages;
     if (!images.every((name) => names.has(name))) return false;
     // Earlier versions accepted the images of a master with another CPU architecture.
     for (const { sealed, platform } of Object.values(imagesIn(model, '')))
-      if (sealed && (await foreignArchitecture(engine, sealed, { platform, signal: looking })))
-        return !isOtherArchitecture(await deps.sourceArchitecture(app, looking));
+      if (sealed && (await foreignArchitecture(engine, sealed, { platform, signal: passSignal })))
+        return !isOtherArchitecture(await deps.sourceArchitecture(app, passSignal));
     return true;
   }
 
-  function tell(app: string, why: string | undefined): void {
-    if (lacking.get(app) === why) return;
-    if (why === undefined) lacking.delete(app);
-    else lacking.set(app, why);
-    deps.tell(lacking);
+  function setMissing(app: string, reason: string | undefined): void {
+    if (missing.get(app) === reason) return;
+    if (reason === undefined) missing.delete(app);
+    else missing.set(app, reason);
+    deps.tell(missing);
   }
 
   return {
     begin({ apps }, signal) {
-      looking = signal;
-      kept = undefined;
-      if (performance.now() >= wholeUntil) {
-        whole.clear();
-        wholeUntil = performance.now() + AGAIN;
+      passSignal = signal;
+      retainedImages = undefined;
+      if (performance.now() >= recheckAt) {
+        complete.clear();
+        recheckAt = performance.now() + RECHECK_INTERVAL_MS;
       }
       const names = new Set(apps.map(({ name }) => name));
-      for (const name of lacking.keys()) if (!names.has(name)) tell(name, undefined);
+      for (const name of missing.keys()) if (!names.has(name)) setMissing(name, undefined);
     },
     async isHere({ name, index, record }) {
-      const isWanted = needsOf(node, record)?.images === 'all';
-      if (isWanted && whole.get(name) !== index) {
-        if (!(await isWhole(name, deployFolder(deployRoot, name, record)))) return false;
-        whole.set(name, index);
+      const isNeeded = needsOf(node, record)?.images === 'all';
+      if (isNeeded && complete.get(name) !== index) {
+        if (!(await isComplete(name, deployFolder(deployRoot, name, record)))) return false;
+        complete.set(name, index);
       }
-      tell(name, undefined);
+      setMissing(name, undefined);
       return true;
     },
     async fetch(app, signal) {
-      const folder = await deps.standBy(app, signal);
-      kept = undefined;
-      if (folder === undefined || (await isWhole(app, folder))) return tell(app, undefined);
-      throw new CoveyError('failed', `The release in ${folder} is still incomplete after the transfer.`, {
+      const directory = await deps.standBy(app, signal);
+      retainedImages = undefined;
+      if (directory === undefined || (await isComplete(app, directory))) return setMissing(app, undefined);
+      throw new CoveyError('failed', `The release in ${directory} is still incomplete after the transfer.`, {
         hint: 'Deploy the app again.',
       });
     },
-    failed: tell,
+    failed: setMissing,
   };
 }

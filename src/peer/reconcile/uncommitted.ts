@@ -12,47 +12,49 @@ import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { decide, masterOf } from './decide.ts';
 
-const LOOK = 1_000;
+const CHECK_INTERVAL_MS = 1_000;
 
 /**
- * So long, in milliseconds, an app that is not recorded runs here while neither Consul's leader nor
- * its coordinator is reached. That one takes 5 to 15 s to find the connection dead, tries to undo
- * what is here, and mostly starts the old release elsewhere after this. A new leader of Consul is
- * there by then.
+ * How long an uncommitted app keeps running while neither Consul's leader nor the coordinator is
+ * reachable. The coordinator needs 5 to 15 s to detect the dead connection and then tries to undo
+ * the steps on this node, so it usually starts the previous release elsewhere after this time. It
+ * is also long enough for Consul to elect a new leader.
  */
-const SILENT = STOP_AFTER;
+const STOP_WHEN_UNREACHABLE_MS = STOP_AFTER;
 
-/** Seconds that containers get to end. */
-const GRACE = 2;
+const STOP_GRACE_SECONDS = 2;
 
 /**
- * Looks after what an operation has started here before its commit, by a timer of its own: where
- * this node is cut off, the app may have to stop before it is started elsewhere. Nothing is
- * removed: an undo does that, or, after a commit, the app is started again.
+ * Monitors the apps that an operation has started on this node before its commit. It has its own
+ * timer, because on a partitioned node an app may have to stop before it is started elsewhere. It
+ * removes nothing: either the undo does that, or the operation commits and the app is restarted.
  */
 export interface Uncommitted {
-  /** A step is about to be run here, or undone, on behalf of the node `by`. */
+  /** Registers a step that is about to run or be undone here for the coordinator `by`. */
   step(app: string, by: string, action: Action, undoes: boolean): void;
-  /** Whether something of the app is looked after here. */
+  /** Returns true if the app is being monitored. */
   has(app: string): boolean;
-  /** Whether a script of its release has run or runs: volumes that it removed are made anew. */
+  /**
+   * Returns true if a script of the release is running or has run, so volumes that the script
+   * removed must be recreated.
+   */
   remakes(app: string): boolean;
-  /** Never fails. Ends by the signal. `start`: as at the boot. */
+  /** Runs until the signal aborts, and never throws. `start` starts an app as after a boot. */
   run(start: StartAgain, signal: AbortSignal): Promise<void>;
 }
 
-interface Started {
+interface StartedApp {
   by: string;
   index: number | undefined;
-  /** When the leader has last said how far the operation is. */
+  /** When Consul's leader last confirmed the state of the operation. */
   sureAt: number;
   isStopped: boolean;
   isTold: boolean;
-  /** A script of the release was among it. */
+  /** The operation has run a script of the release. */
   isScripted: boolean;
 }
 
-interface Seen {
+interface OperationState {
   app: ViewedApp | undefined;
   isSure: boolean;
   isOver: boolean;
@@ -68,88 +70,118 @@ export function createUncommitted(deps: {
   logger: Pick<Logger, 'error' | 'debug'>;
 }): Uncommitted {
   const { node, kv, view, reaches, stop, time = sinceBoot, logger } = deps;
-  const started = new Map<string, Started>();
+  const started = new Map<string, StartedApp>();
   const viewed = (app: string) => appIn(view(), app);
 
-  async function look(app: string, { index }: Started, signal: AbortSignal): Promise<Seen> {
-    const bounded = startDeadline(time, RENEWAL_DEADLINE, signal);
+  async function readOperationState(
+    app: string,
+    { index }: StartedApp,
+    signal: AbortSignal,
+  ): Promise<OperationState> {
+    const deadline = startDeadline(time, RENEWAL_DEADLINE, signal);
     try {
-      // Before the record: that is then as new as the commit.
-      const isOver = await hasEnded(kv, app, bounded.signal);
-      const found = await kv.get(`${APP_PREFIX}${app}`, { consistent: true, signal: bounded.signal });
+      // Read the journal first, so that the record is at least as recent as the commit.
+      const isOver = await isOperationOver(kv, app, deadline.signal);
+      const found = await kv.get(`${APP_PREFIX}${app}`, { consistent: true, signal: deadline.signal });
       return { app: found && readApp(app, found.value, found.modifyIndex), isSure: true, isOver };
     } catch (thrown) {
       logger.debug({ app }, `Cannot read the state of the app's operation: ${asCoveyError(thrown).message}`);
-      const known = viewed(app);
-      // A new record of this node's is that of the commit.
-      return { app: known, isSure: false, isOver: masterOf(known) === node && known?.index !== index };
+      const viewedApp = viewed(app);
+      // A changed record that names this node as the master comes from the commit.
+      return {
+        app: viewedApp,
+        isSure: false,
+        isOver: masterOf(viewedApp) === node && viewedApp?.index !== index,
+      };
     } finally {
-      bounded.done();
+      deadline.done();
     }
   }
 
-  async function tend(app: string, one: Started, start: StartAgain, signal: AbortSignal): Promise<void> {
-    const asked = time.now();
-    const seen = await look(app, one, signal);
-    if (signal.aborted || started.get(app) !== one) return;
-    if (seen.isSure) one.sureAt = asked;
-    if (seen.isOver) {
-      const isLeft = one.isStopped && masterOf(seen.app) === node;
-      // The start goes by the records as this node follows them, which come a little later.
-      const isDone = !isLeft || (masterOf(viewed(app)) === node && (await start(app, signal)));
-      if (isDone && started.get(app) === one) started.delete(app);
+  async function checkApp(
+    app: string,
+    entry: StartedApp,
+    start: StartAgain,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const queriedAt = time.now();
+    const state = await readOperationState(app, entry, signal);
+    if (signal.aborted || started.get(app) !== entry) return;
+    if (state.isSure) entry.sureAt = queriedAt;
+    if (state.isOver) {
+      const needsRestart = entry.isStopped && masterOf(state.app) === node;
+      // `start` uses this node's view of the records, which lags slightly behind the leader.
+      const isDone = !needsRestart || (masterOf(viewed(app)) === node && (await start(app, signal)));
+      if (isDone && started.get(app) === entry) started.delete(app);
       return;
     }
-    const isSilent = time.now() - one.sureAt >= SILENT;
-    const decision = decide({ node, app: seen.app, by: one.by, isReached: reaches(one.by), isSilent });
-    if (decision.verdict === 'ask' && !one.isTold) logger.error({ app }, decision.why);
-    one.isTold ||= decision.verdict === 'ask';
+    const isLeaderUnreachable = time.now() - entry.sureAt >= STOP_WHEN_UNREACHABLE_MS;
+    const decision = decide({
+      node,
+      app: state.app,
+      by: entry.by,
+      isReached: reaches(entry.by),
+      isSilent: isLeaderUnreachable,
+    });
+    if (decision.verdict === 'ask' && !entry.isTold) logger.error({ app }, decision.why);
+    entry.isTold ||= decision.verdict === 'ask';
     if (decision.verdict !== 'stop') return;
-    one.isStopped = true;
-    const { ran } = await stop([app], { graceSeconds: GRACE });
+    entry.isStopped = true;
+    const { ran } = await stop([app], { graceSeconds: STOP_GRACE_SECONDS });
     if (ran.length > 0) logger.error({ app }, `Stopped the app because ${decision.why}`);
   }
 
   return {
     step: (app, by, action, undoes) => {
-      const { app: becomes } = kindOf(action);
+      const { app: effect } = kindOf(action);
       const before = started.get(app);
-      if (before && (becomes === 'leaves' || (undoes && becomes === 'starts'))) {
+      if (before && (effect === 'leaves' || (undoes && effect === 'starts'))) {
         before.isScripted = false;
-        // If this module stopped the app, nothing else restarts it: the entry stays until `tend`
-        // has checked which node is the master.
+        // If this module stopped the app, nothing else restarts it. The entry therefore stays until
+        // `checkApp` has determined which node is the master.
         if (!before.isStopped) started.delete(app);
       }
-      // Each operation stops the app first: what is known from before is of another one.
+      // Every operation stops the app first, so the flag belongs to an earlier operation.
       if (before && action.kind === 'stop') before.isScripted = false;
-      const known = viewed(app);
-      // Where this node is one of several it runs some services beside the master.
-      const isBeside = 'services' in action && action.services !== undefined && masterOf(known) !== node;
-      if (undoes || becomes !== 'starts' || isBeside) return;
+      const viewedApp = viewed(app);
+      // Services that run here in addition to another master need no monitoring.
+      const isAdditionalNode =
+        'services' in action && action.services !== undefined && masterOf(viewedApp) !== node;
+      if (undoes || effect !== 'starts' || isAdditionalNode) return;
       const isScripted = action.kind === 'script' || (before?.isScripted ?? false);
-      const isNew = { isStopped: before?.isStopped ?? false, isTold: false };
-      started.set(app, { by, index: known?.index, sureAt: time.now(), ...isNew, isScripted });
+      const isStopped = before?.isStopped ?? false;
+      started.set(app, {
+        by,
+        index: viewedApp?.index,
+        sureAt: time.now(),
+        isStopped,
+        isTold: false,
+        isScripted,
+      });
     },
     has: (app) => started.has(app),
     remakes: (app) => started.get(app)?.isScripted ?? false,
     run: async (start, signal) => {
-      const tending = new Map<Started, Promise<void>>();
+      const checking = new Map<StartedApp, Promise<void>>();
       while (!signal.aborted) {
-        // A start may take long, and another app may have to be stopped meanwhile.
-        for (const [app, one] of started) {
-          if (tending.has(one)) continue;
-          const done = tend(app, one, start, signal).finally(() => tending.delete(one));
-          tending.set(one, done);
+        // Check the apps concurrently, because one may have to stop while another is starting.
+        for (const [app, entry] of started) {
+          if (checking.has(entry)) continue;
+          const done = checkApp(app, entry, start, signal).finally(() => checking.delete(entry));
+          checking.set(entry, done);
         }
-        await time.sleep(LOOK, signal);
+        await time.sleep(CHECK_INTERVAL_MS, signal);
       }
-      await Promise.all(tending.values());
+      await Promise.all(checking.values());
     },
   };
 }
 
-/** What can't be read nobody undoes, nor finishes. */
-async function hasEnded(kv: Pick<Kv, 'get'>, app: string, signal: AbortSignal): Promise<boolean> {
+/**
+ * Returns true if the operation is committed or has no journal. An invalid journal is treated the
+ * same way, because it can be neither undone nor finished.
+ */
+async function isOperationOver(kv: Pick<Kv, 'get'>, app: string, signal: AbortSignal): Promise<boolean> {
   try {
     return (await readJournal(kv, app, signal))?.entry.committed ?? true;
   } catch (thrown) {

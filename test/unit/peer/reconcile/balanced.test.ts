@@ -38,9 +38,9 @@ const container = (more: Partial<Container> = {}) =>
     ...more,
   }) as Container;
 
-/** Shows node n1 one view; the apps that it brought to their release, and what it warned of. */
-async function follows(
-  shown: View,
+/** Runs one pass on node n1. Returns the apps whose services it updated, and its warnings. */
+async function runOnePass(
+  clusterView: View,
   {
     containers = [],
     isLocked = false,
@@ -50,10 +50,10 @@ async function follows(
 ) {
   const followed: string[] = [];
   const warnings: string[] = [];
-  await looks([shown], {
+  await looks([clusterView], {
     engine: { containers: async () => containers, stopContainer: async () => undefined },
     locks: { holder: async () => (isLocked ? { node: 'n2' } : undefined) },
-    // What is left of a whole app here stays, as where that fails.
+    // The cleanup removes nothing, as if it had failed.
     leave: async () => undefined,
     compose: { up: async () => undefined },
     follow: async (app: string) => {
@@ -65,136 +65,139 @@ async function follows(
   return { followed, warnings };
 }
 
-describe.concurrent('of an app on several nodes one that is not its master', () => {
-  it.each<[string, View, Parameters<typeof follows>[1], string[]]>([
-    ['starts what this node was away for', view(), {}, ['a_m.1']],
-    ['leaves what is as recorded', view(), { containers: [container()] }, []],
+describe.concurrent('a node that runs services of an app in addition to the master', () => {
+  it.each<[string, View, Parameters<typeof runOnePass>[1], string[]]>([
+    ['starts the services of a release that was deployed while it was offline', view(), {}, ['a_m.1']],
+    ['does not update services that match the record', view(), { containers: [container()] }, []],
     [
-      'brings an older release to the recorded one',
+      'updates services of an older release',
       view(),
       { containers: [container({ workingDir: '/deploy/a_m.1-old' })] },
       ['a_m.1'],
     ],
     [
-      'starts what did not start with the machine',
+      'starts services that did not start after the boot',
       view(),
       { containers: [container({ state: 'exited' })] },
       ['a_m.1'],
     ],
     [
-      'does not mind what was run by hand and left there',
+      'ignores a one-off container of an older release',
       view(),
       { containers: [container(), container({ oneOff: true, workingDir: '/deploy/a_m.1-old' })] },
       [],
     ],
     [
-      'does not take it for the service either',
+      'starts the service if only a one-off container of it exists',
       view(),
       { containers: [container({ oneOff: true })] },
       ['a_m.1'],
     ],
     [
-      'does not take the services of another app for its own',
+      'starts the service if only another app has a service of that name',
       view(),
       { containers: [container({ project: 'bm1' })] },
       ['a_m.1'],
     ],
-    ['leaves it to an operation that is at work', view(), { isLocked: true }, []],
+    ['does not update services while an operation holds the lock', view(), { isLocked: true }, []],
     [
-      'waits until what is left of the whole app is gone',
+      'does not update services until its leftovers as the former master are removed',
       view(),
       { containers: [container({ workingDir: '/deploy/a_m.1-old' }), container({ service: 'db' })] },
       [],
     ],
     [
-      'puts back what an operation that died had taken out',
+      'returns to load balancing if an interrupted operation took it out',
       view({}, { balance: new Map([['a_m.1', { out: 'gone' }]]) }),
       { containers: [container()] },
       ['a_m.1'],
     ],
-    ['has nothing to do on the master', view({ master: 'n1' }), {}, []],
-    ['has nothing to do where the app is on others', view({ balanced: null }), {}, []],
-  ])('%s', async (_what, shown, about, expected) => {
-    expect((await follows(shown, about)).followed).toEqual(expected);
+    ['does not update services if it is the master', view({ master: 'n1' }), {}, []],
+    ['does not update services if the app is not balanced', view({ balanced: null }), {}, []],
+  ])('%s', async (_what, clusterView, options, expected) => {
+    expect((await runOnePass(clusterView, options)).followed).toEqual(expected);
   });
 
-  it('says what keeps it from that', async () => {
-    expect(await follows(view(), { fails: 'n2 is away' })).toEqual({
+  it('logs a warning if the update fails', async () => {
+    expect(await runOnePass(view(), { fails: 'n2 is away' })).toEqual({
       followed: [],
       warnings: ["Cannot update the app's services to the current release: n2 is away."],
     });
   });
 
-  it.each(['locked', 'cancelled'] as const)('says nothing where it gives way (%s)', async (code) => {
-    expect((await follows(view(), { fails: 'by n3', code })).warnings).toEqual([]);
-  });
+  it.each(['locked', 'cancelled'] as const)(
+    'logs no warning if the update yields to an operation (%s)',
+    async (code) => {
+      expect((await runOnePass(view(), { fails: 'by n3', code })).warnings).toEqual([]);
+    },
+  );
 });
 
-/** How often it is tried at these views, one after the other. */
-async function tries(views: readonly View[], fails: CoveyError): Promise<number> {
-  let tried = 0;
+/** Runs one pass per view with an update that fails. Returns the number of attempts. */
+async function countAttempts(views: readonly View[], fails: CoveyError): Promise<number> {
+  let attempts = 0;
   await looks(views, {
     follow: async () => {
-      tried++;
+      attempts++;
       throw fails;
     },
   });
-  return tried;
+  return attempts;
 }
 
 /**
- * A look for each state of app `b`, one after the other, while app `a` cannot follow; which of them
- * were tried.
+ * Runs one pass for each container state of app `b`, while the update of app `a` fails. Returns the
+ * apps for which an update was attempted.
  */
-async function besideOneThatFails(states: readonly Container['state'][]): Promise<string[]> {
+async function attemptsWithFailingApp(states: readonly Container['state'][]): Promise<string[]> {
   const [a] = view().apps;
   if (!a) return expect.unreachable();
-  const shown = view({}, { apps: [a, { ...a, name: 'b_m.1' }] });
-  const tried: string[] = [];
+  const clusterView = view({}, { apps: [a, { ...a, name: 'b_m.1' }] });
+  const attempts: string[] = [];
   let state: Container['state'] = '';
   await looks(
-    states.map(() => shown),
+    states.map(() => clusterView),
     {
       engine: {
         containers: async () => [container({ project: 'bm1', workingDir: '/deploy/b_m.1-now', state })],
       },
       follow: async (app: string) => {
-        tried.push(app);
+        attempts.push(app);
         if (app === 'a_m.1') throw new CoveyError('failed', 'no such image');
       },
     },
-    (look) => {
-      state = states[look - 1] ?? '';
+    (pass) => {
+      state = states[pass - 1] ?? '';
     },
   );
-  return tried;
+  return attempts;
 }
 
-describe.concurrent('beside an app that cannot follow', () => {
-  it('what somebody has stopped stays so', async () => {
-    expect(await besideOneThatFails(['running', 'exited'])).toEqual(['a_m.1']);
+describe.concurrent('a balanced app, while the update of another app fails', () => {
+  it('stays stopped if a user stopped it', async () => {
+    expect(await attemptsWithFailingApp(['running', 'exited'])).toEqual(['a_m.1']);
   });
 
-  it('what did not start with the machine is started once', async () => {
-    expect(await besideOneThatFails(['exited', 'exited', 'exited'])).toEqual(['a_m.1', 'b_m.1']);
+  it('is started only once if it did not start after the boot', async () => {
+    expect(await attemptsWithFailingApp(['exited', 'exited', 'exited'])).toEqual(['a_m.1', 'b_m.1']);
   });
 });
 
-describe.concurrent('what cannot follow', () => {
+describe.concurrent('an unsuccessful update of services', () => {
   const failure = new CoveyError('failed', 'no such image');
   const next = view();
   for (const app of next.apps) app.index = 2;
 
   it.each<[string, readonly View[], CoveyError, number]>([
-    ['is not tried at each look', [view(), view(), view()], failure, 1],
-    ['is tried at once when there is a new release', [view(), next, next], failure, 2],
+    ['is not retried on every pass', [view(), view(), view()], failure, 1],
+    ['is retried immediately for a new release', [view(), next, next], failure, 2],
     [
-      'is tried at each look where it gave way',
+      'is retried on every pass if it yielded to an operation',
       [view(), view(), view()],
       new CoveyError('cancelled', 'wanted'),
       3,
     ],
   ])('%s', async (_what, views, thrown, expected) => {
-    expect(await tries(views, thrown)).toBe(expected);
+    expect(await countAttempts(views, thrown)).toBe(expected);
   });
 });

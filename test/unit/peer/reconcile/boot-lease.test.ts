@@ -18,7 +18,7 @@ const record = (more: object = {}) =>
     ...more,
   });
 
-/** What a slave left that was lost after it had begun to start the app. */
+/** Returns the journal of a slave that was lost while it was starting the app. */
 function journal(): string {
   const action = { kind: 'start', folder: '/f', project: 'a', newVolumes: [] };
   const steps = [{ id: 'start@n2', node: 'n2', title: 'start', afterCommit: false, action }];
@@ -30,22 +30,22 @@ function journal(): string {
 interface Node {
   covers?: boolean;
   forbids?: boolean;
-  /** As Consul has it now; else as the node knows it. */
+  /** The current record in Consul. Defaults to `known`, the record in the node's view. */
   record?: string;
   known?: string;
   journal?: string;
   consulIsAway?: boolean;
 }
 
-/** Whether app `a`, as the node knows it, was started, and whether it is to be tried again. */
+/** Requests a start of app `a`. Returns whether it started, and whether the caller has to retry. */
 async function start(node: Node): Promise<{ started: boolean; again: boolean }> {
   let started = false;
-  const known = node.known ?? record();
+  const viewedRecord = node.known ?? record();
   const stored: Record<string, string | undefined> = {
-    'app/a': node.record ?? known,
+    'app/a': node.record ?? viewedRecord,
     'covey/journal/a': node.journal,
   };
-  const ask = () => {
+  const assertConsulAvailable = () => {
     if (node.consulIsAway) throw new CoveyError('unavailable', 'no leader');
   };
   const deps = loopDeps({
@@ -56,40 +56,44 @@ async function start(node: Node): Promise<{ started: boolean; again: boolean }> 
     },
     kv: {
       get: async (key: string) => {
-        ask();
+        assertConsulAvailable();
         const value = stored[key];
         return value === undefined ? undefined : { key, value, modifyIndex: 1, createIndex: 1 };
       },
     },
-    locks: { holder: async () => ask() },
+    locks: { holder: async () => assertConsulAvailable() },
     lease: { covers: () => node.covers ?? true, forbids: () => node.forbids ?? false },
-    view: () => view({ name: 'a', index: 1, record: parseRecord('a', known) }),
+    view: () => view({ name: 'a', index: 1, record: parseRecord('a', viewedRecord) }),
   });
   const again = !(await createLoop(deps).start('a', new AbortController().signal));
   return { started, again };
 }
 
 it.each<[string, Node, { started: boolean; again: boolean }]>([
-  ['starts with the lease that is held', {}, { started: true, again: false }],
-  ['waits for the lease', { forbids: true }, { started: false, again: true }],
+  ['starts if the lease is held', {}, { started: true, again: false }],
+  ['waits if the lease is not held', { forbids: true }, { started: false, again: true }],
   [
-    'does not start where another node has taken it over and this one has not heard of it',
+    'does not start if it has failed over and the local view is outdated',
     { record: record({ master: 'n2', slave: null }) },
     { started: false, again: false },
   ],
-  ['waits for Consul, since it may be taken over', { consulIsAway: true }, { started: false, again: true }],
   [
-    'starts without Consul where nobody can take it over',
+    'with automatic failover waits while Consul is unavailable',
+    { consulIsAway: true },
+    { started: false, again: true },
+  ],
+  [
+    'without automatic failover starts while Consul is unavailable',
     { consulIsAway: true, covers: false },
     { started: true, again: false },
   ],
   [
-    'waits where a slave may have started it and was lost before that was recorded',
+    'waits if the slave was lost during an uncommitted failover',
     { journal: journal() },
     { started: false, again: true },
   ],
   [
-    'starts where that was an operation that people asked for, and nobody takes over by himself',
+    'without automatic failover starts despite an uncommitted start on the slave',
     { journal: journal(), known: record({ takeover: null }), covers: false },
     { started: true, again: false },
   ],

@@ -49,7 +49,7 @@ export const container = (name: string, project: string, more: Partial<Container
   ...more,
 });
 
-/** What a coordinator left that had begun to restore on the node. */
+/** Returns the journal of an operation that has started a restore step on `node`. */
 export function journal(node: string, committed: boolean): string {
   const action: Action = { kind: 'restore', project: 'a', snapshots: {}, kept: {}, from: '', present: [] };
   const steps = [{ id: `restore@${node}`, node, title: 'restore', afterCommit: false, action }];
@@ -63,23 +63,23 @@ export interface Node {
   locked?: string[];
   consulIsAway?: boolean;
   failing?: string[];
-  /** What it knew when it last ran. */
+  /** The view that the node stored when it last ran. */
   remembered?: View;
-  /** What is in the journals of apps. */
+  /** The journals by Consul key. */
   journals?: Record<string, string>;
-  /** Volumes in its store. */
+  /** The volumes in the node's store. */
   present?: string[];
-  /** Those of them that stand for what was to come. */
+  /** The volumes in `present` that are only placeholders. */
   provisional?: string[];
-  /** Short names of those that the services of each release use. */
+  /** The short names of the volumes that each release's services use. */
   used?: string[];
 }
 
 /**
- * What the loop of a node works with that has nothing, and on which nothing is to be done.
- * @param has what it has instead
+ * Returns the loop's dependencies for an empty node with nothing to do.
+ * @param overrides replaces the defaults
  */
-export function loopDeps(has: { [K in keyof LoopDeps]?: unknown }): LoopDeps {
+export function loopDeps(overrides: { [K in keyof LoopDeps]?: unknown }): LoopDeps {
   return {
     node: 'n1',
     deployRoot: '/deploy',
@@ -101,15 +101,15 @@ export function loopDeps(has: { [K in keyof LoopDeps]?: unknown }): LoopDeps {
       failed: () => undefined,
     },
     logger: createLogger({ level: 'silent' }),
-    ...has,
+    ...overrides,
   } as unknown as LoopDeps;
 }
 
 /**
- * Has node n1 come up with records that it remembers, and tells what was done until its apps had
- * been started, in order.
+ * Boots node n1 with `stored` as its stored records. Returns its actions in order until its apps
+ * have started, and the errors that it logged.
  */
-export async function did(wanted: View, node: Node) {
+export async function did(stored: View, node: Node) {
   const {
     containers = [],
     locked = [],
@@ -123,9 +123,9 @@ export async function did(wanted: View, node: Node) {
   } = node;
   const done: string[] = [];
   const errors: { app: string; msg: string }[] = [];
-  const act = async (what: string) => {
-    if (failing.includes(what)) throw new CoveyError('failed', `${what} does not work`);
-    done.push(what);
+  const act = async (action: string) => {
+    if (failing.includes(action)) throw new CoveyError('failed', `${action} does not work`);
+    done.push(action);
   };
   const deps = loopDeps({
     engine: {
@@ -134,11 +134,11 @@ export async function did(wanted: View, node: Node) {
       stopContainer: (id: string) => act(`stop ${id.replace('id of ', '')}`),
     },
     compose: {
-      up: (folder, project, options) =>
-        act(`up ${folder} ${project}${options?.underscores ? ' with underscores' : ''}`),
-      // The folders are those of version 0.1.0, which sealed none: containers that are there are
-      // started as they are.
-      start: (folder, project) => act(`start ${folder} ${project}`),
+      up: (directory, project, options) =>
+        act(`up ${directory} ${project}${options?.underscores ? ' with underscores' : ''}`),
+      // The directories stand for those of version 0.1.0, which did not pin releases. Existing
+      // containers are started unchanged.
+      start: (directory, project) => act(`start ${directory} ${project}`),
       images: async () => ({ web: { name: 'i', isNamed: true, isBuilt: false, sealed: undefined } }),
       config: async () => ({ services: {}, volumes: Object.fromEntries(used.map((name) => [name, {}])) }),
     } satisfies Partial<Compose>,
@@ -157,7 +157,7 @@ export async function did(wanted: View, node: Node) {
       },
     },
     remembered,
-    view: () => wanted,
+    view: () => stored,
     isCurrent: () => false,
     logger: createLogger(
       { level: 'error' },
@@ -165,42 +165,41 @@ export async function did(wanted: View, node: Node) {
     ),
   });
   const loop = createLoop(deps);
-  const ended = new AbortController();
-  const running = loop.run(ended.signal);
+  const stopping = new AbortController();
+  const running = loop.run(stopping.signal);
   await loop.begun;
-  ended.abort();
+  stopping.abort();
   await running;
   return { done, errors };
 }
 
 /**
- * Has a loop look at these views, one after the other, a second apart, and ends when what was begun
- * then has ended.
- * @param atLook tells which look it is, from 1 on
+ * Runs one pass of the loop per view, a second apart, and waits for the resulting work.
+ * @param beforePass receives the number of each pass, starting at 1
  */
 export async function looks(
   views: readonly View[],
-  has: Parameters<typeof loopDeps>[0],
-  atLook: (look: number) => void = () => undefined,
+  overrides: Parameters<typeof loopDeps>[0],
+  beforePass: (pass: number) => void = () => undefined,
 ): Promise<void> {
-  const enough = new AbortController();
-  let look = 0;
+  const stopping = new AbortController();
+  let pass = 0;
   const loop = createLoop(
     loopDeps({
-      ...has,
+      ...overrides,
       changes: {
         set: () => undefined,
-        // Taken once before each look.
+        // Yields once for each pass.
         async *changes() {
-          for (look = 1; look <= views.length; look++) {
-            atLook(look);
+          for (pass = 1; pass <= views.length; pass++) {
+            beforePass(pass);
             yield;
           }
-          enough.abort();
+          stopping.abort();
         },
       },
-      view: () => views[look - 1],
+      view: () => views[pass - 1],
     }),
   );
-  await loop.run(enough.signal);
+  await loop.run(stopping.signal);
 }

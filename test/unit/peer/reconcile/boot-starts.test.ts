@@ -2,36 +2,41 @@ import { describe, expect, it } from 'vitest';
 import type { View } from '../../../../src/cluster/view.ts';
 import { app, container, did, type Node, view } from './boot-node.ts';
 
-describe('when a node comes up it', () => {
+describe('a booting node', () => {
   it.each<[string, View, Node, string[]]>([
-    ['starts what it is master of', view(app('foo', 'n1')), {}, ['up /deploy/foo-id foo']],
+    ['starts an app whose master it is', view(app('foo', 'n1')), {}, ['up /deploy/foo-id foo']],
     [
-      'starts an app of an old record in its folder by date',
+      'starts an app with a legacy record from its dated directory',
       view(app('foo', 'n1', { deploy_id: undefined, deploy_date: '2018-01-02T030405.000006' })),
       {},
       ['up /deploy/foo@2018-01-02T030405.000006 foo'],
     ],
     [
-      'starts containers of compose 1 under their names',
+      'keeps the container names of Compose 1',
       view(app('foo', 'n1', { ct: { web: 'foo_web_1' } })),
       {},
       ['up /deploy/foo-id foo with underscores'],
     ],
-    ['lets run what runs', view(app('foo', 'n1')), { containers: [container('web', 'foo')] }, []],
     [
-      'starts what is down in part',
+      'does not start an app that is already running',
+      view(app('foo', 'n1')),
+      { containers: [container('web', 'foo')] },
+      [],
+    ],
+    [
+      'starts an app that is partly down',
       view(app('foo', 'n1')),
       { containers: [container('web', 'foo'), container('db', 'foo', { state: 'exited', exitCode: 137 })] },
       ['start /deploy/foo-id foo'],
     ],
     [
-      'takes a task that did its work for running',
+      'does not rerun a task that has succeeded',
       view(app('foo', 'n1')),
       { containers: [container('web', 'foo'), container('task', 'foo', { state: 'exited' })] },
       [],
     ],
     [
-      'starts a service that was told to stop',
+      'starts a restartable service that exited with status 0',
       view(app('foo', 'n1')),
       {
         containers: [container('web', 'foo'), container('db', 'foo', { state: 'exited', restartable: true })],
@@ -39,13 +44,13 @@ describe('when a node comes up it', () => {
       ['start /deploy/foo-id foo'],
     ],
     [
-      'starts an app of which nothing runs',
+      'starts an app without any running container',
       view(app('foo', 'n1')),
       { containers: [container('web', 'foo', { state: 'exited' })] },
       ['start /deploy/foo-id foo'],
     ],
     [
-      'starts what ended well, but with the machine',
+      'starts a container that exited with status 0 before the boot',
       view(app('foo', 'n1')),
       {
         containers: [
@@ -56,17 +61,17 @@ describe('when a node comes up it', () => {
       ['start /deploy/foo-id foo'],
     ],
     [
-      'starts what has its volumes, or names one that no service uses',
+      'starts an app whose only missing volume is unused',
       view(app('foo', 'n1', { volumes: ['foo_db', 'foo_unused'] })),
       { present: ['foo_db'], used: ['db'] },
       ['up /deploy/foo-id foo'],
     ],
-  ])('%s', async (_, wanted, node, expected) => {
-    const { done, errors } = await did(wanted, node);
+  ])('%s', async (_, stored, node, expected) => {
+    const { done, errors } = await did(stored, node);
     expect({ done, errors }).toEqual({ done: expected, errors: [] });
   });
 
-  it('takes no provisional volume for the data of the app', async () => {
+  it('does not start an app whose volume is only a placeholder', async () => {
     const { done } = await did(view(app('foo', 'n1', { volumes: ['foo_db'] })), {
       present: ['foo_db'],
       provisional: ['foo_db'],
@@ -75,7 +80,7 @@ describe('when a node comes up it', () => {
     expect(done).toEqual([]);
   });
 
-  it('does not start an app on nothing where a volume is lost, and says what to do', async () => {
+  it('does not start an app that has lost a volume, and logs how to recover', async () => {
     const { done, errors } = await did(
       view(app('foo', 'n1', { volumes: ['foo_db', 'foo_files'], slave: 'n2' }), app('bar', 'n1')),
       { present: ['foo_files'], used: ['db', 'files'] },

@@ -2,41 +2,41 @@ import { describe, expect, it } from 'vitest';
 import type { View } from '../../../../src/cluster/view.ts';
 import { app, broken, container, did, journal, type Node, view } from './boot-node.ts';
 
-describe('when a node comes up it', () => {
+describe('a booting node', () => {
   it.each<[string, View, Node, string[]]>([
-    ['leaves alone what is another’s and not here', view(app('foo', 'n2')), {}, []],
+    ['ignores an app of another master that has no containers here', view(app('foo', 'n2')), {}, []],
     [
-      'stops what is another node’s',
+      'stops an app of another master',
       view(app('foo', 'n2')),
       { containers: [container('web', 'foo'), container('db', 'foo', { state: 'restarting' })] },
       ['stop web', 'stop db'],
     ],
     [
-      'stops what it is only the slave of',
+      'stops an app whose slave it is',
       view(app('foo', 'n2', { slave: 'n1' })),
       { containers: [container('web', 'foo')] },
       ['stop web'],
     ],
     [
-      'stops what was destroyed while it was away',
+      'stops an app that was destroyed while the node was offline',
       view(app('bar', 'n2')),
       { containers: [container('web', 'foo')], remembered: view(app('foo', 'n1'), app('bar', 'n2')) },
       ['stop web'],
     ],
     [
-      'leaves alone what it has never known: it may be just being deployed',
+      'does not stop an unknown app, which may be in its first deploy',
       view(app('bar', 'n2')),
       { containers: [container('web', 'foo')], remembered: view(app('bar', 'n2')) },
       [],
     ],
     [
-      'stops nothing where there are no records at all: those are lost, not the apps',
+      'stops nothing if all records are missing',
       view(),
       { containers: [container('web', 'foo')], remembered: view(app('foo', 'n1')) },
       [],
     ],
     [
-      'does not stop what is stopped already',
+      'does not stop containers that are not running',
       view(app('foo', 'n2')),
       {
         containers: [
@@ -47,7 +47,7 @@ describe('when a node comes up it', () => {
       [],
     ],
     [
-      'leaves what it has as one of several nodes, but of an older release, and stops the rest',
+      'keeps the balanced services of the current release and stops the other containers',
       view(app('foo', 'n2', { balanced: { nodes: ['n2', 'n1'], services: ['web'], hosts: [] } })),
       {
         containers: [
@@ -59,7 +59,7 @@ describe('when a node comes up it', () => {
       ['stop web-2', 'stop db'],
     ],
     [
-      'touches no container that is not from the deploy folder',
+      'ignores containers from outside the deploy directory',
       view(),
       {
         containers: [
@@ -77,13 +77,13 @@ describe('when a node comes up it', () => {
       [],
     ],
     [
-      'leaves alone what an operation works on',
+      'neither starts nor stops an app that an operation has locked',
       view(app('foo', 'n1'), app('bar', 'n2')),
       { containers: [container('web', 'bar')], locked: ['lock/app/foo', 'lock/app/bar'] },
       [],
     ],
     [
-      'leaves alone what is to be undone here, and only that: the undo starts it by itself',
+      'skips only the apps that have a pending undo on this node',
       view(...['a', 'b', 'c', 'd'].map((name) => app(name, 'n1'))),
       {
         journals: {
@@ -96,23 +96,23 @@ describe('when a node comes up it', () => {
       ['up /deploy/b-id b', 'up /deploy/c-id c', 'up /deploy/d-id d'],
     ],
     [
-      'works without Consul too: no operation runs then',
+      'stops and starts apps while Consul is unavailable',
       view(app('foo', 'n1'), app('bar', 'n2')),
       { containers: [container('web', 'bar')], consulIsAway: true },
       ['stop web', 'up /deploy/foo-id foo'],
     ],
     [
-      'stops all that is not its own before it starts anything',
+      'stops the apps of other masters before it starts its own',
       view(app('a', 'n1'), app('z_m.1', 'n2')),
       { containers: [container('z-web', 'zm1')] },
       ['stop z-web', 'up /deploy/a-id a'],
     ],
-  ])('%s', async (_, wanted, node, expected) => {
-    const { done, errors } = await did(wanted, node);
+  ])('%s', async (_, stored, node, expected) => {
+    const { done, errors } = await did(stored, node);
     expect({ done, errors }).toEqual({ done: expected, errors: [] });
   });
 
-  it('lets no app that fails hinder the others, and names it', async () => {
+  it('logs each app that fails and continues with the others', async () => {
     const { done, errors } = await did(view(app('a', 'n1'), app('b', 'n1'), app('c', 'n2')), {
       containers: [container('c-web', 'c')],
       failing: ['stop c-web', 'up /deploy/a-id a'],

@@ -8,9 +8,9 @@ import {
 import { app, broken, container } from './boot-node.ts';
 
 const BOOT = new Date('2026-01-02T00:00:00Z');
-const after = new Date('2026-01-02T00:01:00Z');
+const AFTER_BOOT = new Date('2026-01-02T00:01:00Z');
 
-/** Of the app `shop` on n1, of which nothing is here and with which nothing is to be done. */
+/** The situation of the app `shop` on n1, which has no part of it and nothing to do. */
 const base: Situation = {
   node: 'n1',
   deployRoot: '/deploy',
@@ -29,173 +29,235 @@ const base: Situation = {
   later: new Set(),
 };
 const own = { app: app('shop', 'n1', { commit: 'c' }), isDue: true };
-const free: Asked = { isLocked: false, isToBeUndone: false };
+const unlocked: Asked = { isLocked: false, isToBeUndone: false };
 const locked: Asked = { isLocked: true, isToBeUndone: false };
-/** Of the recorded release, unless told otherwise. */
+/** Returns a container of the recorded release, unless `more` overrides that. */
 const web = (more = {}) => container('web', 'shop', more);
-const now = '/deploy/shop-id';
+const recordedDir = '/deploy/shop-id';
 const old = { workingDir: '/deploy/shop-old' };
-const left = { ...own, isDue: false, folders: [now, old.workingDir] };
+const withOldDir = { ...own, isDue: false, folders: [recordedDir, old.workingDir] };
 const shared = { nodes: ['n2', 'n1'], services: ['web'], hosts: [] };
-const several = { app: app('shop', 'n2', { commit: 'c', balanced: shared }) };
+const balanced = { app: app('shop', 'n2', { commit: 'c', balanced: shared }) };
 const slave = { app: app('shop', 'n2', { commit: 'c', slave: 'n1' }) };
-const both = { app: app('shop', 'n2', { commit: 'c', slave: 'n1', balanced: shared }) };
+const balancedSlave = { app: app('shop', 'n2', { commit: 'c', slave: 'n1', balanced: shared }) };
 
-type Case = [what: string, about: Partial<Situation>, verdict: ReturnType<typeof decide>['verdict']];
+type Case = [name: string, overrides: Partial<Situation>, verdict: ReturnType<typeof decide>['verdict']];
 
-const judges = (cases: readonly Case[]) =>
-  it.each(cases)('%s', (_what, about, verdict) => {
-    expect(decide({ ...base, ...about })).toMatchObject({ verdict });
+const testVerdicts = (cases: readonly Case[]) =>
+  it.each(cases)('%s', (_what, overrides, verdict) => {
+    expect(decide({ ...base, ...overrides })).toMatchObject({ verdict });
   });
 
-describe('its own app', () => {
-  judges([
-    ['starts when the node comes up', own, 'start'],
+describe('an app whose master is this node', () => {
+  testVerdicts([
+    ['starts when the node boots', own, 'start'],
+    ['starts from the stored records before Consul responds', { ...own, isCurrent: false }, 'start'],
+    ['is settled if it is running', { ...own, containers: [web()] }, 'settled'],
     [
-      'starts when the records are not read anew yet: without Consul, too',
-      { ...own, isCurrent: false },
-      'start',
-    ],
-    ['is up', { ...own, containers: [web()] }, 'settled'],
-    [
-      'starts where a part is down',
+      'starts if one container is down',
       { ...own, containers: [web(), web({ state: 'exited', exitCode: 1 })] },
       'start',
     ],
     [
-      'is up with a task that did its work',
-      { ...own, containers: [web(), web({ state: 'exited', startedAt: after })] },
+      'is settled if the only exited container is a task that succeeded',
+      { ...own, containers: [web(), web({ state: 'exited', startedAt: AFTER_BOOT })] },
       'settled',
     ],
     [
-      'starts where a task did its work before the machine booted',
+      'starts if a task last ran before the boot',
       { ...own, containers: [web(), web({ state: 'exited', startedAt: new Date(0) })] },
       'start',
     ],
     [
-      'stays stopped where people have stopped it',
+      'stays stopped if a user stopped it',
       { ...own, isDue: false, containers: [web({ state: 'exited' })] },
       'settled',
     ],
     ['waits for the lease', { ...own, isForbidden: true }, 'wait'],
     ['waits for an operation', { ...own, asked: locked }, 'wait'],
-    ['waits for an undo', { ...own, asked: { ...free, isToBeUndone: true } }, 'wait'],
-    ['waits where it has just failed', { ...own, later: new Set(['start'] as const) }, 'wait'],
-    ['starts where all is well', { ...own, asked: { ...free, master: 'n1' } }, 'start'],
-    ['is another’s by now', { ...own, asked: { ...free, master: 'n2' } }, 'settled'],
-    ['is nobody’s by now', { ...own, asked: { ...free, master: undefined } }, 'settled'],
-    ['would begin on nothing', { ...own, asked: { ...free, lost: 'n1 has lost shop_db' } }, 'ask'],
+    ['waits for an undo', { ...own, asked: { ...unlocked, isToBeUndone: true } }, 'wait'],
+    ['waits after a failed start', { ...own, later: new Set(['start'] as const) }, 'wait'],
+    ['starts if all preconditions are met', { ...own, asked: { ...unlocked, master: 'n1' } }, 'start'],
     [
-      'keeps its data, and its only folder',
-      { ...own, isDue: false, containers: [web()], volumes: ['shop_db'], folders: [now] },
+      'does not start if Consul names another master',
+      { ...own, asked: { ...unlocked, master: 'n2' } },
       'settled',
     ],
-    ['has folders of other releases beside it', { ...left, containers: [web()] }, 'clear'],
-    ['keeps them until it has started', { ...left, isDue: true, containers: [web()] }, 'settled'],
-    ['keeps them under an operation', { ...left, containers: [web()], asked: locked }, 'wait'],
-    ['keeps them where one of them runs', { ...left, containers: [web(), web(old)] }, 'settled'],
-    ['keeps them where nothing tells which is in use', left, 'settled'],
     [
-      'keeps them where the recorded one is not here',
-      { ...left, containers: [web()], folders: [old.workingDir, '/deploy/shop-older'] },
+      'does not start if its record has been deleted',
+      { ...own, asked: { ...unlocked, master: undefined } },
       'settled',
     ],
-    ['keeps them by what was known once', { ...left, isCurrent: false, containers: [web()] }, 'settled'],
-  ]);
-});
-
-describe('the app of another master', () => {
-  judges([
-    ['is not here', {}, 'settled'],
-    ['is stopped when the node comes up', { isBoot: true, containers: [web(old)] }, 'stop'],
-    ['is stopped by what was known, too', { isBoot: true, isCurrent: false, containers: [web(old)] }, 'stop'],
-    ['is not stopped under an operation', { isBoot: true, containers: [web(old)], asked: locked }, 'wait'],
-    ['is cleared away', { containers: [web(old)] }, 'clear'],
-    ['is cleared away where only data is left', { volumes: ['shop_db'] }, 'clear'],
-    ['is cleared away where only a folder is left', { folders: ['/deploy/shop-old'] }, 'clear'],
-    ['is not cleared under an operation', { volumes: ['shop_db'], asked: locked }, 'wait'],
-    ['is not cleared by what was known once', { isCurrent: false, volumes: ['shop_db'] }, 'wait'],
-    ['is not cleared again at once', { volumes: ['shop_db'], later: new Set(['clear'] as const) }, 'wait'],
     [
-      'is left alone where the original recorded it',
-      { app: app('shop', 'n2'), containers: [web(old)] },
+      'needs an operator if it has lost a volume',
+      { ...own, asked: { ...unlocked, lost: 'n1 has lost shop_db' } },
+      'ask',
+    ],
+    [
+      'keeps its data and its only directory',
+      { ...own, isDue: false, containers: [web()], volumes: ['shop_db'], folders: [recordedDir] },
       'settled',
     ],
-    ['was given away by hand', { containers: [web()], volumes: ['shop_db'] }, 'ask'],
-  ]);
-});
-
-describe('the app on several nodes', () => {
-  judges([
-    ['is here as recorded', { ...several, containers: [web()] }, 'settled'],
-    ['is not here yet', several, 'follow'],
-    ['is here of an older release', { ...several, containers: [web(old)] }, 'follow'],
+    ['has the directories of other releases removed', { ...withOldDir, containers: [web()] }, 'clear'],
     [
-      'did not start with the machine',
-      { ...several, isDue: true, containers: [web({ state: 'exited' })] },
-      'follow',
-    ],
-    ['was stopped by people', { ...several, containers: [web({ state: 'exited' })] }, 'settled'],
-    ['was taken out of the balance', { ...several, isOut: true, containers: [web()] }, 'follow'],
-    [
-      'has the rest of an old master beside it',
-      { ...several, containers: [web(), web({ ...old, service: 'db' })] },
-      'clear',
+      'keeps old directories until it has started',
+      { ...withOldDir, isDue: true, containers: [web()] },
+      'settled',
     ],
     [
-      'waits for that',
-      { ...several, containers: [web({ ...old, service: 'db' })], later: new Set(['clear'] as const) },
+      'keeps old directories during an operation',
+      { ...withOldDir, containers: [web()], asked: locked },
       'wait',
     ],
     [
-      'does not wait for data that cannot be cleared',
-      { ...several, volumes: ['shop_db'], later: new Set(['clear'] as const) },
+      'keeps old directories if a container uses one',
+      { ...withOldDir, containers: [web(), web(old)] },
+      'settled',
+    ],
+    ['keeps old directories if no container shows which is in use', withOldDir, 'settled'],
+    [
+      'keeps old directories if the recorded one is missing',
+      { ...withOldDir, containers: [web()], folders: [old.workingDir, '/deploy/shop-older'] },
+      'settled',
+    ],
+    [
+      'keeps old directories until the records are current',
+      { ...withOldDir, isCurrent: false, containers: [web()] },
+      'settled',
+    ],
+  ]);
+});
+
+describe('an app of another master', () => {
+  testVerdicts([
+    ['is settled if no part of it is here', {}, 'settled'],
+    ['is stopped when the node boots', { isBoot: true, containers: [web(old)] }, 'stop'],
+    [
+      'is stopped at boot based on the stored records',
+      { isBoot: true, isCurrent: false, containers: [web(old)] },
+      'stop',
+    ],
+    ['is not stopped during an operation', { isBoot: true, containers: [web(old)], asked: locked }, 'wait'],
+    ['is cleaned up if a container is left', { containers: [web(old)] }, 'clear'],
+    ['is cleaned up if only a volume is left', { volumes: ['shop_db'] }, 'clear'],
+    ['is cleaned up if only a directory is left', { folders: ['/deploy/shop-old'] }, 'clear'],
+    ['is not cleaned up during an operation', { volumes: ['shop_db'], asked: locked }, 'wait'],
+    ['is not cleaned up until the records are current', { isCurrent: false, volumes: ['shop_db'] }, 'wait'],
+    [
+      'is not cleaned up again during the back-off',
+      { volumes: ['shop_db'], later: new Set(['clear'] as const) },
+      'wait',
+    ],
+    [
+      'is not cleaned up if it has a legacy record',
+      { app: app('shop', 'n2'), containers: [web(old)] },
+      'settled',
+    ],
+    [
+      'needs an operator if the master was edited manually',
+      { containers: [web()], volumes: ['shop_db'] },
+      'ask',
+    ],
+  ]);
+});
+
+describe('a balanced app on an additional node', () => {
+  testVerdicts([
+    ['is settled if its services match the record', { ...balanced, containers: [web()] }, 'settled'],
+    ['is updated if its services are missing', balanced, 'follow'],
+    ['is updated if it runs an older release', { ...balanced, containers: [web(old)] }, 'follow'],
+    [
+      'is updated if it did not start after the boot',
+      { ...balanced, isDue: true, containers: [web({ state: 'exited' })] },
+      'follow',
+    ],
+    [
+      'stays stopped if a user stopped it',
+      { ...balanced, containers: [web({ state: 'exited' })] },
+      'settled',
+    ],
+    [
+      'is updated if the node is out of load balancing',
+      { ...balanced, isOut: true, containers: [web()] },
+      'follow',
+    ],
+    [
+      'is cleaned up if the node has containers from its time as the master',
+      { ...balanced, containers: [web(), web({ ...old, service: 'db' })] },
+      'clear',
+    ],
+    [
+      'is not updated until the containers of the former master are removed',
+      { ...balanced, containers: [web({ ...old, service: 'db' })], later: new Set(['clear'] as const) },
+      'wait',
+    ],
+    [
+      'is updated even if a leftover volume cannot be removed',
+      { ...balanced, volumes: ['shop_db'], later: new Set(['clear'] as const) },
       'follow',
     ],
   ]);
 });
 
-describe('the app whose slave it is', () => {
-  judges([
-    ['is here for a takeover', { ...slave, folders: ['/deploy/shop-id'] }, 'settled'],
-    ['is not here yet', { ...slave, hasRelease: false }, 'fetch'],
-    ['keeps its only folder', { ...slave, folders: ['/deploy/shop-old'] }, 'settled'],
-    ['loses older ones', { ...slave, folders: ['/deploy/shop-id', '/deploy/shop-old'] }, 'clear'],
-    ['is stopped', { ...slave, isBoot: true, containers: [web()] }, 'stop'],
-    ['first has the services that visitors need', { ...both, hasRelease: false }, 'follow'],
+describe('an app whose slave is this node', () => {
+  testVerdicts([
+    ['is settled if its release is here', { ...slave, folders: ['/deploy/shop-id'] }, 'settled'],
+    ['is fetched if its release is missing', { ...slave, hasRelease: false }, 'fetch'],
+    ['keeps its only directory', { ...slave, folders: ['/deploy/shop-old'] }, 'settled'],
     [
-      'is fetched though its services cannot follow',
-      { ...both, hasRelease: false, later: new Set(['follow'] as const) },
+      'has older directories removed',
+      { ...slave, folders: ['/deploy/shop-id', '/deploy/shop-old'] },
+      'clear',
+    ],
+    ['is stopped when the node boots', { ...slave, isBoot: true, containers: [web()] }, 'stop'],
+    [
+      'has its balanced services updated before the release is fetched',
+      { ...balancedSlave, hasRelease: false },
+      'follow',
+    ],
+    [
+      'is fetched even if the update of its services has failed',
+      { ...balancedSlave, hasRelease: false, later: new Set(['follow'] as const) },
       'fetch',
     ],
   ]);
 });
 
-describe('an app without a record that can be read', () => {
+describe('an app without a readable record', () => {
   const here = { isBoot: true, containers: [web()] };
-  judges([
-    ['was destroyed while the node was away', { ...here, app: undefined, isDestroyed: true }, 'stop'],
-    ['may be just being deployed', { ...here, app: undefined }, 'settled'],
-    ['is run by hand since', { ...here, app: undefined, isDestroyed: true, isBoot: false }, 'settled'],
-    ['is neither started nor stopped', { ...here, app: broken('shop'), isDue: true }, 'settled'],
-    ['starts once its record is put right', { app: broken('shop'), isDue: true }, 'wait'],
+  testVerdicts([
+    [
+      'is stopped if it was destroyed while the node was offline',
+      { ...here, app: undefined, isDestroyed: true },
+      'stop',
+    ],
+    ['keeps running if it may be in its first deploy', { ...here, app: undefined }, 'settled'],
+    [
+      'keeps running if it was destroyed and later started manually',
+      { ...here, app: undefined, isDestroyed: true, isBoot: false },
+      'settled',
+    ],
+    ['keeps running if its record is invalid', { ...here, app: broken('shop'), isDue: true }, 'settled'],
+    ['waits to start until its invalid record is fixed', { app: broken('shop'), isDue: true }, 'wait'],
   ]);
 });
 
-describe('what an operation has started and not recorded', () => {
-  const cut: Unrecorded = { node: 'n1', app: app('shop', 'n2'), by: 'n3', isReached: false, isSilent: true };
+describe('an app that an uncommitted operation has started on a partitioned node', () => {
+  const partitioned: Unrecorded = {
+    node: 'n1',
+    app: app('shop', 'n2'),
+    by: 'n3',
+    isReached: false,
+    isSilent: true,
+  };
   it.each<[string, Partial<Unrecorded>, string]>([
-    ['stops: its master may start it again', {}, 'stop'],
-    ['goes on where the coordinator is reached', { isReached: true }, 'wait'],
-    ['goes on while Consul may have a new leader', { isSilent: false }, 'wait'],
-    ['goes on where it is new, and runs nowhere else', { app: undefined }, 'wait'],
-    ['is left to a coordinator on this node', { by: 'n1' }, 'wait'],
-    [
-      'goes on with its data where it runs nowhere else, and people are told',
-      { app: app('shop', 'n1') },
-      'ask',
-    ],
-  ])('%s', (_what, about, verdict) => {
-    expect(decide({ ...cut, ...about })).toMatchObject({ verdict });
+    ['is stopped, because its master may restart it', {}, 'stop'],
+    ['keeps running if the coordinator is reachable', { isReached: true }, 'wait'],
+    ['keeps running while Consul may be electing a leader', { isSilent: false }, 'wait'],
+    ['keeps running if it is new and runs nowhere else', { app: undefined }, 'wait'],
+    ['keeps running if the coordinator is this node', { by: 'n1' }, 'wait'],
+    ['keeps running and needs an operator if this node is its master', { app: app('shop', 'n1') }, 'ask'],
+  ])('%s', (_what, overrides, verdict) => {
+    expect(decide({ ...partitioned, ...overrides })).toMatchObject({ verdict });
   });
 });

@@ -29,9 +29,9 @@ const view = (
 
 const balanced = { nodes: ['n2', 'n1'], services: ['web'], hosts: [] };
 
-/** Shows node n1 one view; the apps that it left. */
-async function leaves(
-  shown: View,
+/** Runs one pass on node n1. Returns the apps that it cleaned up, and its warnings. */
+async function runCleanup(
+  clusterView: View,
   node: {
     projects?: string[];
     live?: string[];
@@ -46,7 +46,7 @@ async function leaves(
   const { projects = [], live = [], folders = [], locked = [], failing = [] } = node;
   const left: string[] = [];
   const warnings: string[] = [];
-  await looks([shown], {
+  await looks([clusterView], {
     engine: {
       containers: async () =>
         projects.map((project) =>
@@ -59,35 +59,35 @@ async function leaves(
     },
     store: { list: async () => live },
     deployments: async () => (app: string) =>
-      folders.filter((folder) => folder.startsWith(`/deploy/${app}-`)),
+      folders.filter((directory) => directory.startsWith(`/deploy/${app}-`)),
     locks: { holder: async (key: string) => (locked.includes(key) ? { node: 'n2' } : undefined) },
     leave: async (app: string) => {
       if (failing.includes(app)) throw new CoveyError('unavailable', `cannot leave ${app}`);
       left.push(app);
     },
-    // What it has as one of several nodes is of no interest here.
+    // These tests do not cover the update of balanced services.
     follow: async () => undefined,
     logger: createLogger({ level: 'warn' }, { write: (line) => warnings.push(JSON.parse(line).msg) }),
   });
   return { left, warnings };
 }
 
-describe.concurrent('of an app of another master a node', () => {
-  it.each<[string, View, Parameters<typeof leaves>[1], string[]]>([
+describe.concurrent('the cleanup of leftovers on a node', () => {
+  it.each<[string, View, Parameters<typeof runCleanup>[1], string[]]>([
     [
-      'leaves what runs here of another’s app',
+      "removes the containers of another master's app",
       view({ name: 'a_m.1', master: 'n2' }),
       { projects: ['am1'] },
       ['a_m.1'],
     ],
     [
-      'leaves live volumes of another’s app',
+      "removes the live volumes of another master's app",
       view({ name: 'a_m.1', master: 'n2', volumes: ['am1_data'] }),
       { live: ['am1_data'] },
       ['a_m.1'],
     ],
     [
-      'keeps a volume that an app of its own has too',
+      "keeps a volume that one of the node's own apps also uses",
       view(
         { name: 'a_m.1', master: 'n2', volumes: ['data'] },
         { name: 'b_m.1', master: 'n1', volumes: ['data'] },
@@ -96,74 +96,77 @@ describe.concurrent('of an app of another master a node', () => {
       [],
     ],
     [
-      'leaves folders of another’s app',
+      "removes the directories of another master's app",
       view({ name: 'a_m.1', master: 'n2' }),
       { folders: ['/deploy/a_m.1-old'] },
       ['a_m.1'],
     ],
     [
-      'keeps a slave’s folder, and the only one that it has',
+      "keeps a slave's only directory, of any release",
       view({ name: 'a_m.1', master: 'n2', slave: 'n1' }, { name: 'b_m.1', master: 'n2', slave: 'n1' }),
       { folders: ['/deploy/a_m.1-now', '/deploy/b_m.1-old'] },
       [],
     ],
     [
-      'leaves the other folders of a slave',
+      "removes a slave's old directories if it has the current one",
       view({ name: 'a_m.1', master: 'n2', slave: 'n1' }),
       { folders: ['/deploy/a_m.1-now', '/deploy/a_m.1-old'] },
       ['a_m.1'],
     ],
     [
-      'keeps what it has as one of several nodes, of whatever release',
+      'keeps balanced services and their directories, of any release',
       view({ name: 'a_m.1', master: 'n2', balanced }),
       { projects: ['am1'], folders: ['/deploy/a_m.1-now', '/deploy/a_m.1-old'] },
       [],
     ],
     [
-      'leaves what else one of several nodes has of it',
+      'removes services that are not balanced from an additional node',
       view({ name: 'a_m.1', master: 'n2', balanced }, { name: 'b_m.1', master: 'n2', balanced }),
       { projects: ['am1'], service: 'db' },
       ['a_m.1'],
     ],
     [
-      'keeps what is its own',
+      "keeps the node's own app",
       view({ name: 'a_m.1', master: 'n1' }),
       { projects: ['am1'], state: 'running' },
       [],
     ],
     [
-      'has nothing to do where nothing is here',
+      'does nothing if no part of the app is on the node',
       view({ name: 'a_m.1', master: 'n2' }),
       { projects: ['b'] },
       [],
     ],
     [
-      'leaves alone what the original recorded',
+      'skips an app with a legacy record',
       view({ name: 'a_m.1', master: 'n2', commit: undefined }),
       { projects: ['am1'] },
       [],
     ],
     [
-      'leaves alone what an operation works on',
+      'skips an app that an operation has locked',
       view({ name: 'a_m.1', master: 'n2' }, { name: 'b_m.1', master: 'n2' }),
       { projects: ['am1', 'bm1'], locked: ['lock/app/a_m.1'] },
       ['b_m.1'],
     ],
-  ])('%s', async (_, shown, node, expected) => {
-    expect(await leaves(shown, node)).toEqual({ left: expected, warnings: [] });
+  ])('%s', async (_, clusterView, node, expected) => {
+    expect(await runCleanup(clusterView, node)).toEqual({ left: expected, warnings: [] });
   });
 
-  it('keeps what only a hand has given to another, and says so: it is of the very release that the record names', async () => {
-    const shown = view({ name: 'a_m.1', master: 'n2', volumes: ['am1_data'] });
-    const here = { projects: ['am1'], live: ['am1_data'], workingDir: '/deploy/a_m.1-now' };
-    const { left, warnings } = await leaves(shown, here);
+  it('keeps the current release and logs a warning if the master was edited manually', async () => {
+    const clusterView = view({ name: 'a_m.1', master: 'n2', volumes: ['am1_data'] });
+    const local = { projects: ['am1'], live: ['am1_data'], workingDir: '/deploy/a_m.1-now' };
+    const { left, warnings } = await runCleanup(clusterView, local);
     expect(left).toEqual([]);
     expect(warnings).toEqual([expect.stringContaining('its record names n2 as the master, but')]);
   });
 
-  it('lets no app that fails hinder another, and says so', async () => {
-    const shown = view({ name: 'a_m.1', master: 'n2' }, { name: 'b_m.1', master: 'n2' });
-    const { left, warnings } = await leaves(shown, { projects: ['am1', 'bm1'], failing: ['a_m.1'] });
+  it('logs an app that fails and continues with the others', async () => {
+    const clusterView = view({ name: 'a_m.1', master: 'n2' }, { name: 'b_m.1', master: 'n2' });
+    const { left, warnings } = await runCleanup(clusterView, {
+      projects: ['am1', 'bm1'],
+      failing: ['a_m.1'],
+    });
     expect(left).toEqual(['b_m.1']);
     expect(warnings).toEqual([expect.stringContaining('cannot leave a_m.1')]);
   });

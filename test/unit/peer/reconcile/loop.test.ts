@@ -9,32 +9,32 @@ import { app, container, loopDeps, view } from './boot-node.ts';
 
 const release = { commit: 'c' };
 
-/** Node n1, whose containers come and go; what it does stands in `done`. */
-function node(has: Parameters<typeof loopDeps>[0]) {
+/** Starts the loop of node n1, whose containers a test can change. `done` lists its actions. */
+function node(overrides: Parameters<typeof loopDeps>[0]) {
   const containers: Container[] = [];
   const changes = createWatched<void>(undefined);
   const done: string[] = [];
   const logged: string[] = [];
-  const looked = { times: 0 };
+  const passes = { times: 0 };
   const stop = new AbortController();
   const loop = createLoop(
     loopDeps({
       changes,
       engine: {
         containers: async ({ project }: { project?: string } = {}) => {
-          if (project === undefined) looked.times++;
+          if (project === undefined) passes.times++;
           return containers.filter((each) => project === undefined || each.project === project);
         },
       },
       compose: {
-        up: async (_folder: string, project: string) => {
+        up: async (_directory: string, project: string) => {
           done.push(`start ${project}`);
           containers.push(container(`${project}-web`, project));
         },
       },
       leave: async (name: string) => void done.push(`leave ${name}`),
       logger: createLogger({ level: 'warn' }, { write: (line) => logged.push(JSON.parse(line).msg) }),
-      ...has,
+      ...overrides,
     }),
   );
   const running = loop.run(stop.signal);
@@ -42,64 +42,74 @@ function node(has: Parameters<typeof loopDeps>[0]) {
     stop.abort();
     await running;
   };
-  const within = (check: () => void) => vi.waitFor(check, { timeout: 25_000, interval: 20 });
-  /** Has it look twice: what the first look was for is done by then. */
-  const again = async () => {
-    for (let looks = 0; looks < 2; looks++) {
-      const before = looked.times;
+  const eventually = (check: () => void) => vi.waitFor(check, { timeout: 25_000, interval: 20 });
+  /** Triggers two passes, so that the work of the first one has finished. */
+  const runTwoPasses = async () => {
+    for (let count = 0; count < 2; count++) {
+      const before = passes.times;
       changes.set();
-      await within(() => expect(looked.times).toBeGreaterThan(before));
+      await eventually(() => expect(passes.times).toBeGreaterThan(before));
     }
   };
-  return { loop, containers, changes, done, logged, looked, end, within, again };
+  return {
+    loop,
+    containers,
+    changes,
+    done,
+    logged,
+    passes,
+    end,
+    eventually,
+    runTwoPasses,
+  };
 }
 
-it.concurrent('an app that an operation works on starts when that has ended, and then people decide what is stopped', async () => {
+it.concurrent('starts a locked app once the lock is released, and does not restart it after a user stops it', async () => {
   let isLocked = true;
-  const { loop, containers, done, end, within, again } = node({
+  const { loop, containers, done, end, eventually, runTwoPasses } = node({
     view: () => view(app('a', 'n1')),
     locks: { holder: async () => (isLocked ? { node: 'n2' } : undefined) },
   });
   await loop.begun;
   expect(done).toEqual([]);
   isLocked = false;
-  await within(() => expect(done).toEqual(['start a']));
+  await eventually(() => expect(done).toEqual(['start a']));
   const before = containers.splice(0);
   containers.push(...before.map((each) => ({ ...each, state: 'exited' })));
-  await again();
+  await runTwoPasses();
   await end();
   expect(done).toEqual(['start a']);
 });
 
-it.concurrent('an app starts that people give back to this node by an older record, and none that a record by hand gives it', async () => {
+it.concurrent('starts an app that a resolved record conflict returns to this node, but not one assigned by a manual edit', async () => {
   const others = view(app('a', 'n2'), app('b', 'n2'));
   const dispute = { app: 'a', known: '', said: '', index: 1 };
   let now: View = { ...others, disputes: [dispute] };
-  const { loop, done, end, within, again } = node({ view: () => now });
+  const { loop, done, end, eventually, runTwoPasses } = node({ view: () => now });
   await loop.begun;
-  await again();
+  await runTwoPasses();
   expect(done).toEqual([]);
   now = view(app('a', 'n1'), app('b', 'n1'));
-  await again();
-  await within(() => expect(done).toEqual(['start a']));
-  await again();
+  await runTwoPasses();
+  await eventually(() => expect(done).toEqual(['start a']));
+  await runTwoPasses();
   await end();
   expect(done).toEqual(['start a']);
 });
 
-it.concurrent('covey itself starts again what it has stopped', async () => {
+it.concurrent('restarts an app that covey has stopped, if this node is its master', async () => {
   const { loop, containers, done, end } = node({ view: () => view(app('a', 'n1'), app('b', 'n2')) });
   await loop.begun;
   containers.splice(0);
   const { signal } = new AbortController();
   expect(await loop.start('a', signal)).toBe(true);
-  // That is no longer its to do.
+  // This node is not the master of b, so there is nothing to do.
   expect(await loop.start('b', signal)).toBe(true);
   expect(done).toEqual(['start a', 'start a']);
   await end();
 });
 
-it.concurrent('what the lease had stopped is not up yet where an operation has started it: that may be undone', async () => {
+it.concurrent('does not report an app as restarted while an uncommitted operation has it running', async () => {
   const unrecorded = new Set(['a']);
   const { loop, containers, done, end } = node({
     view: () => view(app('a', 'n1')),
@@ -116,14 +126,14 @@ it.concurrent('what the lease had stopped is not up yet where an operation has s
   await end();
 });
 
-it.concurrent('what covey has stopped waits for no other start, and is left to who asks for it', async () => {
+it.concurrent('runs a requested restart without waiting for other starts, and leaves retries to the caller', async () => {
   const pulling = Promise.withResolvers<void>();
   let fails = false;
   const started: string[] = [];
-  const { loop, containers, looked, end, within, again } = node({
+  const { loop, containers, passes, end, eventually, runTwoPasses } = node({
     view: () => view(app('a', 'n1'), app('b', 'n1')),
     compose: {
-      up: async (_folder: string, project: string) => {
+      up: async (_directory: string, project: string) => {
         started.push(project);
         if (project === 'b') await pulling.promise;
         if (fails && project === 'a') throw new CoveyError('failed', 'no such image');
@@ -132,24 +142,24 @@ it.concurrent('what covey has stopped waits for no other start, and is left to w
     },
   });
   containers.push(container('a-web', 'a'));
-  await within(() => expect(started).toEqual(['b']));
+  await eventually(() => expect(started).toEqual(['b']));
   containers.splice(0);
   const { signal } = new AbortController();
   expect(await loop.start('a', signal)).toBe(true);
   fails = true;
   expect(await loop.start('a', signal)).toBe(false);
   pulling.resolve();
-  // It looks by itself when what has failed is due again.
-  const before = looked.times;
-  await within(() => expect(looked.times).toBeGreaterThan(before + 1));
-  await again();
+  // The loop runs another pass when the back-off of the failed start expires.
+  const before = passes.times;
+  await eventually(() => expect(passes.times).toBeGreaterThan(before + 1));
+  await runTwoPasses();
   expect(started).toEqual(['b', 'a', 'a']);
   await end();
 });
 
-it.concurrent('a release that takes hours to come holds up nothing else', async () => {
+it.concurrent('continues with other work while a release is being fetched', async () => {
   const fetching = Promise.withResolvers<void>();
-  const { containers, changes, done, end, within } = node({
+  const { containers, changes, done, end, eventually } = node({
     view: () => view(app('a', 'n2', { ...release, slave: 'n1' }), app('b', 'n2', release)),
     releases: {
       begin: () => undefined,
@@ -161,56 +171,56 @@ it.concurrent('a release that takes hours to come holds up nothing else', async 
       failed: () => undefined,
     },
   });
-  await within(() => expect(done).toEqual(['fetch a']));
+  await eventually(() => expect(done).toEqual(['fetch a']));
   containers.push(container('b-web', 'b', { workingDir: '/deploy/b-old' }));
   changes.set();
-  await within(() => expect(done).toEqual(['fetch a', 'leave b']));
+  await eventually(() => expect(done).toEqual(['fetch a', 'leave b']));
   fetching.resolve();
   await end();
 });
 
-it.concurrent('what does not go though all went well is tried again after a while, not all the time', async () => {
-  const { containers, changes, done, end, within, again } = node({
+it.concurrent('does not immediately repeat a cleanup that succeeded but left containers behind', async () => {
+  const { containers, changes, done, end, eventually, runTwoPasses } = node({
     view: () => view(app('a', 'n2', release)),
   });
   containers.push(container('a-web', 'a', { workingDir: '/deploy/a-old', state: 'exited' }));
   changes.set();
-  await within(() => expect(done).toEqual(['leave a']));
-  await again();
+  await eventually(() => expect(done).toEqual(['leave a']));
+  await runTwoPasses();
   await end();
   expect(done).toEqual(['leave a']);
 });
 
-it.concurrent('what changes while it looks is looked at next', async () => {
-  let looks = 0;
-  const { changes, looked, end, within } = node({
+it.concurrent('runs another pass if something changes during a pass', async () => {
+  let count = 0;
+  const { changes, passes, end, eventually } = node({
     view: () => view(app('a', 'n2', release)),
     deployments: async () => {
-      looks += 1;
-      if (looks === 1) changes.set();
+      count += 1;
+      if (count === 1) changes.set();
       return () => [];
     },
   });
-  await within(() => expect(looked.times).toBe(2));
+  await eventually(() => expect(passes.times).toBe(2));
   await end();
 });
 
-it.concurrent('where nothing changes it does not look', async () => {
-  const { loop, looked, end } = node({ view: () => view(app('a', 'n2', release)) });
+it.concurrent('runs no further passes while nothing changes', async () => {
+  const { loop, passes, end } = node({ view: () => view(app('a', 'n2', release)) });
   await loop.begun;
   const other = node({
     view: () => view(app('a', 'n1')),
     lease: { covers: () => true, forbids: () => true },
   });
-  // By then that one has looked again, since nobody tells it of the lease.
-  await other.within(() => expect(other.looked.times).toBeGreaterThanOrEqual(3));
-  expect(looked.times).toBeLessThanOrEqual(2);
+  // The other node polls because no event reports the lease, so this wait lets enough time pass.
+  await other.eventually(() => expect(other.passes.times).toBeGreaterThanOrEqual(3));
+  expect(passes.times).toBeLessThanOrEqual(2);
   await Promise.all([end(), other.end()]);
 });
 
-it.concurrent('an error is told once, however often it is tried again, and a look that fails ends nothing', async () => {
+it.concurrent('continues after a failed pass, and logs a repeated error only once', async () => {
   let isBroken = true;
-  const { logged, done, end, within } = node({
+  const { logged, done, end, eventually } = node({
     view: () => view(app('a', 'n1')),
     deployments: async () => {
       if (isBroken) throw new CoveyError('failed', 'no such disk');
@@ -224,14 +234,14 @@ it.concurrent('an error is told once, however often it is tried again, and a loo
       images: async () => ({}),
     },
   });
-  await within(() => expect(logged).toEqual(['Cannot inspect the apps on this node: no such disk']));
+  await eventually(() => expect(logged).toEqual(['Cannot inspect the apps on this node: no such disk']));
   isBroken = false;
-  await within(() => expect(done).toEqual(['try', 'try']));
+  await eventually(() => expect(done).toEqual(['try', 'try']));
   await end();
   expect(logged.slice(1)).toEqual(['Cannot start the app: no such image.']);
 });
 
-it.concurrent('who waits for the first look is let go where the peer stops before it', async () => {
+it.concurrent('resolves `ready` if the peer stops before the first pass', async () => {
   const loop = createLoop(loopDeps({ view: () => undefined }));
   await loop.run(AbortSignal.abort());
   await loop.begun;

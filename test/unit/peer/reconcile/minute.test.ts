@@ -4,50 +4,50 @@ import { createWatched } from '../../../../src/lib/watched.ts';
 import { createLoop } from '../../../../src/peer/reconcile/loop.ts';
 import { app, container, loopDeps, view } from './boot-node.ts';
 
-it('the loop looks a minute after its last look, when what was let be for a minute is due', async () => {
+it('runs a pass one minute after the last one, when work with a one-minute delay is due', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance'] });
   onTestFinished(() => void vi.useRealTimers());
   const stopping = new AbortController();
   const changes = createWatched<void>(undefined);
   const containers = [container('a-web', 'a', { workingDir: '/deploy/a-old', state: 'exited' })];
-  let isThere = false;
-  let left = 0;
-  /** How often it has looked, and waits for a change again. */
-  let looks = 0;
+  let hasLeftovers = false;
+  let cleanups = 0;
+  /** The number of passes after which the loop has resumed waiting for a change. */
+  let passes = 0;
   const loop = createLoop(
     loopDeps({
       view: () => view(app('a', 'n2', { commit: 'c' })),
-      engine: { containers: async () => (isThere ? containers : []) },
-      leave: async () => void left++,
+      engine: { containers: async () => (hasLeftovers ? containers : []) },
+      leave: async () => void cleanups++,
       changes: {
         set: changes.set,
         async *changes(signal: AbortSignal) {
           for await (const _ of changes.changes(signal)) {
             yield;
-            looks += 1;
+            passes += 1;
           }
         },
       },
     }),
   );
   const running = loop.run(stopping.signal);
-  /** `expect.poll` would set the clock. */
-  const until = async (isSo: () => boolean) => {
-    while (!isSo()) await pause(10);
+  /** Replaces `expect.poll`, which would advance the fake clock. */
+  const until = async (condition: () => boolean) => {
+    while (!condition()) await pause(10);
   };
-  await until(() => looks === 1);
+  await until(() => passes === 1);
   vi.advanceTimersByTime(30_000);
-  isThere = true;
+  hasLeftovers = true;
   changes.set();
-  // Once more, since something was done.
-  await until(() => looks === 3);
-  expect(left).toBe(1);
+  // Completed work triggers one more pass.
+  await until(() => passes === 3);
+  expect(cleanups).toBe(1);
   vi.advanceTimersByTime(59_000);
-  // A look that began now would find it at rest.
+  // A pass that started now would find the cleanup still in its one-minute delay.
   for (let turns = 0; turns < 10; turns++) await new Promise((resolve) => setImmediate(resolve));
   vi.advanceTimersByTime(1_000);
-  await until(() => looks === 4);
-  expect(left).toBe(2);
+  await until(() => passes === 4);
+  expect(cleanups).toBe(2);
   stopping.abort();
   await running;
 });

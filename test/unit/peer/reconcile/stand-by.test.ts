@@ -14,8 +14,8 @@ import { container, looks } from './boot-node.ts';
 
 const IMAGE = 'covey-kept/shop:1';
 
-/** What the records say at a look; `index` is that of the record. */
-const shows = (more: object = {}, index = 1): View => {
+/** Returns the view for one pass. `index` is the index of the record. */
+const viewWith = (more: object = {}, index = 1): View => {
   const base = { repo_url: 'u', branch: 'b', master: 'n1', slave: 'n2', commit: 'c', deploy_id: 'now' };
   const record = parseRecord('shop', JSON.stringify({ ...base, ...more }));
   return { apps: [{ name: 'shop', index, record }], maintenance: new Set(), members: [] };
@@ -25,32 +25,32 @@ const isMaster = ([view]: readonly View[]) =>
   view?.apps.some((app) => 'record' in app && app.record.master === 'n2') ?? false;
 
 /**
- * Node n2, with the app's release, or without one of its parts.
- * @param brings what comes when it takes the release: nothing where it fails so
+ * Creates node n2 with the app's release, except for the parts in `without`.
+ * @param fetchResult the parts that a fetch delivers, or the error that it throws
  */
 async function slave(
   without: readonly ('folder' | '.git' | 'seal' | 'one service' | 'images' | 'architecture')[] = [],
-  brings: CoveyError | 'all' | 'nothing' = 'all',
+  fetchResult: CoveyError | 'all' | 'nothing' = 'all',
   source: { architecture?: string } = { architecture: 's390x' },
 ) {
   const root = await mkdtemp(join(tmpdir(), 'covey-stand-by-'));
   onTestFinished(() => rm(root, { recursive: true }));
-  const folder = join(root, 'shop-now');
+  const directory = join(root, 'shop-now');
   const names: string[] = [];
   const has = (part: (typeof without)[number]) => !without.includes(part);
   const make = async () => {
-    await mkdir(join(folder, '.git'), { recursive: true });
+    await mkdir(join(directory, '.git'), { recursive: true });
     const services = { web: { image: 'a' }, db: { image: 'b' } };
     const images = { web: IMAGE, ...(has('one service') && { db: IMAGE }) };
     if (has('seal'))
-      await writeSealed(folder, 'shop', sealed({ services }, { images, logBounds: undefined }));
+      await writeSealed(directory, 'shop', sealed({ services }, { images, logBounds: undefined }));
   };
   if (has('folder')) await make();
-  if (!has('.git')) await rm(join(folder, '.git'), { recursive: true });
+  if (!has('.git')) await rm(join(directory, '.git'), { recursive: true });
   if (has('images')) names.push(IMAGE);
-  const asked = { docker: 0 };
-  const took: string[] = [];
-  const told: Record<string, string>[] = [];
+  const queries = { docker: 0 };
+  const fetched: string[] = [];
+  const published: Record<string, string>[] = [];
   const warnings: string[] = [];
   const releases = createReleases({
     node: 'n2',
@@ -63,87 +63,96 @@ async function slave(
       }),
       imageNames: async (repository) => {
         expect(repository).toBe('covey-kept/*');
-        asked.docker++;
+        queries.docker++;
         return names;
       },
     },
     sourceArchitecture: async () => source.architecture,
     standBy: async (app) => {
-      took.push(app);
-      if (brings instanceof CoveyError) throw brings;
+      fetched.push(app);
+      if (fetchResult instanceof CoveyError) throw fetchResult;
       without = [];
-      if (brings === 'all') await make();
-      if (brings === 'all') names.push(IMAGE);
-      return folder;
+      if (fetchResult === 'all') await make();
+      if (fetchResult === 'all') names.push(IMAGE);
+      return directory;
     },
-    tell: (lacking) => told.push(Object.fromEntries(lacking)),
+    tell: (missing) => published.push(Object.fromEntries(missing)),
   });
-  /** Looks at these views, one after the other. */
-  const look = (views: readonly View[]) =>
+  /** Runs one pass per view. */
+  const reconcile = (views: readonly View[]) =>
     looks(views, {
       node: 'n2',
       deployRoot: root,
       releases,
-      // As the master it has nothing to start.
+      // If n2 is the master, the app is already running, so the loop starts nothing.
       engine: { containers: async () => (isMaster(views) ? [container('web', 'shop')] : []) },
       logger: createLogger({ level: 'warn' }, { write: (line) => warnings.push(JSON.parse(line).msg) }),
     });
-  return { look, took, told, warnings, asked };
+  return { reconcile, fetched, published, warnings, queries };
 }
 
 it.each(['folder', '.git', 'seal', 'one service', 'images', 'architecture'] as const)(
-  'a slave that lacks the %s of a release takes it',
+  'a slave fetches a release with a missing part: %s',
   async (part) => {
-    const { look, took, told } = await slave([part]);
-    await look([shows()]);
-    expect(took).toEqual(['shop']);
-    expect(told).toEqual([]);
+    const { reconcile, fetched, published } = await slave([part]);
+    await reconcile([viewWith()]);
+    expect(fetched).toEqual(['shop']);
+    expect(published).toEqual([]);
   },
 );
 
 it.each([
   ['has the same architecture', { architecture: NODE_ARCHITECTURE }],
   ['has an unknown architecture', {}],
-])('a slave has a release with an emulated image if the master %s', async (_name, source) => {
-  const { look, took, told } = await slave(['architecture'], 'all', source);
-  await look([shows()]);
-  expect([took, told]).toEqual([[], []]);
+])('a slave accepts a release with an emulated image if the master %s', async (_name, source) => {
+  const { reconcile, fetched, published } = await slave(['architecture'], 'all', source);
+  await reconcile([viewWith()]);
+  expect([fetched, published]).toEqual([[], []]);
 });
 
-it('where all is there nothing is asked for, and Docker once however often the records change', async () => {
-  const { look, took, asked } = await slave();
-  const other = shows();
-  await look([shows(), { ...other, maintenance: new Set(['shop']) }, other]);
-  expect([took, asked.docker]).toEqual([[], 1]);
+it('a slave with a complete release fetches nothing, and queries Docker once in several passes', async () => {
+  const { reconcile, fetched, queries } = await slave();
+  const other = viewWith();
+  await reconcile([viewWith(), { ...other, maintenance: new Set(['shop']) }, other]);
+  expect([fetched, queries.docker]).toEqual([[], 1]);
 });
 
 it.each<[string, object]>([
-  ['its master', { master: 'n2' }],
-  ['the slave of another app alone', { slave: 'n3' }],
-  ['the slave of what the original deployed', { commit: undefined }],
-])('a node takes nothing where it is %s', async (_what, more) => {
-  const { look, took, asked } = await slave(['folder', 'images']);
-  await look([shows(more)]);
-  expect([took, asked.docker]).toEqual([[], 0]);
+  ['the master', { master: 'n2' }],
+  ['neither the master nor the slave', { slave: 'n3' }],
+  ['the slave of an app with a legacy record', { commit: undefined }],
+])('a node does not fetch the release if it is %s', async (_what, more) => {
+  const { reconcile, fetched, queries } = await slave(['folder', 'images']);
+  await reconcile([viewWith(more)]);
+  expect([fetched, queries.docker]).toEqual([[], 0]);
 });
 
-it('a failure is told, tried again after a while or with the next release, and forgotten with the app', async () => {
-  const { look, took, told, warnings } = await slave(['images'], new CoveyError('unavailable', 'n1 is away'));
-  await look([shows(), shows(), shows({}, 2), { ...shows(), apps: [] }]);
-  expect(took).toEqual(['shop', 'shop']);
-  expect(told).toEqual([{ shop: 'n1 is away' }, {}]);
+it('a failed fetch is published, retried for a new record, and withdrawn when the app is destroyed', async () => {
+  const { reconcile, fetched, published, warnings } = await slave(
+    ['images'],
+    new CoveyError('unavailable', 'n1 is away'),
+  );
+  await reconcile([viewWith(), viewWith(), viewWith({}, 2), { ...viewWith(), apps: [] }]);
+  expect(fetched).toEqual(['shop', 'shop']);
+  expect(published).toEqual([{ shop: 'n1 is away' }, {}]);
   expect(warnings).toEqual(["Cannot fetch the app's release for failover: n1 is away."]);
 });
 
-it.each(['locked', 'cancelled'] as const)('nothing is told where it gives way (%s)', async (code) => {
-  const { look, took, told, warnings } = await slave(['images'], new CoveyError(code, 'by n3'));
-  await look([shows()]);
-  expect([took, told, warnings]).toEqual([['shop'], [], []]);
-});
+it.each(['locked', 'cancelled'] as const)(
+  'a fetch that yields to an operation is not reported (%s)',
+  async (code) => {
+    const { reconcile, fetched, published, warnings } = await slave(
+      ['images'],
+      new CoveyError(code, 'by n3'),
+    );
+    await reconcile([viewWith()]);
+    expect([fetched, published, warnings]).toEqual([['shop'], [], []]);
+  },
+);
 
-it('what came and is not whole all the same is a failure, not a reason to go on for ever', async () => {
-  const { look, took, told } = await slave(['images'], 'nothing');
-  await look([shows(), shows()]);
-  expect(took).toEqual(['shop']);
-  expect(told).toEqual([{ shop: expect.stringContaining('is still incomplete after the transfer') }]);
+it('a release that is still incomplete after the fetch is reported, and not fetched again immediately', async () => {
+  const { reconcile, fetched, published } = await slave(['images'], 'nothing');
+  await reconcile([viewWith(), viewWith()]);
+  expect(fetched).toEqual(['shop']);
+  expect(published).toEqual([{ shop: expect.stringContaining('is still incomplete after the transfer') }]);
 });
