@@ -10,19 +10,19 @@ import { asCoveyError } from '../../lib/errors.ts';
 import type { Watched } from '../../lib/watched.ts';
 import type { Job, Kind } from './schedule.ts';
 
-/** To the next try after a failure, in milliseconds; the first also where an operation works. */
-const RETRY = { first: 5 * 60_000, longest: 60 * 60_000 };
+/** The retry delays after a failure. `first` also applies if an operation holds the lock. */
+const RETRY_MS = { first: 5 * 60_000, longest: 60 * 60_000 };
 
-/** In milliseconds: from one look whether Consul's data has changed to the next. */
-const LOOK = 60 * 60_000;
+/** How often to check whether Consul's data has changed. */
+const CHANGE_CHECK_INTERVAL_MS = 60 * 60_000;
 
-/** So old its newest backup may be, in milliseconds, also where nothing has changed. */
-const DAY = 24 * 60 * 60_000;
+/** The maximum age of the newest backup of Consul's data, even if nothing has changed. */
+const MAX_CLUSTER_BACKUP_AGE_MS = 24 * 60 * 60_000;
 
 /**
- * The backups of what Consul alone has: within an hour of a change, and once a day. The first of
- * the live nodes by name makes them. Two that know others as live send the same, which costs
- * little.
+ * Backs up the data that exists only in Consul, within an hour of a change and at least once a day.
+ * The live node with the first name does this. If two nodes disagree on which are live, both send
+ * the same data, which costs little.
  */
 export function clusterBackups(deps: {
   node: string;
@@ -30,19 +30,19 @@ export function clusterBackups(deps: {
   members: () => Promise<readonly Pick<Member, 'name' | 'state'>[]>;
   digest: (signal: AbortSignal) => Promise<string>;
   backUp: (signal: AbortSignal) => Promise<unknown>;
-  retry?: typeof RETRY;
+  retry?: typeof RETRY_MS;
 }): Kind {
-  const { node, known, members, digest, backUp, retry = RETRY } = deps;
-  let looked = 0;
+  const { node, known: backupState, members, digest, backUp, retry = RETRY_MS } = deps;
+  let checkedAt = 0;
 
   async function run(signal: AbortSignal): Promise<'done'> {
-    const begun = Date.now();
+    const startedAt = Date.now();
     const live = (await members()).filter(({ state }) => state === 'alive').map(({ name }) => name);
-    const { good } = known()?.last.get(OWN) ?? {};
-    const isNew = good && begun - good.at < DAY && good.at <= begun;
-    if (live.toSorted()[0] === node && (!isNew || good.digest !== (await digest(signal))))
+    const { good } = backupState()?.last.get(OWN) ?? {};
+    const isRecent = good && startedAt - good.at < MAX_CLUSTER_BACKUP_AGE_MS && good.at <= startedAt;
+    if (live.toSorted()[0] === node && (!isRecent || good.digest !== (await digest(signal))))
       await backUp(signal);
-    looked = begun;
+    checkedAt = startedAt;
     return 'done';
   }
 
@@ -50,17 +50,18 @@ export function clusterBackups(deps: {
     failure: "Cannot back up Consul's data",
     atOnce: 1,
     jobs: () => {
-      const { every = 0, hours } = known() ?? {};
+      const { every = 0, hours } = backupState() ?? {};
       if (every === 0) return [];
-      const due = dueWithin(hours, Math.min(looked, Date.now()) + LOOK);
+      const due = dueWithin(hours, Math.min(checkedAt, Date.now()) + CHANGE_CHECK_INTERVAL_MS);
       return [{ key: OWN, about: {}, due, retry, run }];
     },
   };
 }
 
 /**
- * The weekly check and the daily prune of the repository. They run on the node that sent the newest
- * backup, as not every node may have access to the store. If that node is down, any other does.
+ * Runs the weekly check and the daily prune of the repository. They run on the node that sent the
+ * newest backup, because not every node may have access to the store. If that node is down, any
+ * other node runs them.
  */
 export function backupUpkeep(deps: {
   node: string;
@@ -84,22 +85,22 @@ export function backupUpkeep(deps: {
     atOnce: 1,
     changes: deps.known.changes,
     jobs: () => {
-      const known = deps.known.get();
-      if (known === undefined) return [];
-      if (known !== latest) version += 1;
-      latest = known;
+      const backupState = deps.known.get();
+      if (backupState === undefined) return [];
+      if (backupState !== latest) version += 1;
+      latest = backupState;
       return UPKEEP_TASKS.map((task): Job => {
-        const due = upkeepDue(task, known, Date.now());
+        const due = upkeepDue(task, backupState, Date.now());
         // An operator who changes the retention may be waiting for the space.
-        const ignoresHours = !Number.isFinite(due) || (task === 'prune' && isRetentionPending(known));
+        const ignoresHours = !Number.isFinite(due) || (task === 'prune' && isRetentionPending(backupState));
         return {
           key: task,
           about: {},
           version,
-          due: ignoresHours ? due : dueWithin(known.hours, due),
-          retry: RETRY,
+          due: ignoresHours ? due : dueWithin(backupState.hours, due),
+          retry: RETRY_MS,
           run: async (signal) => {
-            if (await isLeftToAnotherNode(known)) return 'soon';
+            if (await isLeftToAnotherNode(backupState)) return 'soon';
             return (await deps.run(task, signal)) ? 'done' : 'soon';
           },
         };
@@ -108,7 +109,7 @@ export function backupUpkeep(deps: {
   };
 }
 
-/** When what is due may begin. */
+/** Returns the earliest time within `hours` at which a job that is due at `due` may start. */
 function dueWithin(hours: Hours | undefined, due: number): number {
   const now = Date.now();
   const opens = hours ? firstWithin(hours, Math.max(due, now)) : due;
@@ -116,22 +117,25 @@ function dueWithin(hours: Hours | undefined, due: number): number {
 }
 
 /**
- * The backups of the apps that run here, whoever sends them: the master is there as long as the app
- * is. One after the other, so that the oldest come first.
+ * Backs up the apps whose master is this node. The master schedules a backup even if another node
+ * sends it, because the master is up whenever the app is. Backups run one at a time, starting with
+ * the app that has waited longest.
  */
 export function backups(deps: {
   node: string;
   known: () => KnownBackups | undefined;
   backUp: (app: string, signal: AbortSignal) => Promise<{ at: number }>;
-  retry?: typeof RETRY;
+  retry?: typeof RETRY_MS;
 }): Kind {
-  const { node, known, backUp, retry = RETRY } = deps;
-  /** Of the last backups from here, until Consul tells of them. */
-  const made = new Map<string, number>();
+  const { node, known: backupState, backUp, retry = RETRY_MS } = deps;
+  /**
+   * The times of the latest backups started here. They bridge the delay until Consul reports them.
+   */
+  const backedUpAt = new Map<string, number>();
 
-  async function once(app: string, signal: AbortSignal): Promise<'done' | 'soon'> {
+  async function backUpApp(app: string, signal: AbortSignal): Promise<'done' | 'soon'> {
     try {
-      made.set(app, (await backUp(app, signal)).at);
+      backedUpAt.set(app, (await backUp(app, signal)).at);
       return 'done';
     } catch (thrown) {
       if (asCoveyError(thrown).code === 'locked') return 'soon';
@@ -143,17 +147,17 @@ export function backups(deps: {
     failure: 'Cannot back up the app',
     atOnce: 1,
     jobs: (view) => {
-      const { every: usual = 0, hours, last } = known() ?? {};
-      if (usual === 0) return [];
+      const { every: defaultIntervalMs = 0, hours, last } = backupState() ?? {};
+      if (defaultIntervalMs === 0) return [];
       return recordedIn(view)
         .filter(({ record }) => record.master === node)
         .flatMap(({ name: app, record }): Job[] => {
-          const every = backupEvery(record, usual);
+          const every = backupEvery(record, defaultIntervalMs);
           if (every === 0) return [];
-          const at = Math.max(last?.get(app)?.good?.at ?? 0, made.get(app) ?? 0);
-          // A clock that was set back must not put it off.
+          const at = Math.max(last?.get(app)?.good?.at ?? 0, backedUpAt.get(app) ?? 0);
+          // A clock that was set back must not postpone the backup.
           const due = dueWithin(hours, Math.min(at, Date.now()) + every);
-          return [{ key: app, about: { app }, due, retry, run: (signal) => once(app, signal) }];
+          return [{ key: app, about: { app }, due, retry, run: (signal) => backUpApp(app, signal) }];
         });
     },
   };

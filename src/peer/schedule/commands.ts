@@ -17,12 +17,12 @@ import type { Logger } from '../../lib/logger.ts';
 import { singleLine } from '../../lib/output-block.ts';
 import type { Job, Kind } from './schedule.ts';
 
-interface Runs {
+interface StoredRuns {
   index: number;
   runs: Record<string, CronRun>;
 }
 
-interface CommandDeps {
+interface CronJobDeps {
   node: string;
   kv: Pick<Kv, 'get' | 'cas' | 'transaction'>;
   engine: Pick<Engine, 'containers' | 'exec'>;
@@ -31,7 +31,7 @@ interface CommandDeps {
 }
 
 /**
- * Takes the newer images of an app, unless they are those that were `tried`, and did not come up.
+ * Deploys an app's newer images, unless they are the ones in `tried`, which failed to start before.
  * Returns the failure, if any: `tried` names the images that failed to start, and `disrupted` means
  * that the app was interrupted. A failure with neither is retried before the next scheduled time.
  */
@@ -49,30 +49,30 @@ function updateRetryTime(failingSince: number, now: number): number {
   return now + Math.min(Math.max(now - failingSince, UPDATE_RETRY_MS.first), UPDATE_RETRY_MS.longest);
 }
 
-type Clocked = Pick<CronCommand, 'name' | 'schedule' | 'timezone'>;
+type NamedSchedule = Pick<CronCommand, 'name' | 'schedule' | 'timezone'>;
 
-/** How long a command may take, in milliseconds. */
-const LONGEST = 6 * 3_600_000;
+const CRON_JOB_TIMEOUT_MS = 6 * 3_600_000;
 
-/** Of a failure, in characters, for `covey status`. */
-const MOST_TOLD = 200;
+/** The length limit for an error that `covey status` shows. */
+const MAX_ERROR_CHARS = 200;
 
-/** Several commands of an app often begin, and write that down, at the same moment. */
-const TRIES = 20;
+/** Conflicts are common, because several cron jobs of an app often start at the same moment. */
+const MAX_WRITE_ATTEMPTS = 20;
 
-const RETRY = { first: 5_000, longest: 60_000 };
+const RETRY_MS = { first: 5_000, longest: 60_000 };
 
 /**
- * Runs what apps have by the clock, each on its master, in a container of the app. That a run has
- * begun is written before it begins, so no other node begins it too, nor this one once more.
+ * Runs cron jobs and scheduled image updates on each app's master. A cron job runs in one of the
+ * app's containers. Each run is stored in Consul before it starts, so that neither another node nor
+ * this one starts it a second time.
  */
-export function commands({ node, kv, engine, logger, update }: CommandDeps): Kind & { checks: Check[] } {
-  /** Of the apps whose master this node is. */
-  let known = new Map<string, Runs>();
-  /** What these have to run now. */
-  let declared: { app: string; command: Clocked | CronCommand }[] = [];
+export function commands({ node, kv, engine, logger, update }: CronJobDeps): Kind & { checks: Check[] } {
+  /** The stored runs of the apps whose master is this node. */
+  let runsByApp = new Map<string, StoredRuns>();
+  /** The jobs that those apps currently declare. */
+  let declared: { app: string; command: NamedSchedule | CronCommand }[] = [];
 
-  async function load(app: string): Promise<Runs> {
+  async function load(app: string): Promise<StoredRuns> {
     const key = `${CRON_PREFIX}${app}`;
     const found = await kv.get(key, { consistent: true });
     if (found === undefined) return { index: 0, runs: {} };
@@ -82,14 +82,23 @@ export function commands({ node, kv, engine, logger, update }: CommandDeps): Kin
     return { index: found.modifyIndex, runs: runs ?? {} };
   }
 
-  /** @param before when it last began, as far as the caller knows; false: it has begun since */
-  async function keep(app: string, name: string, run: CronRun, before: number | undefined): Promise<boolean> {
-    for (let tries = 0; tries < TRIES; tries++) {
-      const { index, runs } = known.get(app) ?? (await load(app));
-      if (runs[name]?.at !== before) return false;
+  /**
+   * Stores a run. Returns false if the job has started again in the meantime, or if the write keeps
+   * conflicting.
+   * @param previousAt the time of the last run, as far as the caller knows
+   */
+  async function storeRun(
+    app: string,
+    name: string,
+    run: CronRun,
+    previousAt: number | undefined,
+  ): Promise<boolean> {
+    for (let attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
+      const { index, runs } = runsByApp.get(app) ?? (await load(app));
+      if (runs[name]?.at !== previousAt) return false;
       const next = { ...runs, [name]: run };
       const written = await kv.cas(`${CRON_PREFIX}${app}`, JSON.stringify(next), index);
-      known.set(app, written === undefined ? await load(app) : { index: written, runs: next });
+      runsByApp.set(app, written === undefined ? await load(app) : { index: written, runs: next });
       if (written !== undefined) return true;
     }
     return false;
@@ -100,30 +109,31 @@ export function commands({ node, kv, engine, logger, update }: CommandDeps): Kin
     { name, service, command }: CronCommand,
     signal: AbortSignal,
   ): Promise<string> {
-    const what = { project: projectOf(app), name, service, command };
-    return runInService(engine, what, { signal, timeoutMs: LONGEST });
+    const invocation = { project: projectOf(app), name, service, command };
+    return runInService(engine, invocation, { signal, timeoutMs: CRON_JOB_TIMEOUT_MS });
   }
 
-  async function begin(
+  async function runCronJob(
     app: string,
     command: CronCommand,
     last: CronRun | undefined,
     signal: AbortSignal,
   ): ReturnType<Job['run']> {
     const { name, schedule } = command;
-    const begun = Date.now();
-    if (!(await keep(app, name, { schedule, at: begun }, last?.at))) return 'soon';
-    const failure = await noted(app, command, signal);
-    // What was due while it ran is left out.
+    const startedAt = Date.now();
+    if (!(await storeRun(app, name, { schedule, at: startedAt }, last?.at))) return 'soon';
+    const failure = await runAndRecord(app, command, signal);
+    // Skip the runs that became due while this one was in progress.
     const now = Date.now();
-    const at = nextRun(command, begun) <= now ? now : begun;
-    if (failure !== undefined || at !== begun) await keep(app, name, { schedule, at, ...failure }, begun);
+    const at = nextRun(command, startedAt) <= now ? now : startedAt;
+    if (failure !== undefined || at !== startedAt)
+      await storeRun(app, name, { schedule, at, ...failure }, startedAt);
     return 'done';
   }
 
   async function runUpdate(
     app: string,
-    job: Clocked,
+    job: NamedSchedule,
     last: CronRun | undefined,
     signal: AbortSignal,
   ): ReturnType<Job['run']> {
@@ -134,7 +144,7 @@ export function commands({ node, kv, engine, logger, update }: CommandDeps): Kin
     // retry survives a crash.
     const running: CronRun = { ...last, schedule, at: startedAt };
     if (running.retryAt !== undefined) running.retryAt = updateRetryTime(failingSince, startedAt);
-    if (!(await keep(app, name, running, last?.at))) return 'soon';
+    if (!(await storeRun(app, name, running, last?.at))) return 'soon';
     const failure = await update(app, last?.tried, signal);
     const now = Date.now();
     const at = nextRun(job, startedAt) <= now ? now : startedAt;
@@ -145,18 +155,18 @@ export function commands({ node, kv, engine, logger, update }: CommandDeps): Kin
       finished.failingSince = failingSince;
       if (!failure.tried && !failure.disrupted) finished.retryAt = updateRetryTime(failingSince, now);
     }
-    await keep(app, name, finished, startedAt);
+    await storeRun(app, name, finished, startedAt);
     return 'done';
   }
 
-  /** Runs a command, and writes into the history how it ended; why it failed, if it did. */
-  async function noted(
+  /** Runs a cron job and records its outcome in the app's history. Returns the failure, if any. */
+  async function runAndRecord(
     app: string,
     command: CronCommand,
     signal: AbortSignal,
   ): Promise<{ error: string } | undefined> {
     const { name } = command;
-    const ended = {
+    const operation = {
       operation: cronOperation(name),
       by: node,
       begun: Date.now(),
@@ -164,38 +174,39 @@ export function commands({ node, kv, engine, logger, update }: CommandDeps): Kin
       coordinator: node,
       pending: false,
     };
-    const note = (how: {
+    const recordOutcome = (result: {
       outcome: 'done' | 'failed';
       output?: string;
       error?: { code: string; message: string };
     }) =>
       noteOperation({ kv, logger, app }, (history) =>
-        withOperation(history, { ...ended, ended: Date.now(), ...how }),
+        withOperation(history, { ...operation, ended: Date.now(), ...result }),
       );
     try {
       const output = await run(app, command, signal);
-      await note({ outcome: 'done', ...(output && { output }) });
+      await recordOutcome({ outcome: 'done', ...(output && { output }) });
       return undefined;
     } catch (thrown) {
-      // The peer stops, or the app has left: it may run on, and nobody is there to tell its end.
+      // The peer is stopping, or the app has left this node. The command may still be running, so
+      // its outcome is unknown.
       if (signal.aborted) throw thrown;
       const { code, message } = asCoveyError(thrown);
       logger.warn({ app }, `Cron job ${name} failed: ${message}`);
-      await note({ outcome: 'failed', error: { code, message } });
-      return { error: singleLine(message, { maxLength: MOST_TOLD }) };
+      await recordOutcome({ outcome: 'failed', error: { code, message } });
+      return { error: singleLine(message, { maxLength: MAX_ERROR_CHARS }) };
     }
   }
 
   return {
     failure: 'Cannot run a scheduled job',
-    // Else an app whose commands take long would hold up those of all others.
+    // With a limit, the slow cron jobs of one app would delay those of all other apps.
     atOnce: Number.POSITIVE_INFINITY,
     jobs: async (view) => {
       const own = recordedIn(view).filter(
         ({ record }) => record.master === node && (record.cron?.length || record.update),
       );
-      const found = own.map(async ({ name }) => [name, known.get(name) ?? (await load(name))] as const);
-      known = new Map(await Promise.all(found));
+      const found = own.map(async ({ name }) => [name, runsByApp.get(name) ?? (await load(name))] as const);
+      runsByApp = new Map(await Promise.all(found));
       declared = own.flatMap(({ name: app, record }) =>
         [...(record.cron ?? []), ...(record.update ? [{ ...record.update, name: UPDATE_JOB }] : [])].map(
           (command) => ({ app, command }),
@@ -203,15 +214,17 @@ export function commands({ node, kv, engine, logger, update }: CommandDeps): Kin
       );
       const deployed = new Map(own.map(({ name, record }) => [name, parseDeployDate(record.deploy_date)]));
       return declared.map(({ app, command }) => {
-        const last = known.get(app)?.runs[command.name];
+        const last = runsByApp.get(app)?.runs[command.name];
         const from = last?.schedule === command.schedule ? last.at : (deployed.get(app) ?? Date.now());
         return {
           key: JSON.stringify([app, command.name]),
           about: { app },
           due: Math.min(nextRun(command, from), last?.retryAt ?? Number.POSITIVE_INFINITY),
-          retry: RETRY,
+          retry: RETRY_MS,
           run: (signal) =>
-            'command' in command ? begin(app, command, last, signal) : runUpdate(app, command, last, signal),
+            'command' in command
+              ? runCronJob(app, command, last, signal)
+              : runUpdate(app, command, last, signal),
         };
       });
     },
@@ -219,7 +232,7 @@ export function commands({ node, kv, engine, logger, update }: CommandDeps): Kin
       'commands by the clock': async () =>
         combineAppFindings(
           declared.flatMap(({ app, command: { name } }) => {
-            const failure = known.get(app)?.runs[name]?.error;
+            const failure = runsByApp.get(app)?.runs[name]?.error;
             return failure === undefined ? [] : jobFinding(app, name, failure);
           }),
           'no cron job or scheduled update has failed',

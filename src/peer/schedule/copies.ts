@@ -8,20 +8,20 @@ import type { Kind } from './schedule.ts';
 export interface CopiesDeps {
   node: string;
   take: TakeCertificates;
-  /** Has Caddy load its configuration anew, and with it certificates that have come. */
+  /** Reloads Caddy's configuration, so that it uses the copied certificates. */
   reload: () => void;
   logger: Logger;
-  times?: typeof TIMES;
+  times?: typeof TIMES_MS;
 }
 
 /**
- * In milliseconds: to the first copy, when the master may still be getting a certificate, from one
- * to the next at most, and to the next after a failure. Each waits twice as long as the one before.
+ * `first` is the delay before the first copy, when the master may still be obtaining a certificate.
+ * The interval then doubles up to `every`. `retry` is the longest delay after a failure.
  */
-const TIMES = { first: 15_000, every: 60 * 60_000, retry: 5 * 60_000 };
+const TIMES_MS = { first: 15_000, every: 60 * 60_000, retry: 5 * 60_000 };
 
-/** What this node may come to serve, or serves already, and where its certificates are. */
-interface Copy {
+/** The sites of an app that this node serves, or may serve after a failover. */
+interface CertificateCopy {
   app: string;
   master: string;
   hosts: string[];
@@ -29,20 +29,30 @@ interface Copy {
 }
 
 /**
- * A slave has the certificates of its apps, so that none has to be issued at a takeover; so has who
- * serves sites as one of several nodes, since the CA's questions go to the master. They are a few
- * kilobytes, and no operation is in their way.
+ * Copies site certificates from each app's master. A slave needs them so that none has to be issued
+ * during a failover. A node that serves a balanced app needs them because the CA's challenges are
+ * routed to the master. Certificates are only a few kilobytes, and copying does not wait for
+ * operations.
  */
-export function copies({ node, take, reload, logger, times = TIMES }: CopiesDeps): Kind {
-  /** By what is copied: another master, or other hosts, is another copy. */
+export function copies({
+  node,
+  take: fetchCertificates,
+  reload,
+  logger,
+  times = TIMES_MS,
+}: CopiesDeps): Kind {
+  /** The schedule of each copy. A different master or host list starts a new schedule. */
   let next = new Map<string, { due: number; gap: number }>();
 
-  async function once({ app, master, hosts, isServed }: Copy, signal: AbortSignal): Promise<void> {
-    const taken = await take(master, hosts, signal);
-    const kept = taken.filter(({ outcome }) => outcome === 'kept').map(({ host }) => host);
-    if (kept.length === 0) return;
-    logger.info({ app, master, hosts: kept }, "Copied the app's certificates from its master");
-    // Else it would ask its CA for minutes before it looks.
+  async function copyCertificates(
+    { app, master, hosts, isServed }: CertificateCopy,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const results = await fetchCertificates(master, hosts, signal);
+    const copiedHosts = results.filter(({ outcome }) => outcome === 'kept').map(({ host }) => host);
+    if (copiedHosts.length === 0) return;
+    logger.info({ app, master, hosts: copiedHosts }, "Copied the app's certificates from its master");
+    // Without a reload, Caddy would keep querying its CA for minutes before it finds the copy.
     if (isServed) reload();
   }
 
@@ -50,15 +60,16 @@ export function copies({ node, take, reload, logger, times = TIMES }: CopiesDeps
     failure: "Cannot copy the app's certificates from its master",
     atOnce: 1,
     jobs: (view) => {
-      const keyOf = ({ app, master, hosts }: Copy) => JSON.stringify([app, master, hosts]);
+      const keyOf = ({ app, master, hosts }: CertificateCopy) => JSON.stringify([app, master, hosts]);
       const keyed = copiesOf(node, view).map((copy) => ({ copy, key: keyOf(copy) }));
-      const begin = () => ({ due: Date.now() + times.first, gap: times.first });
-      // A clock that was set back must not put it off; what counts from now is never due.
+      const initialSchedule = () => ({ due: Date.now() + times.first, gap: times.first });
+      // A clock that was set back must not postpone the copy. The capped time is stored, because a
+      // time that is recomputed from now would never be reached.
       const latest = Date.now() + times.every;
-      const bounded = ({ due, gap } = begin()) => ({ due: Math.min(due, latest), gap });
-      next = new Map(keyed.map(({ key }) => [key, bounded(next.get(key))]));
+      const capped = ({ due, gap } = initialSchedule()) => ({ due: Math.min(due, latest), gap });
+      next = new Map(keyed.map(({ key }) => [key, capped(next.get(key))]));
       return keyed.map(({ key, copy }) => {
-        const { due, gap } = next.get(key) ?? begin();
+        const { due, gap } = next.get(key) ?? initialSchedule();
         return {
           key,
           about: { app: copy.app, master: copy.master },
@@ -66,7 +77,7 @@ export function copies({ node, take, reload, logger, times = TIMES }: CopiesDeps
           due,
           retry: { first: times.first, longest: times.retry },
           run: async (signal) => {
-            await once(copy, signal);
+            await copyCertificates(copy, signal);
             next.set(key, { due: Date.now() + gap, gap: Math.min(gap * 2, times.every) });
             return 'done';
           },
@@ -76,7 +87,7 @@ export function copies({ node, take, reload, logger, times = TIMES }: CopiesDeps
   };
 }
 
-export function copiesOf(node: string, view: View): Copy[] {
+export function copiesOf(node: string, view: View): CertificateCopy[] {
   return recordedIn(view).flatMap(({ name, record }) => {
     const isServed = servicesOn(node, record).length > 0;
     if (record.master === node || (record.slave !== node && !isServed)) return [];

@@ -3,32 +3,39 @@ import { recordedIn } from '../../cluster/view.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Kind } from './schedule.ts';
 
-/** To the next try where another backup is being proven, in milliseconds. */
-const RETRY = { first: 5 * 60_000, longest: 60 * 60_000 };
+/** The retry delays. `first` applies while another backup is being verified. */
+const RETRY_MS = { first: 5 * 60_000, longest: 60 * 60_000 };
 
-/** A whole restore is not done again at once: what was in its way needs somebody. */
-const AFTER_FAILURE = 24 * 60 * 60_000;
+/**
+ * A full restore is expensive, and its failure usually needs an operator, so it is retried late.
+ */
+const DELAY_AFTER_FAILURE_MS = 24 * 60 * 60_000;
 
-/** The newest backups of the apps that run here, to be proven; whichever node has the copy. */
+/**
+ * Verifies the newest backup of each app whose master is this node. The test restore itself may run
+ * on another node.
+ */
 export function proofs(deps: {
   node: string;
   known: () => KnownBackups | undefined;
   prove: (app: string, signal: AbortSignal) => Promise<unknown>;
-  retry?: typeof RETRY;
+  retry?: typeof RETRY_MS;
 }): Kind {
-  const { node, known, prove, retry = RETRY } = deps;
-  /** When those ended that were begun here, until Consul tells of them. */
-  const ended = new Map<string, number>();
+  const { node, known: backupState, prove: verify, retry = RETRY_MS } = deps;
+  /**
+   * When the verifications started here finished. This bridges the delay until Consul reports them.
+   */
+  const finishedAt = new Map<string, number>();
 
-  async function once(app: string, signal: AbortSignal): Promise<'done' | 'soon'> {
+  async function verifyApp(app: string, signal: AbortSignal): Promise<'done' | 'soon'> {
     try {
-      await prove(app, signal);
+      await verify(app, signal);
     } catch (thrown) {
       if (asCoveyError(thrown).code === 'locked') return 'soon';
-      ended.set(app, Date.now());
+      finishedAt.set(app, Date.now());
       throw thrown;
     }
-    ended.set(app, Date.now());
+    finishedAt.set(app, Date.now());
     return 'done';
   }
 
@@ -36,17 +43,17 @@ export function proofs(deps: {
     failure: 'Cannot verify the newest backup',
     atOnce: 1,
     jobs: (view) => {
-      const { prove: every = 0, last, proofs: tried } = known() ?? {};
+      const { prove: every = 0, last, proofs: verifications } = backupState() ?? {};
       if (every === 0) return [];
       return recordedIn(view)
         .filter(({ name, record }) => record.master === node && last?.get(name)?.good)
         .map(({ name: app }) => {
-          const { good, failed } = tried?.get(app) ?? {};
-          const at = Math.max(good?.when ?? 0, failed?.when ?? 0, ended.get(app) ?? 0);
-          const wait = failed ? Math.min(every, AFTER_FAILURE) : every;
-          // A clock that was set back must not put it off.
+          const { good, failed } = verifications?.get(app) ?? {};
+          const at = Math.max(good?.when ?? 0, failed?.when ?? 0, finishedAt.get(app) ?? 0);
+          const wait = failed ? Math.min(every, DELAY_AFTER_FAILURE_MS) : every;
+          // A clock that was set back must not postpone the verification.
           const due = Math.min(at, Date.now()) + wait;
-          return { key: app, about: { app }, due, retry, run: (signal) => once(app, signal) };
+          return { key: app, about: { app }, due, retry, run: (signal) => verifyApp(app, signal) };
         });
     },
   };

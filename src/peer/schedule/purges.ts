@@ -16,52 +16,55 @@ export interface PurgeDeps {
   kv: Pick<Kv, 'get'>;
   purger: Pick<Purger, 'purge' | 'sweepParts'>;
   logger: Logger;
-  /** Milliseconds from one purge of a volume to the next; changed by tests. */
+  /** The interval between two purges of a volume, in milliseconds. Tests override it. */
   every?: number;
 }
 
-const EVERY = 1_440 * 60_000;
+const PURGE_INTERVAL_MS = 1_440 * 60_000;
 
-/** The first purge of a volume that is new here, spread so that not all come at once. */
-const FIRST = { after: 10 * 60_000, spread: 50 * 60_000 };
-
-/**
- * To the next try after a failure, and where the clock is in doubt; the first also where an
- * operation or a transfer works on the volume.
- */
-const RETRY = { first: 60_000, longest: 60 * 60_000 };
-
-type PurgeJob = { app: string; index: number; volume: string };
+/** The delay before a new volume's first purge. It is randomized so that purges do not coincide. */
+const FIRST_PURGE_DELAY_MS = { after: 10 * 60_000, spread: 50 * 60_000 };
 
 /**
- * Purges the snapshots of volumes that are written to on this node or replicated to it, and what is
- * left of first copies, whose ever it is.
+ * The retry delays after a failure or while the clock is suspect. `first` also applies while an
+ * operation or a transfer uses the volume.
  */
-export function purges({ node, times, kv, purger, logger, every = EVERY }: PurgeDeps): Kind {
-  let retained: View | undefined;
-  let sweepAt = Date.now() + Math.min(FIRST.after, every);
+const RETRY_MS = { first: 60_000, longest: 60 * 60_000 };
+
+type VolumeToPurge = { app: string; index: number; volume: string };
+
+/**
+ * Purges the snapshots of the volumes that are written on this node or replicated to it. Also
+ * removes the leftover parts of initial transfers, for any volume.
+ */
+export function purges({ node, times, kv, purger, logger, every = PURGE_INTERVAL_MS }: PurgeDeps): Kind {
+  let retainedFor: View | undefined;
+  let sweepAt = Date.now() + Math.min(FIRST_PURGE_DELAY_MS.after, every);
 
   async function dueAt(volume: string): Promise<number> {
     const now = Date.now();
-    const known = times.of(volume);
-    if (known !== undefined && known <= now + every) return known;
-    // A clock that was set back must not put it off. Kept, since what counts from now is never due.
+    const storedAt = times.of(volume);
+    if (storedAt !== undefined && storedAt <= now + every) return storedAt;
+    // A clock that was set back must not postpone the purge. The new time is stored, because a time
+    // that is recomputed from now would never be reached.
     const next =
-      known === undefined ? now + Math.min(FIRST.after + Math.random() * FIRST.spread, every) : now + every;
+      storedAt === undefined
+        ? now + Math.min(FIRST_PURGE_DELAY_MS.after + Math.random() * FIRST_PURGE_DELAY_MS.spread, every)
+        : now + every;
     await written(logger, times.set(volume, next));
     return next;
   }
 
-  async function once({ app, volume }: PurgeJob, signal: AbortSignal): ReturnType<Job['run']> {
+  async function purgeVolume({ app, volume }: VolumeToPurge, signal: AbortSignal): ReturnType<Job['run']> {
     const snapshots: string[] = [];
     try {
-      const order = await orderOf(app, volume, signal);
+      const order = await readPurgeOrder(app, volume, signal);
       const purged =
         order && (await purger.purge(order, { signal, removed: (name) => snapshots.push(name) }));
       if (purged?.held) logger.info({ app, volume }, `Skipped purging snapshots: ${purged.held}`);
-      // One that is sent all the time is purged in between, a part each time.
+      // A volume that is replicated constantly is purged between transfers, a part at a time.
       if (!purged?.done) return purged?.held ? 'later' : 'soon';
-      const next = purged.held === null ? every : Math.min(every, RETRY.longest);
+      const next = purged.held === null ? every : Math.min(every, RETRY_MS.longest);
       await written(logger, times.set(volume, Date.now() + next));
       return 'done';
     } finally {
@@ -83,10 +86,11 @@ export function purges({ node, times, kv, purger, logger, every = EVERY }: Purge
   }
 
   /**
-   * What the record says now, by Consul's leader. Null where an operation has left something:
-   * undoing or finishing it goes by names of snapshots.
+   * Returns the purge order according to the leader's current record. Returns null if the app has a
+   * journal, because undoing or finishing that operation refers to snapshots by name. Also returns
+   * null if the record no longer gives this node a retention for the volume.
    */
-  async function orderOf(app: string, volume: string, signal: AbortSignal) {
+  async function readPurgeOrder(app: string, volume: string, signal: AbortSignal) {
     const read = (key: string) => kv.get(key, { consistent: true, signal });
     if ((await read(`${JOURNAL_PREFIX}${app}`)) !== undefined) return null;
     const entry = await read(`${APP_PREFIX}${app}`);
@@ -97,31 +101,38 @@ export function purges({ node, times, kv, purger, logger, every = EVERY }: Purge
     return { volume, ages: parseRetention(pattern), partner, releases };
   }
 
-  const parts = (): Job => {
+  const sweepJob = (): Job => {
     sweepAt = Math.min(sweepAt, Date.now() + every);
-    return { key: 'parts', about: {}, due: sweepAt, retry: RETRY, run: sweep };
+    return { key: 'parts', about: {}, due: sweepAt, retry: RETRY_MS, run: sweep };
   };
 
   return {
     failure: 'Cannot purge snapshots',
     atOnce: 1,
     jobs: async (view) => {
-      const named = view === retained ? undefined : volumesIn(view);
-      if (named) await written(logger, times.retain(named));
-      retained = view;
+      const recordedVolumes = view === retainedFor ? undefined : volumesIn(view);
+      if (recordedVolumes) await written(logger, times.retain(recordedVolumes));
+      retainedFor = view;
       const volumes = purgeJobs(node, view).map(async (job): Promise<Job> => {
         const { app, index, volume } = job;
-        const about = { app, volume };
-        const run = (signal: AbortSignal) => once(job, signal);
+        const subject = { app, volume };
+        const run = (signal: AbortSignal) => purgeVolume(job, signal);
         const due = await dueAt(volume);
-        return { key: JSON.stringify([app, volume]), about, version: index, due, retry: RETRY, run };
+        return {
+          key: JSON.stringify([app, volume]),
+          about: subject,
+          version: index,
+          due,
+          retry: RETRY_MS,
+          run,
+        };
       });
-      return [...(await Promise.all(volumes)), parts()];
+      return [...(await Promise.all(volumes)), sweepJob()];
     },
   };
 }
 
-export function purgeJobs(node: string, view: View): PurgeJob[] {
+export function purgeJobs(node: string, view: View): VolumeToPurge[] {
   return recordedIn(view).flatMap(({ name, index, record }) =>
     snapshotted(record)
       .filter((volume) => retentionOn(node, record, volume) !== null)

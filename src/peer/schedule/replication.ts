@@ -9,17 +9,20 @@ import type { Replicas, Replication } from '../../volumes/replicas.ts';
 import type { Mandate } from '../../volumes/transfer/send.ts';
 import type { Kind } from './schedule.ts';
 
-/** A volume that this node sends to another one, again and again. */
+/** A volume that this node periodically replicates to another node. */
 export interface ReplicationJob {
   app: string;
   index: number;
   volume: string;
   to: string;
-  /** In milliseconds. */
+  /** The interval, in milliseconds. */
   every: number;
 }
 
-/** Sends a volume's state if it has changed. `at`: when both had it, in unix ms. */
+/**
+ * Sends a volume's state if it has changed. The result's `at` is the time of the state that both
+ * nodes now have, in Unix milliseconds.
+ */
 export type Replicate = (
   job: Pick<ReplicationJob, 'volume' | 'to' | 'every'> & {
     mandate: Mandate;
@@ -35,35 +38,37 @@ export interface ReplicationDeps {
   logger: Logger;
 }
 
-/** Most of what is in the way is gone in a moment. In milliseconds. */
-const RETRY = { first: 2_000, longest: 60_000 };
+/** The first retry is quick, because most failures are transient. */
+const RETRY_MS = { first: 2_000, longest: 60_000 };
 
-/** Volumes that were never replicated begin within this time, not all at the same moment. */
-const SPREAD = 10_000;
+/** Volumes that were never replicated start at random times within this period. */
+const FIRST_RUN_SPREAD_MS = 10_000;
 
-/** A state from so far ahead was dated by a clock that has been set back since, in milliseconds. */
-const SET_BACK = 2_000;
+/** A sync time further in the future than this shows that the clock has been set back. */
+const CLOCK_TOLERANCE_MS = 2_000;
 
-/** Sends the volumes of this master's apps to their slaves, each in its interval. */
+/** Replicates the volumes of this master's apps to their slaves, each at its own interval. */
 export function replications({ node, replicas, replicate, logger }: ReplicationDeps): Kind {
-  /** When a volume that was never replicated may begin. */
+  /** The start times for volumes that were never replicated. */
   const firstTimes = new Map<string, number>();
-  let pruned: View | undefined;
+  let prunedFor: View | undefined;
 
   async function dueAt({ volume, to, every }: ReplicationJob, key: string): Promise<number> {
     const now = Date.now();
-    // How old the replica is nobody knows then, so it is made anew.
-    if (replicas.of(volume, to).equalAt > now + SET_BACK) await written(logger, replicas.doubt(volume, to));
-    const planned = firstTimes.get(key) ?? now + Math.random() * Math.min(SPREAD, every / 10);
-    // A clock that was set back must not put it off; what counts from now never comes.
-    const first = Math.min(planned, now + SPREAD);
+    // The replica's age is unknown in this case, so the volume is replicated again.
+    if (replicas.of(volume, to).equalAt > now + CLOCK_TOLERANCE_MS)
+      await written(logger, replicas.doubt(volume, to));
+    const planned = firstTimes.get(key) ?? now + Math.random() * Math.min(FIRST_RUN_SPREAD_MS, every / 10);
+    // A clock that was set back must not postpone the first run. The capped time is stored, because
+    // a time that is recomputed from now would never be reached.
+    const first = Math.min(planned, now + FIRST_RUN_SPREAD_MS);
     firstTimes.set(key, first);
     const { equalAt } = replicas.of(volume, to);
-    // From the state that both nodes have, so what takes long makes the replica no older.
+    // Count from the time of the replicated state, so that a slow transfer does not delay the next.
     return equalAt === 0 ? first : equalAt + every;
   }
 
-  async function once(job: ReplicationJob, signal: AbortSignal): Promise<'done'> {
+  async function replicateOnce(job: ReplicationJob, signal: AbortSignal): Promise<'done'> {
     const { app, volume, to, every } = job;
     try {
       const mandate = { app, fence: null, operation: `replicate-${randomUUID()}` };
@@ -85,20 +90,20 @@ export function replications({ node, replicas, replicate, logger }: ReplicationD
 
   return {
     failure: 'Cannot replicate the volume',
-    // A further one would only make each of them slower.
+    // More parallel transfers would only slow each other down.
     atOnce: 2,
     jobs: async (view) => {
-      const named = view === pruned ? undefined : volumesIn(view);
-      if (named) await written(logger, replicas.retain(named));
-      pruned = view;
+      const recordedVolumes = view === prunedFor ? undefined : volumesIn(view);
+      if (recordedVolumes) await written(logger, replicas.retain(recordedVolumes));
+      prunedFor = view;
       return Promise.all(
         jobsOf(node, view).map(async (job) => {
           const { app, index, volume, to, every } = job;
           const key = JSON.stringify([app, volume, to]);
-          const retry = { ...RETRY, longest: Math.min(every, RETRY.longest) };
-          const about = { app, volume, to };
-          const run = (signal: AbortSignal) => once(job, signal);
-          return { key, about, version: index, due: await dueAt(job, key), retry, run };
+          const retry = { ...RETRY_MS, longest: Math.min(every, RETRY_MS.longest) };
+          const subject = { app, volume, to };
+          const run = (signal: AbortSignal) => replicateOnce(job, signal);
+          return { key, about: subject, version: index, due: await dueAt(job, key), retry, run };
         }),
       );
     },

@@ -9,80 +9,86 @@ import { createWatched, type Watched } from '../../lib/watched.ts';
 import { createBackOff } from '../back-off.ts';
 
 export interface Job {
-  /** What must not be done twice at a time; of one kind no two jobs have the same. */
+  /** Identifies the job within its kind. A job never runs twice at the same time. */
   key: string;
-  /** For the log. It does not begin while the lock of `app` is held, or Consul does not answer. */
+  /**
+   * The job's log fields. If `app` is set, the job does not start while that app's lock is held or
+   * Consul is unavailable.
+   */
   about: { app?: string; volume?: string; to?: string; master?: string };
-  /** False: operations on the app are not in its way. */
+  /** Set to false to run the job regardless of the app's lock. */
   givesWay?: boolean;
-  /** True: it ends what it has begun though it is no job any more, as its own work may make it. */
+  /**
+   * Set to true to let a run finish even if the job is no longer listed. A job needs this if its
+   * own work removes it from the list.
+   */
   isWhole?: boolean;
-  /** Changes with what it goes by: what failed before counts no more. */
+  /** Changes with the job's input. A new version resets the back-off. */
   version?: number;
-  /** When it is to begin, in unix ms. */
+  /** When the job should start, in Unix milliseconds. */
   due: number;
   /**
-   * Does it once, and sees to it that it is due later. After `later` and any error it is tried
-   * again within its `retry`; after `soon`, when something short was in the way, by the first of
-   * that.
+   * Runs the job once. It must advance `due` itself. After `later` or an error, the job is retried
+   * with a delay that grows within `retry`. After `soon`, which reports a brief obstacle, it is
+   * retried after `retry.first`.
    */
   run(signal: AbortSignal): Promise<'done' | 'soon' | 'later'>;
   retry: BackoffRange;
 }
 
 export interface Kind {
-  /** What the log says of one that fails, before the reason. */
+  /** The log message for a failed job. The cause is appended. */
   failure: string;
   atOnce: number;
-  /** All there are now. Asked for whenever something has changed, or one has ended. */
+  /** Lists all current jobs. Called after each change and whenever a job finishes. */
   jobs(view: View): Promise<readonly Job[]> | readonly Job[];
-  /** What else the jobs follow from: they are asked for after each change of it. */
+  /** Yields when another input of `jobs` changes, so that the jobs are listed again. */
   changes?: (signal: AbortSignal) => AsyncIterable<unknown>;
 }
 
 export interface ScheduleDeps {
   kinds: readonly Kind[];
   view: Pick<Watched<View | undefined>, 'get' | 'changes'>;
-  /** Set when a volume has come or gone: what failed is tried at once. */
+  /** Set when a volume appears or disappears. Failed jobs are then retried immediately. */
   volumes: Pick<Watched<void>, 'changes'>;
   kv: Pick<Kv, 'watch'>;
   logger: Pick<Logger, 'warn'>;
 }
 
-/** Node's timers can't wait longer than 24.8 days. */
-const LONGEST_WAIT = 24 * 3_600_000;
+/** Node.js timers cannot wait longer than 24.8 days. */
+const MAX_WAIT_MS = 24 * 3_600_000;
 
-/** Until a kind is asked again that could not tell its jobs, in milliseconds. */
-const ASK_AGAIN = 5_000;
+/** The delay before retrying a kind that failed to list its jobs. */
+const LIST_RETRY_MS = 5_000;
 
 /**
- * Does what is due of all kinds, the longest overdue first. What runs and is no job any more is
- * aborted, but for what is whole. What was due while the peer was away is due once. Ends by the
- * signal, when all have ended.
+ * Runs the due jobs of all kinds, the most overdue first. A running job that is no longer listed is
+ * aborted, unless it sets `isWhole`. A job that missed runs while the peer was down runs once.
+ * Returns after the signal has aborted and all jobs have finished.
  */
 export async function runSchedule(deps: ScheduleDeps, signal: AbortSignal): Promise<void> {
   const { kinds, view, volumes, kv, logger } = deps;
   const running = new Map<string, { kind: Kind; job: Job; stop: AbortController; done: Promise<void> }>();
-  const last = new Map<Kind, readonly Job[]>();
+  const jobsByKind = new Map<Kind, readonly Job[]>();
   const backOff = createBackOff();
   const logFilter = createLogFilter();
-  /** Grows when a volume comes or goes. */
+  /** Increases when a volume appears or disappears. */
   let revision = 0;
-  /** Keys of the locks that are held; undefined while Consul does not answer. */
+  /** The keys of the held locks, or undefined while Consul is unavailable. */
   let locks: ReadonlySet<string> | undefined;
-  /** Set when something may be due. */
+  /** Set when a job may have become due. */
   const woken = createWatched<void>(undefined);
 
   const keyOf = (kind: Kind, { key }: Job) => `${kinds.indexOf(kind)} ${key}`;
   const versionOf = ({ version = 0 }: Job) => version + revision;
-  const isFree = ({ about: { app }, givesWay = true }: Job) =>
+  const isUnblocked = ({ about: { app }, givesWay = true }: Job) =>
     app === undefined || !givesWay || locks?.has(lockKey(app)) === false;
 
-  function tell(key: string, about: Job['about'], text: string): void {
-    if (logFilter.isNew(text, key)) logger.warn(about, text);
+  function warnOnce(key: string, fields: Job['about'], text: string): void {
+    if (logFilter.isNew(text, key)) logger.warn(fields, text);
   }
 
-  function begin(kind: Kind, job: Job): void {
+  function startJob(kind: Kind, job: Job): void {
     const key = keyOf(kind, job);
     const stop = new AbortController();
     const version = versionOf(job);
@@ -96,7 +102,7 @@ export async function runSchedule(deps: ScheduleDeps, signal: AbortSignal): Prom
       } catch (thrown) {
         if (signal.aborted || stop.signal.aborted) return;
         backOff.failed(key, version, job.retry);
-        tell(key, job.about, `${kind.failure}: ${asCoveyError(thrown).message}`);
+        warnOnce(key, job.about, `${kind.failure}: ${asCoveyError(thrown).message}`);
       }
     };
     const done = work().finally(() => {
@@ -106,45 +112,45 @@ export async function runSchedule(deps: ScheduleDeps, signal: AbortSignal): Prom
     running.set(key, { kind, job, stop, done });
   }
 
-  /** Begins what is due. In how many milliseconds the next is. */
-  function beginDue(kind: Kind, jobs: readonly Job[]): number {
-    const free = kind.atOnce - [...running.values()].filter((one) => one.kind === kind).length;
-    if (free <= 0) return LONGEST_WAIT;
+  /** Starts the due jobs. Returns the milliseconds until the next one is due. */
+  function startDueJobs(kind: Kind, jobs: readonly Job[]): number {
+    const freeSlots = kind.atOnce - [...running.values()].filter((entry) => entry.kind === kind).length;
+    if (freeSlots <= 0) return MAX_WAIT_MS;
     const now = Date.now();
     const waiting = jobs
-      .filter((job) => !running.has(keyOf(kind, job)) && isFree(job))
+      .filter((job) => !running.has(keyOf(kind, job)) && isUnblocked(job))
       .map((job) => ({
         job,
         wait: Math.max(job.due - now, backOff.wait(keyOf(kind, job), versionOf(job))),
       }));
     const due = waiting.filter(({ wait }) => wait <= 0).toSorted((a, b) => a.job.due - b.job.due);
-    for (const { job } of due.slice(0, free)) begin(kind, job);
-    // The end of one that runs wakes up for the rest.
-    if (due.length >= free) return LONGEST_WAIT;
-    return Math.min(LONGEST_WAIT, ...waiting.map(({ wait }) => wait).filter((wait) => wait > 0));
+    for (const { job } of due.slice(0, freeSlots)) startJob(kind, job);
+    // All slots are in use. The scheduler wakes when a running job finishes.
+    if (due.length >= freeSlots) return MAX_WAIT_MS;
+    return Math.min(MAX_WAIT_MS, ...waiting.map(({ wait }) => wait).filter((wait) => wait > 0));
   }
 
-  /** In how many milliseconds to look again, if nothing changes. */
-  async function look(now: View): Promise<number> {
-    let next = LONGEST_WAIT;
+  /** Lists and starts the jobs of all kinds. Returns the milliseconds until the next pass. */
+  async function runPass(current: View): Promise<number> {
+    let next = MAX_WAIT_MS;
     for (const kind of kinds) {
       try {
-        last.set(kind, await kind.jobs(now));
+        jobsByKind.set(kind, await kind.jobs(current));
         logFilter.clear(kind.failure);
       } catch (thrown) {
-        tell(kind.failure, {}, `${kind.failure}: ${asCoveyError(thrown).message}`);
-        next = Math.min(next, ASK_AGAIN);
+        warnOnce(kind.failure, {}, `${kind.failure}: ${asCoveyError(thrown).message}`);
+        next = Math.min(next, LIST_RETRY_MS);
       }
-      const jobs = last.get(kind) ?? [];
+      const jobs = jobsByKind.get(kind) ?? [];
       const keys = new Set(jobs.map((job) => keyOf(kind, job)));
-      for (const [key, one] of running)
-        if (one.kind === kind && !one.job.isWhole && !keys.has(key)) one.stop.abort();
-      next = Math.min(next, beginDue(kind, jobs));
+      for (const [key, entry] of running)
+        if (entry.kind === kind && !entry.job.isWhole && !keys.has(key)) entry.stop.abort();
+      next = Math.min(next, startDueJobs(kind, jobs));
     }
     return next;
   }
 
-  async function followLocks(until: AbortSignal): Promise<void> {
+  async function watchLocks(until: AbortSignal): Promise<void> {
     let seen: typeof locks;
     const set = (held: typeof locks) => {
       locks = held;
@@ -157,41 +163,41 @@ export async function runSchedule(deps: ScheduleDeps, signal: AbortSignal): Prom
     }
   }
 
-  async function followVolumes(until: AbortSignal): Promise<void> {
+  async function watchVolumes(until: AbortSignal): Promise<void> {
     for await (const _ of volumes.changes(until)) {
       revision += 1;
       woken.set();
     }
   }
 
-  async function followView(until: AbortSignal): Promise<void> {
+  async function watchView(until: AbortSignal): Promise<void> {
     for await (const _ of view.changes(until)) woken.set();
   }
 
-  async function followKinds(until: AbortSignal): Promise<void> {
+  async function watchKinds(until: AbortSignal): Promise<void> {
     const wake = async ({ changes }: Kind) => {
       for await (const _ of changes?.(until) ?? []) woken.set();
     };
     await Promise.all(kinds.map(wake));
   }
 
-  async function follow(until: AbortSignal): Promise<void> {
+  async function runPasses(until: AbortSignal): Promise<void> {
     let next: NodeJS.Timeout | undefined;
     for await (const _ of woken.changes(until)) {
       clearTimeout(next);
-      const now = view.get();
-      if (now !== undefined) next = setTimeout(woken.set, await look(now));
+      const current = view.get();
+      if (current !== undefined) next = setTimeout(woken.set, await runPass(current));
     }
     clearTimeout(next);
   }
 
-  const over = new AbortController();
-  const until = AbortSignal.any([signal, over.signal]);
+  const finished = new AbortController();
+  const until = AbortSignal.any([signal, finished.signal]);
   try {
-    const all = [follow, followLocks, followVolumes, followView, followKinds];
+    const all = [runPasses, watchLocks, watchVolumes, watchView, watchKinds];
     await Promise.all(all.map((each) => each(until)));
   } finally {
-    over.abort();
+    finished.abort();
     for (const { stop } of running.values()) stop.abort();
     await Promise.allSettled([...running.values()].map(({ done }) => done));
   }

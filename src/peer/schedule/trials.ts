@@ -17,29 +17,32 @@ export interface TrialDeps {
   follows: Pick<Follows, 'get' | 'changes'>;
   destroy: Handlers['Cluster']['Destroy'];
   store: Pick<Store, 'snapshots' | 'removeSnapshot'>;
-  /** Why the node's clock is not to be gone by; null: nothing contradicts it. */
+  /** Returns the reason why this node's clock is suspect, or null if nothing contradicts it. */
   doubt(volume: string, snapshots: readonly Snapshot[]): string | null;
   logger: Logger;
-  times?: typeof TIMES;
+  times?: typeof TIMES_MS;
 }
 
-/** In milliseconds: between two looks whether a branch is still there, and after a failure. */
-const TIMES = { every: 30 * 60_000, retry: { first: 10_000, longest: 10 * 60_000 } };
+/** The interval between checks that a branch still exists, and the retry delays after a failure. */
+const TIMES_MS = { every: 30 * 60_000, retry: { first: 10_000, longest: 10 * 60_000 } };
 
 /**
- * Ends try-outs whose time has come, whose merge request is closed, or whose branch has gone: each
- * is destroyed by its master, and its snapshots go with it.
+ * Removes previews that have expired, whose merge request is closed or whose branch was deleted.
+ * The master of a preview destroys it and deletes its snapshots.
  */
 export function trials(deps: TrialDeps): Kind {
-  const { node, git, follows, destroy, store, doubt, logger, times = TIMES } = deps;
-  /** When the branch of each is looked for next, in unix milliseconds. */
-  const looks = new Map<string, number>();
-  /** App -> the end that was seen to. Its record goes a moment later. */
-  const ended = new Map<string, number>();
+  const { node, git, follows, destroy, store, doubt: findClockProblem, logger, times = TIMES_MS } = deps;
+  /** For each preview, the time of the next branch check, in Unix milliseconds. */
+  const nextBranchChecks = new Map<string, number>();
+  /** For each removed preview, its expiry time. Its record leaves the view a moment later. */
+  const removed = new Map<string, number>();
 
-  /** Where the app's own branch can't be read either, nobody knows. */
-  async function isGone(record: AppRecord, of: AppRecord | undefined, signal: AbortSignal) {
-    const isThere = ({ repo_url: repo, branch }: AppRecord) =>
+  /**
+   * Returns true only if the branch of the previewed app still resolves. Otherwise the repository
+   * itself may be unreadable.
+   */
+  async function isBranchDeleted(record: AppRecord, original: AppRecord | undefined, signal: AbortSignal) {
+    const branchExists = ({ repo_url: repo, branch }: AppRecord) =>
       git.resolve(repo, branch, { signal }).then(
         () => true,
         (thrown) => {
@@ -47,10 +50,14 @@ export function trials(deps: TrialDeps): Kind {
           return asCoveyError(thrown).code === 'not-found' ? false : undefined;
         },
       );
-    return of !== undefined && (await isThere(record)) === false && (await isThere(of)) === true;
+    return (
+      original !== undefined &&
+      (await branchExists(record)) === false &&
+      (await branchExists(original)) === true
+    );
   }
 
-  async function end(app: string, record: AppRecord, signal: AbortSignal): Promise<void> {
+  async function removePreview(app: string, record: AppRecord, signal: AbortSignal): Promise<void> {
     const { repo_url: repo, branch, volumes } = record;
     const request = { repo: normaliseRepo(repo), branch, wait: false, planOnly: false, lost: false };
     const caller = { name: 'covey: end of a preview', role: 'peer', user: node } as const;
@@ -61,8 +68,8 @@ export function trials(deps: TrialDeps): Kind {
         await store.removeSnapshot(name, { signal });
   }
 
-  const isClosed = ({ branch, trial }: AppRecord): boolean =>
-    isDone(follows.get().get(trial?.of ?? '')?.requests ?? [], { branch, until: trial?.until ?? 0 });
+  const isClosed = ({ branch, trial: preview }: AppRecord): boolean =>
+    isDone(follows.get().get(preview?.of ?? '')?.requests ?? [], { branch, until: preview?.until ?? 0 });
 
   return {
     failure: 'Cannot remove the preview',
@@ -72,33 +79,33 @@ export function trials(deps: TrialDeps): Kind {
       const recorded = recordedIn(view);
       const all = new Map(recorded.map(({ name, record }) => [name, record]));
       return recorded.flatMap(({ name: app, record }): Job[] => {
-        const { trial, master } = record;
-        if (!trial || master !== node) return [];
-        const until = trial.until || Number.POSITIVE_INFINITY;
-        const look = looks.get(app) ?? Date.now() + Math.random() * times.every;
-        looks.set(app, look);
+        const { trial: preview, master } = record;
+        if (!preview || master !== node) return [];
+        const until = preview.until || Number.POSITIVE_INFINITY;
+        const branchCheckAt = nextBranchChecks.get(app) ?? Date.now() + Math.random() * times.every;
+        nextBranchChecks.set(app, branchCheckAt);
         const run: Job['run'] = async (signal) => {
           const isMerged = isClosed(record);
           const isOver = isMerged || Date.now() >= until;
           for (const volume of isOver && !isMerged ? record.volumes : [])
-            if (doubt(volume, await store.snapshots(volume)) !== null) return 'later';
-          if (isOver || (await isGone(record, all.get(trial.of), signal))) {
+            if (findClockProblem(volume, await store.snapshots(volume)) !== null) return 'later';
+          if (isOver || (await isBranchDeleted(record, all.get(preview.of), signal))) {
             logger.info(
               { app },
               isOver
                 ? 'Removing the preview because it expired or its merge request was closed'
                 : 'Removing the preview because its branch was deleted',
             );
-            await end(app, record, signal);
-            ended.set(app, trial.until);
+            await removePreview(app, record, signal);
+            removed.set(app, preview.until);
           }
-          looks.set(app, Date.now() + times.every);
+          nextBranchChecks.set(app, Date.now() + times.every);
           return 'done';
         };
-        const next = isClosed(record) ? 0 : Math.min(until, look);
-        const due = ended.get(app) === trial.until ? look : next;
-        const about = { key: app, about: { app }, isWhole: true, version: trial.until, retry: times.retry };
-        return [{ ...about, due, run }];
+        const next = isClosed(record) ? 0 : Math.min(until, branchCheckAt);
+        const due = removed.get(app) === preview.until ? branchCheckAt : next;
+        const job = { key: app, about: { app }, isWhole: true, version: preview.until, retry: times.retry };
+        return [{ ...job, due, run }];
       });
     },
   };

@@ -17,39 +17,39 @@ const view: View = {
 
 const none: KnownBackups = { every: 0, prove: 0, since: 0, last: new Map(), proofs: new Map() };
 
-function start(known: KnownBackups | undefined, fails = '') {
-  const made: string[] = [];
+function start(backupState: KnownBackups | undefined, fails = '') {
+  const backedUp: string[] = [];
   const backUp = async (app: string) => {
-    made.push(app);
+    backedUp.push(app);
     if (app === fails) throw new CoveyError('unavailable', 'the store is away');
     return { at: Date.now() };
   };
   const retry = { first: 10, longest: 20 };
-  const schedule = startSchedule([backups({ node: 'node1', known: () => known, backUp, retry })], view);
-  return { ...schedule, made };
+  const schedule = startSchedule([backups({ node: 'node1', known: () => backupState, backUp, retry })], view);
+  return { ...schedule, backedUp };
 }
 
-it('backs up the apps that run here, the one first that has waited longest', async () => {
+it("backs up this master's apps, starting with the one that has waited longest", async () => {
   const last = new Map([['shop', { good: { at: Date.now() - 2 * DAY, node: 'node2' } }]]);
-  const { made } = start({ ...none, every: DAY, last });
-  await vi.waitFor(() => expect(made).toEqual(['blog', 'shop']));
+  const { backedUp } = start({ ...none, every: DAY, last });
+  await vi.waitFor(() => expect(backedUp).toEqual(['blog', 'shop']));
 });
 
-it('leaves those alone whose backup is new, and tries again what has failed', async () => {
+it('skips an app with a recent backup, and retries a failed backup', async () => {
   const last = new Map([['shop', { good: { at: Date.now(), node: 'node2' } }]]);
-  const { made, said } = start({ ...none, every: DAY, last }, 'blog');
-  await vi.waitFor(() => expect(made.length).toBeGreaterThan(2));
-  expect(new Set(made)).toEqual(new Set(['blog']));
+  const { backedUp, said } = start({ ...none, every: DAY, last }, 'blog');
+  await vi.waitFor(() => expect(backedUp.length).toBeGreaterThan(2));
+  expect(new Set(backedUp)).toEqual(new Set(['blog']));
   expect(said.join()).toContain('Cannot back up the app: the store is away');
 });
 
-it.each([[undefined], [none]])('makes none without a schedule: %j', (known) => {
-  expect(backups({ node: 'node1', known: () => known, backUp: async () => ({ at: 1 }) }).jobs(view)).toEqual(
-    [],
-  );
+it.each([[undefined], [none]])('has no jobs without a backup schedule: %j', (backupState) => {
+  expect(
+    backups({ node: 'node1', known: () => backupState, backUp: async () => ({ at: 1 }) }).jobs(view),
+  ).toEqual([]);
 });
 
-it('goes by what an app says of itself, where there are backups by the clock', () => {
+it("uses an app's own interval, but only if the cluster has a backup schedule", () => {
   const apps = [app('often', 'node1', { every: '6h' }), app('never', 'node1', { every: 'off' })];
   const at = Date.now() - DAY / 2;
   const last = new Map(apps.map(({ name }) => [name, { good: { at, node: 'node2' } }]));
@@ -66,19 +66,19 @@ it('goes by what an app says of itself, where there are backups by the clock', (
   expect(due(0)).toEqual([]);
 });
 
-it('begins only in the hours that are set, and goes by them when they come', () => {
+it('postpones a backup to the configured hours, and starts it once they begin', () => {
   const now = Date.parse('2026-03-01T12:00:00Z');
   vi.useFakeTimers({ now, toFake: ['Date'] });
   try {
     const hours = { from: '22:00', to: '06:00', zone: 'UTC' };
-    const known = {
+    const backupState = {
       ...none,
       every: DAY,
       since: 1,
       hours,
       last: new Map([['shop', { good: { at: now, node: 'n' } }]]),
     };
-    const kind = backups({ node: 'node1', known: () => known, backUp: async () => ({ at: 1 }) });
+    const kind = backups({ node: 'node1', known: () => backupState, backUp: async () => ({ at: 1 }) });
     const tonight = Date.parse('2026-03-01T22:00:00Z');
     expect(kind.jobs(view)).toMatchObject([
       { key: 'shop', due: tonight + DAY },
@@ -91,7 +91,7 @@ it('begins only in the hours that are set, and goes by them when they come', () 
   }
 });
 
-it("Consul's data goes where it has changed, and once a day, from one node", async () => {
+it("backs up Consul's data from one node, after a change or once a day", async () => {
   const members = async () =>
     ['node2', 'node1', 'node0'].map((name) => ({
       name,
@@ -100,16 +100,16 @@ it("Consul's data goes where it has changed, and once a day, from one node", asy
       state: name === 'node0' ? ('failed' as const) : ('alive' as const),
     }));
   const outcome = async (good: LastBackups['good'], node = 'node1') => {
-    let made = 0;
-    const known = () => ({ ...none, every: DAY, since: 1, last: new Map([['covey', { good }]]) });
+    let backupCount = 0;
+    const backupState = () => ({ ...none, every: DAY, since: 1, last: new Map([['covey', { good }]]) });
     const backUp = async () => {
-      made += 1;
+      backupCount += 1;
     };
-    const kind = clusterBackups({ node, known, members, digest: async () => 'now', backUp });
+    const kind = clusterBackups({ node, known: backupState, members, digest: async () => 'now', backUp });
     const [job, ...others] = await kind.jobs(view);
     expect(others).toEqual([]);
     await job?.run(signal);
-    return made;
+    return backupCount;
   };
   const at = Date.now() - DAY / 2;
   expect(await outcome({ at, node: 'node1', digest: 'now' })).toBe(0);

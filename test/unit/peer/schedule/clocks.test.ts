@@ -15,68 +15,71 @@ import { openReplicas } from '../../../../src/volumes/replicas.ts';
 const HOUR = 3_600_000;
 const DAY = 24 * HOUR;
 const logger = createLogger({ level: 'silent' });
-const nobody = async () => Promise.reject(new Error('nothing is done here'));
+const unexpectedCall = async () => Promise.reject(new Error('nothing is done here'));
 
-/** One app with this node as its master, and one with it as its slave. */
+/** Contains one app with this node as its master, and one with this node as its slave. */
 const view: View = {
   apps: ['node1', 'node2'].map((master, index) => {
     const slave = master === 'node1' ? 'node2' : 'node1';
     const schedules = [{ volume: `db${index}`, snapshot: '1h' }];
-    const about = { repo_url: 'r', branch: 'b', master, slave, volumes: [`db${index}`], schedules };
-    return readApp(`app${index}`, JSON.stringify({ ...about, domains: [`a${index}.lab`] }), index + 1);
+    const record = { repo_url: 'r', branch: 'b', master, slave, volumes: [`db${index}`], schedules };
+    return readApp(`app${index}`, JSON.stringify({ ...record, domains: [`a${index}.lab`] }), index + 1);
   }),
   maintenance: new Set(),
   members: [],
 };
 
-type Make = (folder: string) => Promise<Kind>;
+type CreateJobKind = (directory: string) => Promise<Kind>;
 
-it.each<[string, Make, number]>([
+it.each<[string, CreateJobKind, number]>([
   [
     'replications',
-    async (folder) =>
+    async (directory) =>
       replications({
         node: 'node1',
-        replicas: await openReplicas(folder, logger),
-        replicate: nobody,
+        replicas: await openReplicas(directory, logger),
+        replicate: unexpectedCall,
         logger,
       }),
     HOUR,
   ],
   [
     'snapshots',
-    async () => snapshots({ node: 'node1', store: { snapshots: async () => [] }, snapshot: nobody, logger }),
+    async () =>
+      snapshots({ node: 'node1', store: { snapshots: async () => [] }, snapshot: unexpectedCall, logger }),
     HOUR,
   ],
   [
     'purges',
-    async (folder) =>
+    async (directory) =>
       purges({
         node: 'node1',
-        times: await openPurgeTimes(folder, logger),
-        kv: { get: nobody },
-        purger: { purge: nobody, sweepParts: nobody },
+        times: await openPurgeTimes(directory, logger),
+        kv: { get: unexpectedCall },
+        purger: { purge: unexpectedCall, sweepParts: unexpectedCall },
         logger,
       }),
     DAY,
   ],
   [
-    'copies of certificates',
-    async () => copies({ node: 'node1', take: nobody, reload: () => undefined, logger }),
+    'certificate copies',
+    async () => copies({ node: 'node1', take: unexpectedCall, reload: () => undefined, logger }),
     HOUR,
   ],
-])('a clock that was a year ahead and came back does not put off %s', async (_, make, longest) => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'covey-schedule-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  const now = Date.now();
-  vi.useFakeTimers({ toFake: ['Date'], now: now + 365 * DAY });
-  onTestFinished(() => void vi.useRealTimers());
-  const kind = await make(folder);
-  expect((await kind.jobs(view)).length).toBeGreaterThan(0);
-  // Jobs are asked for at each change and when the wait is over: what is due must not move on with
-  // that.
-  for (const part of [0, 0.5, 1]) {
-    vi.setSystemTime(now + part * longest);
-    for (const { due } of await kind.jobs(view)) expect(due).toBeLessThanOrEqual(now + longest);
-  }
-});
+])(
+  'a clock that was a year ahead and is corrected does not postpone %s',
+  async (_, createKind, maxDelayMs) => {
+    const directory = await mkdtemp(path.join(tmpdir(), 'covey-schedule-'));
+    onTestFinished(() => rm(directory, { recursive: true }));
+    const now = Date.now();
+    vi.useFakeTimers({ toFake: ['Date'], now: now + 365 * DAY });
+    onTestFinished(() => void vi.useRealTimers());
+    const kind = await createKind(directory);
+    expect((await kind.jobs(view)).length).toBeGreaterThan(0);
+    // The scheduler lists the jobs repeatedly, and that must not move their due times.
+    for (const fraction of [0, 0.5, 1]) {
+      vi.setSystemTime(now + fraction * maxDelayMs);
+      for (const { due } of await kind.jobs(view)) expect(due).toBeLessThanOrEqual(now + maxDelayMs);
+    }
+  },
+);

@@ -13,8 +13,8 @@ import { createKeys } from '../../../support/plain-kv.ts';
 const APP = 'shop_master.12345';
 const MINUTE = 60_000;
 
-/** As `deploy_date` has it. */
-const deployed = (at: number) =>
+/** Formats a time as a record's `deploy_date`. */
+const deployDate = (at: number) =>
   new Date(at)
     .toISOString()
     .replace(/(T..):(..):/, '$1$2')
@@ -22,14 +22,14 @@ const deployed = (at: number) =>
 
 function viewOf(at: number, schedule = '* * * * *', names = ['mail']): View {
   const cron = names.map((name) => ({ name, schedule, timezone: 'UTC', service: 'web', command: ['send'] }));
-  const about = { repo_url: 'r', branch: 'b', master: 'node1', deploy_date: deployed(at), cron };
-  const record = parseRecord(APP, JSON.stringify(about));
+  const fields = { repo_url: 'r', branch: 'b', master: 'node1', deploy_date: deployDate(at), cron };
+  const record = parseRecord(APP, JSON.stringify(fields));
   return { apps: [{ name: APP, index: 1, record }], maintenance: new Set(), members: [] };
 }
 
-/** Nodes over one Consul. `answer`: what the command does, wherever it runs. */
+/** Creates nodes that share one Consul. `exec` gives the result of the command on any node. */
 function cluster(
-  answer: () => Promise<{ exitCode: number; stdout: string; stderr: string }>,
+  exec: () => Promise<{ exitCode: number; stdout: string; stderr: string }>,
   update: UpdateByClock = async () => undefined,
 ) {
   const { entries, apply } = createKeys();
@@ -54,7 +54,7 @@ function cluster(
         containers: async () => containers,
         exec: async (id, argv) => {
           ran.push([node, id, ...argv].join(' '));
-          return answer();
+          return exec();
         },
       },
     });
@@ -64,91 +64,94 @@ function cluster(
   return { on, ran, containers, history, apply, stored };
 }
 
-const fine = async () => ({ exitCode: 0, stdout: 'sent 3\n', stderr: '' });
+const succeeds = async () => ({ exitCode: 0, stdout: 'sent 3\n', stderr: '' });
 const { signal } = new AbortController();
 
-async function only(kind: ReturnType<typeof commands>, view: View) {
+async function onlyJob(kind: ReturnType<typeof commands>, view: View) {
   const [job, ...others] = await kind.jobs(view);
   expect(others).toEqual([]);
   if (job === undefined) throw new Error('there is no job');
   return job;
 }
 
-it('is due after the deploy, runs, and is due again after that', async () => {
-  const { on, ran, history } = cluster(fine);
+it('runs a cron job that became due after the deploy, records it and schedules the next run', async () => {
+  const { on, ran, history } = cluster(succeeds);
   const node = on('node1');
   const view = viewOf(Date.now() - 5 * MINUTE);
-  const job = await only(node, view);
+  const job = await onlyJob(node, view);
   expect(job.due).toBeLessThan(Date.now());
   expect(await job.run(signal)).toBe('done');
   expect(ran).toEqual(['node1 c1 send']);
-  expect((await only(node, view)).due).toBeGreaterThan(Date.now());
+  expect((await onlyJob(node, view)).due).toBeGreaterThan(Date.now());
   expect(history()).toMatchObject([
     { operation: 'cron mail', by: 'node1', outcome: 'done', output: 'sent 3' },
   ]);
-  // A peer that has started anew goes by what is written.
-  expect((await only(on('node1'), view)).due).toBeGreaterThan(Date.now());
+  // A restarted peer uses the stored time of the last run.
+  expect((await onlyJob(on('node1'), view)).due).toBeGreaterThan(Date.now());
   expect(await on('node2').jobs(view)).toEqual([]);
 });
 
-it('begins on one node alone, though two think that they are its master', async () => {
-  const { on, ran } = cluster(fine);
+it('runs a cron job only once if two nodes both consider themselves the master', async () => {
+  const { on, ran } = cluster(succeeds);
   const view = viewOf(Date.now() - 5 * MINUTE);
-  const jobs = await Promise.all([on('node1'), on('node1')].map((node) => only(node, view)));
+  const jobs = await Promise.all([on('node1'), on('node1')].map((node) => onlyJob(node, view)));
   const outcomes = await Promise.all(jobs.map((job) => job.run(signal)));
   expect(outcomes.toSorted()).toEqual(['done', 'soon']);
   expect(ran).toHaveLength(1);
 });
 
-it('another schedule counts from the deploy that brought it', async () => {
-  const { on } = cluster(fine);
+it('counts a changed schedule from the deploy that introduced it', async () => {
+  const { on } = cluster(succeeds);
   const node = on('node1');
-  await (await only(node, viewOf(Date.now() - 5 * MINUTE))).run(signal);
+  await (await onlyJob(node, viewOf(Date.now() - 5 * MINUTE))).run(signal);
   const now = Date.now();
   const hour = new Date(now).getUTCHours();
-  // Earlier in this hour, and not again before tomorrow.
-  const { due } = await only(node, viewOf(now, `${new Date(now).getUTCMinutes()} ${hour} * * *`));
+  // This time has just passed, and does not recur before tomorrow.
+  const { due } = await onlyJob(node, viewOf(now, `${new Date(now).getUTCMinutes()} ${hour} * * *`));
   expect(due).toBeGreaterThan(now);
 });
 
 it.each([
   [
-    'a failure',
+    'a failure with output',
     async () => ({ exitCode: 3, stdout: '', stderr: 'no route' }),
     '3.\n    no route',
     '3. [output: no route]',
   ],
   [
-    'silence',
+    'a failure without output',
     async () => ({ exitCode: 1, stdout: '', stderr: '' }),
     '1. There was no output.',
     '1. There was no output',
   ],
-])('%s is told in the history, and by the node until it works again', async (_, failing, text, line) => {
-  let answer = failing;
-  const { on, history } = cluster(() => answer());
-  const node = on('node1');
-  const look = async () => (await node.checks[0]?.look(signal))?.found;
-  const job = await only(node, viewOf(Date.now() - 5 * MINUTE));
-  expect(await job.run(signal)).toBe('done');
-  expect(history()).toMatchObject([{ outcome: 'failed', error: { message: `mail exited with ${text}` } }]);
-  expect(await look()).toBe(`cron job mail of ${APP} failed: mail exited with ${line}`);
-  answer = fine;
-  await (await only(node, viewOf(Date.now() - 5 * MINUTE))).run(signal);
-  expect(await look()).toBe('no cron job or scheduled update has failed');
-});
+])(
+  "reports %s in the history, and in the node's check until the job succeeds",
+  async (_, failing, text, line) => {
+    let exec = failing;
+    const { on, history } = cluster(() => exec());
+    const node = on('node1');
+    const runCheck = async () => (await node.checks[0]?.look(signal))?.found;
+    const job = await onlyJob(node, viewOf(Date.now() - 5 * MINUTE));
+    expect(await job.run(signal)).toBe('done');
+    expect(history()).toMatchObject([{ outcome: 'failed', error: { message: `mail exited with ${text}` } }]);
+    expect(await runCheck()).toBe(`cron job mail of ${APP} failed: mail exited with ${line}`);
+    exec = succeeds;
+    await (await onlyJob(node, viewOf(Date.now() - 5 * MINUTE))).run(signal);
+    expect(await runCheck()).toBe('no cron job or scheduled update has failed');
+  },
+);
 
-it('says so where its service does not run', async () => {
-  const { on, containers, history, ran } = cluster(fine);
+it("records an error if the job's service is not running", async () => {
+  const { on, containers, history, ran } = cluster(succeeds);
   containers.length = 0;
-  await (await only(on('node1'), viewOf(Date.now() - 5 * MINUTE))).run(signal);
+  await (await onlyJob(on('node1'), viewOf(Date.now() - 5 * MINUTE))).run(signal);
   expect(history()).toMatchObject([
     { error: { message: 'mail cannot run, because service web is not running on this node.' } },
   ]);
   expect(ran).toEqual([]);
 });
 
-it('commands that are due at the same moment all run, and each failure is told', async () => {
+it('runs all cron jobs that are due at the same time, and reports each failure', async () => {
   const { on, ran } = cluster(async () => ({ exitCode: 1, stdout: '', stderr: 'a\nb' }));
   const node = on('node1');
   const jobs = await node.jobs(viewOf(Date.now() - 5 * MINUTE, '* * * * *', ['one', 'two', 'three']));
@@ -158,19 +161,19 @@ it('commands that are due at the same moment all run, and each failure is told',
   expect(found.match(/exited with 1\. \[output: a \| b\]/g)).toHaveLength(3);
 });
 
-it('what cannot be read in Consul begins anew', async () => {
-  const { on, ran, apply } = cluster(fine);
+it('runs a cron job if its stored state is unreadable', async () => {
+  const { on, ran, apply } = cluster(succeeds);
   apply([{ op: 'set', key: `covey/cron/${APP}`, value: 'broken' }]);
-  expect(await (await only(on('node1'), viewOf(Date.now() - 5 * MINUTE))).run(signal)).toBe('done');
+  expect(await (await onlyJob(on('node1'), viewOf(Date.now() - 5 * MINUTE))).run(signal)).toBe('done');
   expect(ran).toHaveLength(1);
 });
 
-it('takes newer images when the compose file says so, and passes on those that did not come up', async () => {
-  const asked: (string | undefined)[] = [];
-  const ends = [{ error: 'no disk', tried: 'a@1' }, { error: 'they wait' }, undefined];
-  const { on, history } = cluster(fine, async (_, tried) => {
-    asked.push(tried);
-    return ends[asked.length - 1];
+it('runs the scheduled update, and passes the images that failed to start to later runs', async () => {
+  const triedImages: (string | undefined)[] = [];
+  const outcomes = [{ error: 'no disk', tried: 'a@1' }, { error: 'they wait' }, undefined];
+  const { on, history } = cluster(succeeds, async (_, tried) => {
+    triedImages.push(tried);
+    return outcomes[triedImages.length - 1];
   });
   const node = on('node1');
   const viewAt = (at: number) => {
@@ -182,12 +185,12 @@ it('takes newer images when the compose file says so, and passes on those that d
     };
   };
   const view = viewAt(Date.now() - 5 * MINUTE);
-  const job = await only(node, view);
+  const job = await onlyJob(node, view);
   expect(job.due).toBeLessThan(Date.now());
   expect(await job.run(signal)).toBe('done');
-  for (let more = 0; more < 2; more++) await (await only(node, view)).run(signal);
-  expect(asked).toEqual([undefined, 'a@1', 'a@1']);
-  // The deploy itself is in the history.
+  for (let more = 0; more < 2; more++) await (await onlyJob(node, view)).run(signal);
+  expect(triedImages).toEqual([undefined, 'a@1', 'a@1']);
+  // The deploy writes its own history entry, so the job adds none.
   expect(history()).toEqual([]);
 });
 
@@ -207,7 +210,7 @@ it('retries a failed update with a growing delay, and stores the failure until o
   const since = Date.now();
   const whileRunning: unknown[] = [];
   let outcome: { error: string } | undefined = { error: 'update: 429' };
-  const { on, stored } = cluster(fine, async () => {
+  const { on, stored } = cluster(succeeds, async () => {
     whileRunning.push(failedUpdateIn(stored())?.error);
     return outcome;
   });
@@ -215,8 +218,8 @@ it('retries a failed update with a growing delay, and stores the failure until o
   const delays: number[] = [];
   for (let attempt = 0; attempt < 8; attempt++) {
     // A new instance each time: the retry must survive a restart of the peer.
-    await (await only(on('node1'), view)).run(signal);
-    const { due } = await only(on('node1'), view);
+    await (await onlyJob(on('node1'), view)).run(signal);
+    const { due } = await onlyJob(on('node1'), view);
     expect(failedUpdateIn(stored())).toEqual({ error: 'update: 429', since, retryAt: due });
     delays.push((due - Date.now()) / MINUTE);
     vi.setSystemTime(due);
@@ -224,18 +227,18 @@ it('retries a failed update with a growing delay, and stores the failure until o
   expect(delays).toEqual([15, 15, 30, 60, 120, 240, 360, 360]);
   expect(whileRunning.slice(0, 2)).toEqual([undefined, 'update: 429']);
   outcome = undefined;
-  await (await only(on('node1'), view)).run(signal);
+  await (await onlyJob(on('node1'), view)).run(signal);
   expect(failedUpdateIn(stored())).toBeUndefined();
-  expect((await only(on('node1'), view)).due).toBeGreaterThan(Date.now() + 24 * 60 * MINUTE);
+  expect((await onlyJob(on('node1'), view)).due).toBeGreaterThan(Date.now() + 24 * 60 * MINUTE);
 });
 
 it.each([
   ['its images did not start', { tried: 'a@1' }],
   ['it interrupted the app', { disrupted: true }],
-])('does not retry an update before its next scheduled time if %s', async (_, how) => {
-  const { on, stored } = cluster(fine, async () => ({ error: 'update: unhealthy', ...how }));
+])('does not retry an update before its next scheduled time if %s', async (_, failure) => {
+  const { on, stored } = cluster(succeeds, async () => ({ error: 'update: unhealthy', ...failure }));
   const view = weeklyUpdate();
-  await (await only(on('node1'), view)).run(signal);
+  await (await onlyJob(on('node1'), view)).run(signal);
   expect(failedUpdateIn(stored())?.error).toBe('update: unhealthy');
-  expect((await only(on('node1'), view)).due).toBeGreaterThan(Date.now() + 24 * 60 * MINUTE);
+  expect((await onlyJob(on('node1'), view)).due).toBeGreaterThan(Date.now() + 24 * 60 * MINUTE);
 });

@@ -21,29 +21,29 @@ const shop = (more: Partial<AppRecord> = {}): ViewedApp => ({
 });
 const viewWith = (...apps: ViewedApp[]): View => ({ apps, maintenance: new Set(), members: [] });
 
-describe('copiesOf', () => {
+describe('certificateCopiesOf', () => {
   it.each<[string, ViewedApp, unknown[]]>([
     [
-      'the hosts of an app of this slave',
+      'lists the hosts of an app whose slave is this node',
       shop(),
       [{ app: 'shop', master: 'node1', hosts: ['a.lab'], isServed: false }],
     ],
     [
-      'those of an app that it serves as one of several',
+      'lists the hosts of a balanced app that this node serves',
       shop({ slave: null, balanced }),
       [{ app: 'shop', master: 'node1', hosts: ['a.lab'], isServed: true }],
     ],
-    ['none of another slave', shop({ slave: 'node3' }), []],
-    ['none of an app of this master', shop({ master: 'node2', slave: 'node3' }), []],
-    ['none without a site', shop({ domains: [] }), []],
-    ['none where a domain is no host name', shop({ domains: ['a b'] }), []],
-    ['none of a record that cannot be read', { name: 'shop', index: 1, error: 'bad' }, []],
+    ['skips an app with another slave', shop({ slave: 'node3' }), []],
+    ['skips an app whose master is this node', shop({ master: 'node2', slave: 'node3' }), []],
+    ['skips an app without a site', shop({ domains: [] }), []],
+    ['skips a domain that is not a valid host name', shop({ domains: ['a b'] }), []],
+    ['skips an unreadable record', { name: 'shop', index: 1, error: 'bad' }, []],
   ])('%s', (_, app, copies) => {
     expect(copiesOf('node2', viewWith(app))).toEqual(copies);
   });
 });
 
-/** The schedule of node2, with a node1 that gives as it is told. */
+/** Starts the scheduler of node2. `world.give` supplies the master's response. */
 function setUp(view: View, times = { first: 5, every: 60_000, retry: 5 }) {
   const world = {
     asked: [] as string[],
@@ -67,8 +67,8 @@ function setUp(view: View, times = { first: 5, every: 60_000, retry: 5 }) {
   return Object.assign(world, { said, failed, change });
 }
 
-it('a slave copies the certificates of its apps, and anew from another master', async () => {
-  // Each time it waits twice as long: there is no second one in this test.
+it("a slave copies its apps' certificates, and copies them again from a new master", async () => {
+  // The first interval is long enough that no second copy starts during this test.
   const world = setUp(viewWith(shop()), { first: 300, every: 60_000, retry: 5 });
   world.give = async () => [{ host: 'a.lab', issuer: 'local', outcome: 'kept' }];
   await expect.poll(() => world.said.length, { interval: 5 }).toBe(1);
@@ -80,13 +80,13 @@ it('a slave copies the certificates of its apps, and anew from another master', 
   expect(world.said).toHaveLength(1);
 });
 
-it('a slave copies often at first, as its master may still be getting a certificate', async () => {
+it('a slave copies often at first, because the master may still be obtaining a certificate', async () => {
   const world = setUp(viewWith(shop()));
   await expect.poll(() => world.asked.length, { interval: 5 }).toBeGreaterThan(3);
   expect(world.said).toEqual([]);
 });
 
-it('tries again after a failure, and says it once', async () => {
+it('retries a failed copy, and logs the failure once', async () => {
   const world = setUp(viewWith(shop()));
   world.give = async () => {
     throw new CoveyError('unavailable', 'node1 is off');
@@ -97,8 +97,12 @@ it('tries again after a failure, and says it once', async () => {
 });
 
 it.each([
-  ['has Caddy load what came for sites that it serves already, and only that', { slave: null, balanced }, 1],
-  ['leaves Caddy alone where it serves nothing of it', {}, 0],
+  [
+    'reloads Caddy only when a new certificate arrives for a site that the node serves',
+    { slave: null, balanced },
+    1,
+  ],
+  ['does not reload Caddy if the node does not serve the site', {}, 0],
 ])('%s', async (_, more, reloads) => {
   const world = setUp(viewWith(shop(more)), { first: 5, every: 10, retry: 5 });
   const outcomes = ['kept', 'is here', 'is of no use'];

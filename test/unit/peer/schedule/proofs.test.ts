@@ -23,47 +23,52 @@ const failed = (days: number): Proofs => ({
   failed: { tries: 1, when: Date.now() - days * DAY, error: 'it ended' },
 });
 
-function start(tried: Record<string, Proofs>, fails?: CoveyError) {
-  const made: string[] = [];
-  const known: KnownBackups = {
+function start(verifications: Record<string, Proofs>, fails?: CoveyError) {
+  const verified: string[] = [];
+  const backupState: KnownBackups = {
     every: 0,
     prove: 7 * DAY,
     since: 0,
     last,
-    proofs: new Map(Object.entries(tried)),
+    proofs: new Map(Object.entries(verifications)),
   };
-  const prove = async (name: string) => {
-    made.push(name);
-    if (fails && made.length === 1) throw fails;
+  const verify = async (name: string) => {
+    verified.push(name);
+    if (fails && verified.length === 1) throw fails;
   };
-  const kind = proofs({ node: 'node1', known: () => known, prove, retry: { first: 10, longest: 20 } });
-  return { ...startSchedule([kind], view), made };
+  const kind = proofs({
+    node: 'node1',
+    known: () => backupState,
+    prove: verify,
+    retry: { first: 10, longest: 20 },
+  });
+  return { ...startSchedule([kind], view), verified };
 }
 
-it('proves the backups of the apps that run here and have one, one after the other', async () => {
-  const { made } = start({ blog: good(8) });
-  await vi.waitFor(() => expect(made).toEqual(['shop', 'blog']));
+it("verifies this master's apps that have a backup, one at a time", async () => {
+  const { verified } = start({ blog: good(8) });
+  await vi.waitFor(() => expect(verified).toEqual(['shop', 'blog']));
 });
 
-it('leaves those alone that were proven or have failed not long ago', async () => {
-  const { made } = start({ blog: good(6), shop: failed(2) });
-  await vi.waitFor(() => expect(made).toEqual(['shop']));
-  expect(start({ blog: good(6), shop: failed(0.5) }).made).toEqual([]);
+it('skips an app whose backup was verified or failed verification recently', async () => {
+  const { verified } = start({ blog: good(6), shop: failed(2) });
+  await vi.waitFor(() => expect(verified).toEqual(['shop']));
+  expect(start({ blog: good(6), shop: failed(0.5) }).verified).toEqual([]);
 });
 
-it('waits for its turn, and not as long as after a failure', async () => {
+it('retries soon if another verification is running, but not after a failure', async () => {
   const busy = start({ blog: good(6) }, new CoveyError('locked', 'another one is being proven'));
-  await vi.waitFor(() => expect(busy.made).toEqual(['shop', 'shop']));
+  await vi.waitFor(() => expect(busy.verified).toEqual(['shop', 'shop']));
   const broken = start({ blog: good(6) }, new CoveyError('failed', 'it ended'));
   await vi.waitFor(() => expect(broken.said.join()).toContain('Cannot verify the newest backup: it ended'));
-  expect(broken.made).toEqual(['shop']);
+  expect(broken.verified).toEqual(['shop']);
 });
 
 it.each([[undefined], [{ every: DAY, prove: 0, since: 0, last, proofs: new Map() }]])(
-  'proves none without a schedule: %j',
-  (known) => {
-    expect(proofs({ node: 'node1', known: () => known, prove: async () => undefined }).jobs(view)).toEqual(
-      [],
-    );
+  'has no jobs without a verification schedule: %j',
+  (backupState) => {
+    expect(
+      proofs({ node: 'node1', known: () => backupState, prove: async () => undefined }).jobs(view),
+    ).toEqual([]);
   },
 );

@@ -22,20 +22,30 @@ const shop = (more: Partial<AppRecord> = {}): ViewedApp => ({ name: 'shop', inde
 const broken: ViewedApp = { name: 'broken', index: 1, error: 'bad' };
 const viewWith = (...apps: ViewedApp[]): View => ({ apps, maintenance: new Set(), members: [] });
 
-describe('purgeJobs', () => {
-  const own = {
+describe('volumesToPurge', () => {
+  const perNode = {
     volumes: [],
     balanced: { nodes: ['node1', 'node2', 'node3'], services: ['db'], hosts: [], volumes: ['db', 'cache'] },
     schedules: [{ volume: 'db', replicate: 'off' }],
   };
   it.each<[string, string, ViewedApp[], unknown[]]>([
-    ['those of the master', 'node1', [shop()], [{ app: 'shop', index: 1, volume: 'db' }]],
-    ['those of the slave', 'node2', [shop()], [{ app: 'shop', index: 1, volume: 'db' }]],
-    ['those that each node has', 'node3', [shop(own)], [{ app: 'shop', index: 1, volume: 'db' }]],
-    ['none of these on a slave without the service', 'node4', [shop({ ...own, slave: 'node4' })], []],
-    ['none on another node', 'node3', [shop()], []],
+    ["lists an app's volumes on its master", 'node1', [shop()], [{ app: 'shop', index: 1, volume: 'db' }]],
+    ["lists an app's volumes on its slave", 'node2', [shop()], [{ app: 'shop', index: 1, volume: 'db' }]],
     [
-      'those that can be read beside a broken record',
+      'lists per-node volumes on an additional node',
+      'node3',
+      [shop(perNode)],
+      [{ app: 'shop', index: 1, volume: 'db' }],
+    ],
+    [
+      'skips per-node volumes on a slave that does not run the service',
+      'node4',
+      [shop({ ...perNode, slave: 'node4' })],
+      [],
+    ],
+    ['lists nothing on an unrelated node', 'node3', [shop()], []],
+    [
+      'skips an unreadable record and lists the others',
       'node1',
       [broken, shop()],
       [{ app: 'shop', index: 1, volume: 'db' }],
@@ -45,13 +55,10 @@ describe('purgeJobs', () => {
   });
 });
 
-/**
- * The schedule of node1, whose purges do as they are told. `due`: when a volume is to be purged, by
- * the file.
- */
+/** Starts the scheduler of node1 with a fake purger. `due` sets each volume's stored purge time. */
 async function setUp(due: Record<string, number>, { apps = [shop()], every = DAY } = {}) {
-  const folder = await mkdtemp(path.join(tmpdir(), 'covey-purges-'));
-  const times = await openPurgeTimes(folder, createLogger({ level: 'silent' }));
+  const directory = await mkdtemp(path.join(tmpdir(), 'covey-purges-'));
+  const times = await openPurgeTimes(directory, createLogger({ level: 'silent' }));
   for (const [volume, at] of Object.entries(due)) await times.set(volume, at);
   const purged: unknown[] = [];
   const world = {
@@ -83,11 +90,11 @@ async function setUp(due: Record<string, number>, { apps = [shop()], every = DAY
     },
     logger: createLogger({ level: 'silent' }),
   });
-  onTestFinished(() => rm(folder, { recursive: true }));
+  onTestFinished(() => rm(directory, { recursive: true }));
   return { times, world, purged, kind, ...startSchedule([kind], viewWith(...apps)) };
 }
 
-describe('the schedule of purges', () => {
+describe('scheduled purges', () => {
   const order = {
     volume: 'db',
     ages: [60, 1_440, 10_080, 40_320, 525_600].map((m) => m * MINUTE),
@@ -95,15 +102,15 @@ describe('the schedule of purges', () => {
     releases: [],
   };
 
-  it('begins some time after a volume is first seen, and knows when after a restart', async () => {
-    const begun = Date.now();
+  it('are first scheduled 10 to 60 minutes after a volume appears, and the time is stored', async () => {
+    const startedAt = Date.now();
     const { times, purged } = await setUp({});
-    await expect.poll(() => times.of('db')).toBeGreaterThanOrEqual(begun + 10 * MINUTE);
+    await expect.poll(() => times.of('db')).toBeGreaterThanOrEqual(startedAt + 10 * MINUTE);
     expect(times.of('db')).toBeLessThanOrEqual(Date.now() + 60 * MINUTE);
     expect(purged).toEqual([]);
   });
 
-  it('purges what is due by the record of this moment, and again a day later', async () => {
+  it('use the current record, and are due again a day later', async () => {
     const { times, world, purged } = await setUp({ db: Date.now() + 200 });
     world.keys['app/shop'] = formatRecord(record({ schedules: [{ volume: 'db', retention: '5m:1h' }] }));
     await expect.poll(() => purged.length).toBe(1);
@@ -111,14 +118,14 @@ describe('the schedule of purges', () => {
     await expect.poll(() => times.of('db')).toBeGreaterThan(Date.now() + DAY - MINUTE);
   });
 
-  it('does so again and again', async () => {
+  it('repeat at the interval', async () => {
     const { purged, world } = await setUp({ db: 0 }, { every: 50 });
     await expect.poll(() => purged.length).toBeGreaterThanOrEqual(3);
     expect(purged[0]).toEqual(order);
     await expect.poll(() => world.swept).toBeGreaterThanOrEqual(2);
   });
 
-  it('sees to parts of first copies also where no record names a volume', async () => {
+  it('remove parts of initial transfers even if no record lists a volume', async () => {
     const { world, purged } = await setUp({}, { apps: [], every: 50 });
     await expect.poll(() => world.swept).toBeGreaterThanOrEqual(2);
     expect(purged).toEqual([]);
@@ -126,37 +133,37 @@ describe('the schedule of purges', () => {
 
   it.each<[string, (world: Awaited<ReturnType<typeof setUp>>['world']) => void]>([
     [
-      'an operation is not ended',
+      'the app has an unfinished operation',
       (world) => {
         world.keys['covey/journal/shop'] = '{}';
       },
     ],
     [
-      'the record is gone',
+      'the record has been deleted',
       (world) => {
         world.keys = {};
       },
     ],
     [
-      'the record names other nodes by now',
+      'the record now names another master',
       (world) => {
         world.keys['app/shop'] = formatRecord(record({ master: 'node3' }));
       },
     ],
     [
-      'the record can no longer be read',
+      'the record has become unreadable',
       (world) => {
         world.keys['app/shop'] = '{';
       },
     ],
-  ])('touches nothing where %s', async (_, change) => {
+  ])('remove nothing if %s', async (_, change) => {
     const { world, purged } = await setUp({ db: Date.now() + 100 });
     change(world);
     await expect.poll(() => world.asked).toBeGreaterThanOrEqual(1);
     expect(purged).toEqual([]);
   });
 
-  it('stays due where a transfer ran, the clock is in doubt or it failed, and no volume waits for another', async () => {
+  it('stay due after a failure or a conflict with a transfer, and do not delay other volumes', async () => {
     const volumes = ['bad', 'busy', 'fine'];
     const { times, world, purged, said } = await setUp(
       { bad: 1, busy: 2, fine: Date.now() + 300 },
@@ -175,15 +182,15 @@ describe('the schedule of purges', () => {
 
   it.each([
     ['soon', 'a transfer', null],
-    ['later', 'a clock in doubt', 'its clock is 3 h ahead of node2'],
-  ])('is tried again %s where %s was in the way', async (outcome, _, held) => {
+    ['later', 'a suspect clock', 'its clock is 3 h ahead of node2'],
+  ])('are retried %s if blocked by %s', async (outcome, _, held) => {
     const { kind, world } = await setUp({ db: Date.now() + DAY / 2 });
     world.purge = async () => ({ done: false, held });
     const [job] = await kind.jobs(viewWith(shop()));
     expect(await job?.run(new AbortController().signal)).toBe(outcome);
   });
 
-  it('forgets volumes that no record names, unless a record cannot be read', async () => {
+  it('forget the volumes that no record lists, unless a record is unreadable', async () => {
     const { times, change } = await setUp({ gone: 5 }, { apps: [broken, shop()] });
     await expect.poll(() => times.of('db')).toBeDefined();
     expect(times.of('gone')).toBe(5);

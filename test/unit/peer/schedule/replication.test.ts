@@ -29,46 +29,50 @@ const shop = (more: Partial<AppRecord> = {}): ViewedApp => ({
   record: record(more),
 });
 
-describe('jobsOf', () => {
+describe('volumesToReplicate', () => {
   const job = { app: 'shop', index: 1, volume: 'db', to: 'node2', every: 1_000 };
   it.each<[string, ViewedApp, unknown[]]>([
-    ['the volumes of an app of this master', shop(), [job]],
+    ['lists the volumes of an app whose master is this node', shop(), [job]],
     [
-      'each in its own interval',
+      'gives each volume its own interval',
       shop({ volumes: ['db', 'files'] }),
       [job, { ...job, volume: 'files', every: HOUR }],
     ],
-    ['none by label', shop({ schedules: [{ volume: 'db', replicate: 'off' }] }), []],
-    ['none of another master', shop({ master: 'node3' }), []],
-    ['none without a slave', shop({ slave: null }), []],
-    ['none of a record that cannot be read', { name: 'shop', index: 1, error: 'bad' }, []],
+    [
+      'skips a volume whose replication is off',
+      shop({ schedules: [{ volume: 'db', replicate: 'off' }] }),
+      [],
+    ],
+    ['skips an app of another master', shop({ master: 'node3' }), []],
+    ['skips an app without a slave', shop({ slave: null }), []],
+    ['skips an unreadable record', { name: 'shop', index: 1, error: 'bad' }, []],
   ])('%s', (_, app, jobs) => {
     expect(jobsOf('node1', viewWith(app))).toEqual(jobs);
   });
 });
 
-describe('the next time', () => {
-  const dueOf = async (given: { equalAt?: number; every?: string }) => {
+describe('the next replication', () => {
+  const dueOf = async (options: { equalAt?: number; every?: string }) => {
     const state = await mkdtemp(path.join(tmpdir(), 'covey-replication-'));
     onTestFinished(() => rm(state, { recursive: true }));
     const logger = createLogger({ level: 'silent' });
     const replicas = await openReplicas(state, logger);
-    if (given.equalAt !== undefined)
-      await replicas.equal('db', 'node2', { at: given.equalAt, snapshot: 'db@1' });
+    if (options.equalAt !== undefined)
+      await replicas.equal('db', 'node2', { at: options.equalAt, snapshot: 'db@1' });
     const replicate: Replicate = async () => Promise.reject(new Error('not now'));
-    const schedules = [{ volume: 'db', replicate: given.every ?? '1h' }];
+    const schedules = [{ volume: 'db', replicate: options.every ?? '1h' }];
     const [job] = await replications({ node: 'node1', replicas, replicate, logger }).jobs(
       viewWith(shop({ schedules })),
     );
     return { due: (job?.due ?? 0) - Date.now(), equalAt: replicas.of('db', 'node2').equalAt };
   };
 
-  it('counts from the state that both have', async () => {
+  it('is due one interval after the last replicated state', async () => {
     const { due } = await dueOf({ equalAt: Date.now() - 10 * MINUTE });
     expect(Math.round(due / MINUTE)).toBe(50);
   });
 
-  it('is soon where nothing was replicated yet, and where a clock was ahead that did', async () => {
+  it('is due soon if the volume was never replicated, or if the sync time is in the future', async () => {
     expect((await dueOf({})).due).toBeLessThanOrEqual(10_000);
     const { due, equalAt } = await dueOf({ equalAt: Date.now() + 9 * HOUR });
     expect(due).toBeLessThanOrEqual(10_000);
@@ -76,9 +80,9 @@ describe('the next time', () => {
   });
 });
 
-/** The schedule of node1, with a transfer that does as it is told. */
-async function setUp(view: View | undefined, folder?: string) {
-  const state = folder ?? (await mkdtemp(path.join(tmpdir(), 'covey-replication-')));
+/** Starts the scheduler of node1. `world.replicate` stands for the transfer. */
+async function setUp(view: View | undefined, directory?: string) {
+  const state = directory ?? (await mkdtemp(path.join(tmpdir(), 'covey-replication-')));
   const replicas = await openReplicas(state, createLogger({ level: 'silent' }));
   const sent: Parameters<Replicate>[0][] = [];
   const world = {
@@ -97,8 +101,8 @@ async function setUp(view: View | undefined, folder?: string) {
   return { state, replicas, world, sent, ...schedule };
 }
 
-describe('the schedule', () => {
-  it('sends at once what was never sent, without a fence, then in its interval', async () => {
+describe('scheduled replication', () => {
+  it('sends a new volume immediately and without a fencing number, then at its interval', async () => {
     const { sent, replicas } = await setUp(viewWith(shop()));
     await expect.poll(() => sent.length).toBe(1);
     expect(sent[0]).toMatchObject({
@@ -112,19 +116,19 @@ describe('the schedule', () => {
     expect(Date.now() - first).toBeGreaterThanOrEqual(995);
   });
 
-  it('keeps its rhythm over a restart', async () => {
+  it('continues the interval after a restart', async () => {
     const hourly = viewWith(shop({ schedules: null }));
     const before = await setUp(hourly);
     await before.replicas.equal('db', 'node2', { at: Date.now(), snapshot: 'db@1' });
     await before.stop();
     const { sent, replicas, change } = await setUp(hourly, before.state);
-    // Another volume, which is begun at once, shows that the schedule has looked.
+    // A second volume is replicated immediately, which shows that the scheduler has run.
     change(viewWith(shop({ schedules: [{ volume: 'files', replicate: '1s' }], volumes: ['db', 'files'] })));
     await expect.poll(() => sent.map(({ volume }) => volume)).toEqual(['files']);
     expect(replicas.of('db', 'node2').snapshot).toBe('db@1');
   });
 
-  it('keeps the error, tries again, and knows what it could not send', async () => {
+  it('stores the error, and retries with the pending snapshot', async () => {
     const { world, sent, replicas, change } = await setUp(undefined);
     world.replicate = async (_, { onSnapshot }) => {
       await onSnapshot({ snapshot: 'db@1', at: 1 });
@@ -140,7 +144,7 @@ describe('the schedule', () => {
       .toEqual({ equalAt: 2, snapshot: 'db@1', failure: null, pending: null });
   });
 
-  it('stops what it sends, and forgets it, when the app is destroyed', async () => {
+  it('aborts the transfer and deletes the state when the app is destroyed', async () => {
     const { world, sent, change, replicas } = await setUp(undefined);
     let aborted = false;
     world.replicate = (_, { signal }) =>
@@ -159,7 +163,7 @@ describe('the schedule', () => {
     expect(replicas.of('db', 'node2').failure).toBeNull();
   });
 
-  it('takes a new slave and a new interval at once', async () => {
+  it('applies a new slave or a new interval immediately', async () => {
     const { sent, change, replicas } = await setUp(undefined);
     await replicas.equal('db', 'node2', { at: Date.now() - 10 * MINUTE, snapshot: 'db@1' });
     const hourly = { schedules: null };

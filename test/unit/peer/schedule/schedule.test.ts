@@ -9,12 +9,12 @@ import { startSchedule } from '../../../support/schedule.ts';
 const view = (): View => ({ apps: [], maintenance: new Set(), members: [] });
 const retry = { first: 20, longest: 20 };
 
-/** A schedule of one kind, whose jobs a test changes. */
-function setUp(atOnce = 2, locked: string[] = []) {
+/** Starts a scheduler with one kind, whose jobs a test can replace. */
+function setUp(concurrency = 2, locked: string[] = []) {
   const state = { jobs: [] as Job[], looks: 0 };
   const kind: Kind = {
     failure: 'Not done',
-    atOnce,
+    atOnce: concurrency,
     jobs: () => {
       state.looks += 1;
       return state.jobs;
@@ -29,9 +29,10 @@ function setUp(atOnce = 2, locked: string[] = []) {
 }
 
 /**
- * A job that runs until it is let go or aborted, and is due again `every` ms after its beginning.
+ * Returns a job that runs until it is released or aborted. It is due again `every` ms after it
+ * starts.
  */
-function held(key: string, every = 1e9) {
+function blockingJob(key: string, every = 1e9) {
   const log: string[] = [];
   let release = () => {};
   const task: Job = {
@@ -53,10 +54,10 @@ function held(key: string, every = 1e9) {
   return { task, log, release: () => release() };
 }
 
-describe('jobs', () => {
-  it('run when they are due, again and again, and not before', async () => {
+describe('the scheduler', () => {
+  it('runs a job each time it is due, and not earlier', async () => {
     const { change } = setUp();
-    const begun = performance.now();
+    const startedAt = performance.now();
     const times: number[] = [];
     const task: Job = {
       key: 'a',
@@ -64,7 +65,7 @@ describe('jobs', () => {
       retry,
       due: Date.now() + 50,
       run: async () => {
-        times.push(performance.now() - begun);
+        times.push(performance.now() - startedAt);
         task.due = Date.now() + 50;
         return 'done';
       },
@@ -74,21 +75,21 @@ describe('jobs', () => {
     for (const [index, time] of times.entries()) expect(time).toBeGreaterThan(50 * (index + 1) - 10);
   });
 
-  it('that something short is in the way of are tried again at the same pace, not ever later', async () => {
+  it('retries a job that returns "soon" at a constant interval', async () => {
     const { change } = setUp();
-    let tries = 0;
+    let attempts = 0;
     const run = async () => {
-      tries += 1;
+      attempts += 1;
       return 'soon' as const;
     };
-    // With pauses that grow the tenth try would come after ten seconds.
+    // With growing delays, the tenth attempt would come after ten seconds.
     change([{ key: 'a', about: {}, due: 1, retry: { first: 20, longest: 60_000 }, run }]);
-    await expect.poll(() => tries, { timeout: 4_000 }).toBeGreaterThanOrEqual(10);
+    await expect.poll(() => attempts, { timeout: 4_000 }).toBeGreaterThanOrEqual(10);
   });
 
-  it('run so many at a time, the longest overdue first, and the next when one ends', async () => {
+  it('limits concurrent jobs, starts the most overdue first, and starts the next when one finishes', async () => {
     const { change } = setUp(2);
-    const [a, b, c] = [held('a'), held('b'), held('c')];
+    const [a, b, c] = [blockingJob('a'), blockingJob('b'), blockingJob('c')];
     a.task.due = 3;
     b.task.due = 1;
     c.task.due = 2;
@@ -100,34 +101,34 @@ describe('jobs', () => {
     expect(b.log).toEqual(['begin']);
   });
 
-  it('are not begun again while they run, and at once when they are late by then', async () => {
+  it('does not start a job while it runs, and restarts it immediately if it is overdue by then', async () => {
     const { change, state } = setUp();
-    const slow = held('slow', 10);
-    const other = held('other');
+    const slow = blockingJob('slow', 10);
+    const other = blockingJob('other');
     change([slow.task]);
     await expect.poll(() => slow.log).toEqual(['begin']);
-    await pause(30); // it is late by then: due after 10 ms, by the clock
-    const looks = state.looks;
+    await pause(30); // Lets the job become due again, which takes 10 ms.
+    const listingsBefore = state.looks;
     change([slow.task, other.task]);
     await expect.poll(() => other.log).toEqual(['begin']);
-    expect(state.looks).toBeGreaterThan(looks);
+    expect(state.looks).toBeGreaterThan(listingsBefore);
     expect(slow.log).toEqual(['begin']);
     slow.release();
     await expect.poll(() => slow.log).toEqual(['begin', 'end', 'begin']);
   });
 
-  it('that are new begin at once, and those that are none any more are aborted', async () => {
+  it('starts a new job immediately, and aborts one that is no longer listed', async () => {
     const { change } = setUp();
-    const [old, fresh] = [held('old'), held('fresh')];
+    const [old, fresh] = [blockingJob('old'), blockingJob('fresh')];
     change([old.task]);
     await expect.poll(() => old.log).toEqual(['begin']);
     change([fresh.task]);
     await expect.poll(() => [old.log, fresh.log]).toEqual([['begin', 'aborted'], ['begin']]);
   });
 
-  it('that are whole end what they have begun, though they are none any more', async () => {
+  it('lets a job with `isWhole` finish even if it is no longer listed', async () => {
     const { change } = setUp();
-    const [old, fresh] = [held('old'), held('fresh')];
+    const [old, fresh] = [blockingJob('old'), blockingJob('fresh')];
     old.task.isWhole = true;
     change([old.task]);
     await expect.poll(() => old.log).toEqual(['begin']);
@@ -137,30 +138,30 @@ describe('jobs', () => {
     await expect.poll(() => old.log).toEqual(['begin', 'end']);
   });
 
-  it('are left in peace between', async () => {
+  it('does not list the jobs again while nothing changes', async () => {
     const { change, state } = setUp();
-    const { task } = held('a');
+    const { task } = blockingJob('a');
     task.due = Date.now() + 3_600_000;
     change([task]);
     await expect.poll(() => state.looks).toBeGreaterThanOrEqual(2);
-    await pause(50); // what wakes it at the start is over
-    const { looks } = state;
-    await pause(50); // time in which it could look again
-    expect(state.looks).toBe(looks);
+    await pause(50); // Lets the initial wake-ups pass.
+    const { looks: listingsBefore } = state;
+    await pause(50); // Leaves time for an unwanted pass.
+    expect(state.looks).toBe(listingsBefore);
   });
 
-  it('have ended when the runner has', async () => {
+  it('aborts and awaits the running jobs when it stops', async () => {
     const { change, stop } = setUp();
-    const { task, log } = held('a');
+    const { task, log } = blockingJob('a');
     change([task]);
     await expect.poll(() => log).toEqual(['begin']);
     await stop();
     expect(log).toEqual(['begin', 'aborted']);
   });
 
-  it('wait while an operation works on their app, and for Consul; who holds locks it asks once', async () => {
+  it('delays a job while its app is locked or Consul is unavailable, using a single watch', async () => {
     const { change, lock, consulAnswers, asked } = setUp(4, ['shop']);
-    const [shop, blog, free] = [held('shop'), held('blog'), held('free')];
+    const [shop, blog, free] = [blockingJob('shop'), blockingJob('blog'), blockingJob('free')];
     shop.task.about = { app: 'shop' };
     blog.task.about = { app: 'blog' };
     Object.assign(free.task, { about: { app: 'shop' }, givesWay: false });
@@ -174,16 +175,16 @@ describe('jobs', () => {
     blog.task.due = 0;
     blog.release();
     await expect.poll(() => blog.log).toEqual(['begin', 'end']);
-    await pause(30); // time in which it could begin again
+    await pause(30); // Leaves time for an unwanted start.
     expect(blog.log).toHaveLength(2);
     consulAnswers(true);
     await expect.poll(() => blog.log).toEqual(['begin', 'end', 'begin']);
     expect(asked()).toBe(1);
   });
 
-  it('that fail are tried again after a while, at once when a volume or what they go by has changed, and are told of once', async () => {
+  it('retries a failed job early if a volume or its version changes, and logs the failure once', async () => {
     const { change, volumes, said } = setUp();
-    let tries = 0;
+    let attempts = 0;
     const job: Job = {
       key: 'a',
       about: { volume: 'db' },
@@ -191,29 +192,29 @@ describe('jobs', () => {
       version: 1,
       retry: { first: 60_000, longest: 60_000 },
       run: async () => {
-        tries += 1;
-        if (tries < 4) throw new CoveyError('not-found', 'db is not there');
+        attempts += 1;
+        if (attempts < 4) throw new CoveyError('not-found', 'db is not there');
         job.due = Date.now() + 60_000;
         return 'done';
       },
     };
     change([job]);
-    await expect.poll(() => tries).toBe(1);
+    await expect.poll(() => attempts).toBe(1);
     change([job]);
-    await pause(30); // time in which it could begin again
-    expect(tries).toBe(1);
+    await pause(30); // Leaves time for an unwanted retry.
+    expect(attempts).toBe(1);
     volumes();
-    await expect.poll(() => tries).toBe(2);
+    await expect.poll(() => attempts).toBe(2);
     job.version = 2;
     change([job]);
-    await expect.poll(() => tries).toBe(3);
+    await expect.poll(() => attempts).toBe(3);
     volumes();
-    await expect.poll(() => tries).toBe(4);
+    await expect.poll(() => attempts).toBe(4);
     expect(said).toEqual([expect.stringContaining('Not done: db is not there')]);
   });
 
-  it('of one kind go on though another one cannot tell its own', async () => {
-    const { task, log } = held('a');
+  it('runs the jobs of other kinds if one kind fails to list its jobs', async () => {
+    const { task, log } = blockingJob('a');
     const broken: Kind = { failure: 'Not told', atOnce: 1, jobs: () => Promise.reject(new Error('no disk')) };
     const { said } = startSchedule([broken, { failure: 'x', atOnce: 1, jobs: () => [task] }], view());
     await expect.poll(() => log).toEqual(['begin']);
@@ -221,7 +222,7 @@ describe('jobs', () => {
   });
 });
 
-it('asks for the jobs of a kind again when what they follow from has changed', async () => {
+it("the scheduler lists a kind's jobs again when its `changes` yields", async () => {
   const more = createWatched<void>(undefined);
   let asked = 0;
   const jobs = () => {

@@ -22,37 +22,45 @@ const shop = (more: Partial<AppRecord> = {}): ViewedApp => ({
 });
 const viewWith = (...apps: ViewedApp[]): View => ({ apps, maintenance: new Set(), members: [] });
 
-describe('snapshotJobs', () => {
+describe('volumesToSnapshot', () => {
   const job = { app: 'shop', index: 1, volume: 'db', every: 1_000 };
-  const own = {
+  const perNode = {
     volumes: [],
     balanced: { nodes: ['node1', 'node2', 'node3'], services: ['db'], hosts: [], volumes: ['db', 'cache'] },
     schedules: [{ volume: 'db', replicate: 'off' }],
   };
   it.each<[string, ViewedApp, unknown[]]>([
-    ['the volumes of an app of this master', shop(), [job]],
-    ['hourly without a label', shop({ schedules: null }), [{ ...job, every: HOUR }]],
-    ['with a slave by label', shop({ slave: 'node2' }), [job]],
-    ['with a slave none without a label', shop({ slave: 'node2', schedules: null }), []],
-    ['none by label', shop({ schedules: [{ volume: 'db', snapshot: 'off' }] }), []],
-    ['none of another master', shop({ master: 'node3' }), []],
-    ['those on BTRFS that each node has', shop({ ...own, slave: 'node2' }), [{ ...job, every: HOUR }]],
-    ['the same beside the master', shop({ ...own, master: 'node3' }), [{ ...job, every: HOUR }]],
+    ['lists the volumes of an app whose master is this node', shop(), [job]],
+    ['uses an hourly interval by default', shop({ schedules: null }), [{ ...job, every: HOUR }]],
+    ['lists a volume of an app with a slave if it has a snapshot label', shop({ slave: 'node2' }), [job]],
+    ['skips a volume of an app with a slave by default', shop({ slave: 'node2', schedules: null }), []],
+    ['skips a volume whose snapshots are off', shop({ schedules: [{ volume: 'db', snapshot: 'off' }] }), []],
+    ['skips an app of another master', shop({ master: 'node3' }), []],
     [
-      'none where it has no such service',
-      shop({ ...own, master: 'node3', balanced: { ...own.balanced, nodes: ['node3'] } }),
+      'lists per-node BTRFS volumes on the master',
+      shop({ ...perNode, slave: 'node2' }),
+      [{ ...job, every: HOUR }],
+    ],
+    [
+      'lists per-node BTRFS volumes on an additional node',
+      shop({ ...perNode, master: 'node3' }),
+      [{ ...job, every: HOUR }],
+    ],
+    [
+      'skips per-node volumes on a node that does not run the service',
+      shop({ ...perNode, master: 'node3', balanced: { ...perNode.balanced, nodes: ['node3'] } }),
       [],
     ],
-    ['none of a record that cannot be read', { name: 'shop', index: 1, error: 'bad' }, []],
+    ['skips an unreadable record', { name: 'shop', index: 1, error: 'bad' }, []],
   ])('%s', (_, app, jobs) => {
     expect(snapshotJobs('node1', viewWith(app))).toEqual(jobs);
   });
 });
 
-/** The schedule of node1 over snapshots that were made `ages` milliseconds ago. */
+/** Starts the scheduler of node1. `ages` has the age of each volume's snapshot, in milliseconds. */
 function setUp(view: View, ages: Record<string, number> = {}) {
-  const made: { volume: string; at: number }[] = [];
-  const there = Object.entries(ages).map(([volume, age]) => ({
+  const attempts: { volume: string; at: number }[] = [];
+  const existing = Object.entries(ages).map(([volume, age]) => ({
     ...parseSnapshotName(formatSnapshotName(volume, (Date.now() - age) * 1000)),
     subvolume: { readonly: true },
   })) as Snapshot[];
@@ -61,41 +69,47 @@ function setUp(view: View, ages: Record<string, number> = {}) {
   };
   const kind = snapshots({
     node: 'node1',
-    store: { snapshots: async () => there },
+    store: { snapshots: async () => existing },
     snapshot: async (volume) => {
-      made.push({ volume, at: Date.now() });
+      attempts.push({ volume, at: Date.now() });
       return world.snapshot(volume);
     },
     logger: createLogger({ level: 'silent' }),
   });
-  return { world, made, ...startSchedule([kind], view) };
+  return { world, attempts, ...startSchedule([kind], view) };
 }
 
-describe('the schedule of snapshots', () => {
-  it('begins soon where there is none, then goes on in its interval, changed or not', async () => {
-    const { world, made } = setUp(viewWith(shop()));
+describe('scheduled snapshots', () => {
+  it('start soon for a new volume, and repeat at the interval even if it is unchanged', async () => {
+    const { world, attempts } = setUp(viewWith(shop()));
     world.snapshot = async () => null;
-    await expect.poll(() => made.length, { timeout: 5_000 }).toBeGreaterThanOrEqual(3);
-    const [first, second, third] = made.map(({ at }) => at) as [number, number, number];
+    await expect.poll(() => attempts.length, { timeout: 5_000 }).toBeGreaterThanOrEqual(3);
+    const [first, second, third] = attempts.map(({ at }) => at) as [number, number, number];
     expect(Math.min(second - first, third - second)).toBeGreaterThanOrEqual(950);
   });
 
-  it('goes on from the newest snapshot after a restart', async () => {
+  it('continue from the newest snapshot after a restart', async () => {
     const volumes = ['late', 'young'];
-    const { made } = setUp(viewWith(shop({ volumes, schedules: null })), { late: 2 * HOUR, young: HOUR / 2 });
-    await expect.poll(() => made.length).toBe(1);
-    expect(made[0]?.volume).toBe('late');
+    const { attempts } = setUp(viewWith(shop({ volumes, schedules: null })), {
+      late: 2 * HOUR,
+      young: HOUR / 2,
+    });
+    await expect.poll(() => attempts.length).toBe(1);
+    expect(attempts[0]?.volume).toBe('late');
   });
 
-  it('tries again what failed, and no other volume waits for it', async () => {
+  it('are retried after a failure without delaying other volumes', async () => {
     const volumes = ['bad', 'good'];
     const schedules = volumes.map((volume) => ({ volume, snapshot: '1s' }));
-    const { world, made } = setUp(viewWith(shop({ volumes, schedules })), { bad: HOUR, good: HOUR });
+    const { world, attempts } = setUp(viewWith(shop({ volumes, schedules })), {
+      bad: HOUR,
+      good: HOUR,
+    });
     world.snapshot = async (volume) => {
       if (volume === 'bad') throw new CoveyError('not-found', 'bad is not there');
       return 'name';
     };
-    const times = (name: string) => made.filter(({ volume }) => volume === name).length;
+    const times = (name: string) => attempts.filter(({ volume }) => volume === name).length;
     await expect.poll(() => [times('bad') > 1, times('good') > 1], { timeout: 5_000 }).toEqual([true, true]);
   });
 });

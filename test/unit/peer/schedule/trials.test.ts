@@ -26,15 +26,15 @@ const view: View = {
   members: [],
 };
 
-/** Of the app that they are copies of. */
+/** Returns the follow record of the previewed app. */
 const follow = (requests: readonly object[]) =>
   parseFollow('shop', JSON.stringify({ by: 'alice', role: 'operator', requests }));
 
-function start(branches: readonly string[], doubt: string | null = null, every = 20) {
+function start(branches: readonly string[], clockProblem: string | null = null, every = 20) {
   const follows = createWatched<ReadonlyMap<string, Follow>>(new Map());
   const destroyed: string[] = [];
   const removed: string[] = [];
-  const asked: string[] = [];
+  const resolved: string[] = [];
   const store = {
     snapshots: async (volume: string) => [{ name: `${volume}@1` }],
     removeSnapshot: async (name: string, { signal }: { signal: AbortSignal }) => {
@@ -46,11 +46,11 @@ function start(branches: readonly string[], doubt: string | null = null, every =
     node: 'node1',
     follows,
     store,
-    doubt: () => doubt,
+    doubt: () => clockProblem,
     logger: createLogger({ level: 'silent' }),
     git: {
       resolve: async (_, branch) => {
-        asked.push(branch);
+        resolved.push(branch);
         if (branches.includes(branch)) return 'c';
         throw new CoveyError('not-found', `no ${branch}`);
       },
@@ -58,45 +58,46 @@ function start(branches: readonly string[], doubt: string | null = null, every =
     destroy: async function* ({ branch }) {
       destroyed.push(branch);
       yield {};
-      // Its record is gone before its snapshots are.
-      now = { ...now, apps: now.apps.filter(({ name }) => name !== branch) };
-      schedule.change(now);
+      // The record disappears before the snapshots are removed.
+      currentView = { ...currentView, apps: currentView.apps.filter(({ name }) => name !== branch) };
+      schedule.change(currentView);
       await sleep(20, new AbortController().signal);
     },
     times: { every, retry: { first: 10, longest: 20 } },
   });
-  let now = view;
+  let currentView = view;
   const schedule = startSchedule([kind], view);
-  return { ...schedule, destroyed, removed, asked, follows };
+  return { ...schedule, destroyed, removed, resolved, follows };
 }
 
-it('those end here whose time is over, or whose branch is gone, with their snapshots', async () => {
+it("removes this master's previews that have expired or lost their branch, with their snapshots", async () => {
   const { destroyed, removed } = start(['master', 'there', 'over']);
   await vi.waitFor(() => expect(destroyed.toSorted()).toEqual(['gone', 'over']));
   await vi.waitFor(() => expect(removed.toSorted()).toEqual(['gone_data@1', 'over_data@1']));
 });
 
-it('nobody takes a branch for gone where the repository can’t be read', async () => {
-  const { destroyed, asked } = start([]);
-  await vi.waitFor(() => expect(asked.length).toBeGreaterThan(6));
+it('does not treat a branch as deleted if the repository is unreadable', async () => {
+  const { destroyed, resolved } = start([]);
+  await vi.waitFor(() => expect(resolved.length).toBeGreaterThan(6));
   expect(destroyed).toEqual(['over']);
 });
 
-it('none ends by a clock that others contradict', async () => {
-  const { destroyed, asked } = start(['master', 'there', 'over'], 'it is a year ahead');
+it('does not remove an expired preview while the clock is suspect', async () => {
+  const { destroyed, resolved } = start(['master', 'there', 'over'], 'it is a year ahead');
   await vi.waitFor(() => expect(destroyed).toEqual(['gone']));
-  await vi.waitFor(() => expect(asked.length).toBeGreaterThan(6));
+  await vi.waitFor(() => expect(resolved.length).toBeGreaterThan(6));
   expect(destroyed).toEqual(['gone']);
 });
 
-it('one ends at once when its merge request is closed, whatever the clock says', async () => {
+it('removes a preview immediately when its merge request is closed, even if the clock is suspect', async () => {
   const { destroyed, follows } = start(['master', 'there', 'over', 'gone'], 'it is a year ahead', 3_600_000);
-  const [its] = view.apps.flatMap((each) =>
+  const [preview] = view.apps.flatMap((each) =>
     each.name === 'there' && 'record' in each && each.record.trial ? [each.record.trial] : [],
   );
-  const request = { number: 7, branch: 'there', commit: 'a', changed: 1, until: its?.until };
-  const tell = (isOpen: boolean) => follows.set(new Map([['shop', follow([{ ...request, isOpen }])]]));
-  tell(true);
-  tell(false);
+  const request = { number: 7, branch: 'there', commit: 'a', changed: 1, until: preview?.until };
+  const reportRequest = (isOpen: boolean) =>
+    follows.set(new Map([['shop', follow([{ ...request, isOpen }])]]));
+  reportRequest(true);
+  reportRequest(false);
   await vi.waitFor(() => expect(destroyed).toEqual(['there']));
 });
