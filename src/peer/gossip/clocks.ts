@@ -3,28 +3,36 @@ import { type Clock, sinceBoot } from '../../lib/clock.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import type { ClockStanding } from '../../volumes/purge.ts';
 
-/** The clocks of the other nodes, as they tell the time with each answer of gossip. */
+/** Tracks the clocks of the other nodes, which include their time in each gossip reply. */
 export interface Clocks {
-  /** `time`: in unix ms, 0: it does not tell. `took`: the round trip, in ms. */
-  heard(node: string, time: number, took: number): void;
-  /** Whether the node has told the time, or may yet: it has not answered without. */
+  /**
+   * Records a reply. `time` is in Unix milliseconds, or 0 if the reply has none. `roundTripMs` is
+   * the duration of the exchange.
+   */
+  heard(node: string, time: number, roundTripMs: number): void;
+  /** Returns false if the node's last reply had no time, as with peers of older versions. */
   tells(node: string): boolean;
   /**
-   * When something was that a node has dated, in unix ms by this node's clock. Its age is taken
-   * when it is first asked for, and goes on from there, whatever clock is set. 0: it was not yet by
-   * the node's own clock.
-   * @param what names it; with another `at` it is another event
+   * Converts a timestamp from `node`'s clock to this node's clock, in Unix milliseconds. The
+   * event's age is fixed at the first call and then grows with the uptime, even if either clock is
+   * set. Returns 0 if the timestamp was in the future by the node's own clock.
+   * @param eventKey identifies the event. A different `at` makes it a new event.
    */
-  dated(node: string, what: string, at: number): number;
-  /** It is wrong where as many others contradict it as agree: of two nobody knows which. */
+  dated(node: string, eventKey: string, at: number): number;
+  /**
+   * Compares this node's clock with the others. It is considered wrong if at least as many nodes
+   * disagree as agree, counting this one. With two nodes, either one could be wrong.
+   */
   standing(): Omit<ClockStanding, 'hasOthers'>;
   keep(nodes: ReadonlySet<string>): void;
 }
 
-/** A date that is off by less, in milliseconds, is taken as it is: so much is measuring. */
-const SLACK = 2_000;
+/**
+ * A timestamp that is off by less than this is left unchanged, because that is measurement error.
+ */
+const TOLERANCE_MS = 2_000;
 
-/** What was heard goes on by the time since boot: a jump of this node's clock shows at once. */
+/** Extrapolates other clocks with the uptime, so that a jump of this node's clock shows at once. */
 export function createClocks({
   node: self,
   now = Date.now,
@@ -34,66 +42,68 @@ export function createClocks({
   now?: () => number;
   time?: Pick<Clock, 'now'>;
 }): Clocks {
-  /** What each clock said when this machine was up for 0 ms, and how wrong that may be. */
-  const known = new Map<string, { atBoot: number; error: number }>();
-  /** Those that answer, and do not tell the time. */
-  const mute = new Set<string>();
-  /** When events were by the time since boot; null: that is not known. */
+  /**
+   * For each node, the time on its clock when this machine booted, and the margin of error in ms.
+   */
+  const clocks = new Map<string, { atBoot: number; error: number }>();
+  /** The nodes whose replies contain no time. */
+  const withoutTime = new Set<string>();
+  /** For each event, this machine's uptime when it happened, or null if that is unknown. */
   const events = new Map<string, { node: string; at: number; atBoot: number | null }>();
 
   function clockOf(node: string): number | undefined {
-    const clock = known.get(node);
+    const clock = clocks.get(node);
     return node === self ? now() : clock && clock.atBoot + time.now();
   }
 
   return {
-    heard: (node, told, took) => {
-      if (told === 0) {
-        mute.add(node);
-        known.delete(node);
+    heard: (node, reportedTime, roundTripMs) => {
+      if (reportedTime === 0) {
+        withoutTime.add(node);
+        clocks.delete(node);
         return;
       }
-      mute.delete(node);
-      known.set(node, { atBoot: told + took / 2 - time.now(), error: took / 2 });
+      withoutTime.delete(node);
+      clocks.set(node, { atBoot: reportedTime + roundTripMs / 2 - time.now(), error: roundTripMs / 2 });
     },
-    tells: (node) => !mute.has(node),
-    dated: (node, what, at) => {
+    tells: (node) => !withoutTime.has(node),
+    dated: (node, eventKey, at) => {
       const clock = clockOf(node);
-      // Nothing to compare with: it may be told soon.
+      // The node's clock is unknown so far. Store nothing, because it may be reported soon.
       if (at === 0 || clock === undefined) return at;
-      let event = events.get(what);
+      let event = events.get(eventKey);
       if (event?.node !== node || event.at !== at) {
-        const atBoot = clock + SLACK < at ? null : time.now() - Math.max(0, clock - at);
+        const atBoot = clock + TOLERANCE_MS < at ? null : time.now() - Math.max(0, clock - at);
         event = { node, at, atBoot };
-        events.set(what, event);
+        events.set(eventKey, event);
       }
       if (event.atBoot === null) return 0;
-      const here = now() - (time.now() - event.atBoot);
-      return Math.abs(here - at) > SLACK ? here : at;
+      const localTime = now() - (time.now() - event.atBoot);
+      return Math.abs(localTime - at) > TOLERANCE_MS ? localTime : at;
     },
     standing: () => {
-      const all = [...known].map(([node, { atBoot, error }]) => ({
+      const all = [...clocks].map(([node, { atBoot, error }]) => ({
         node,
         error,
         behind: atBoot + time.now() - now(),
       }));
-      const against = all.filter(({ behind, error }) => Math.abs(behind) - error > CLOCK_ERROR);
-      const isContradicted = against.length > 0 && against.length > all.length - against.length;
-      return { wrong: isContradicted ? describe(against) : null, witnesses: all.length };
+      const disagreeing = all.filter(({ behind, error }) => Math.abs(behind) - error > CLOCK_ERROR);
+      const isContradicted = disagreeing.length > 0 && disagreeing.length > all.length - disagreeing.length;
+      return { wrong: isContradicted ? describe(disagreeing) : null, witnesses: all.length };
     },
     keep: (nodes) => {
-      for (const node of known.keys()) if (!nodes.has(node)) known.delete(node);
-      for (const node of mute) if (!nodes.has(node)) mute.delete(node);
-      for (const [what, { node }] of events) if (!nodes.has(node)) events.delete(what);
+      for (const node of clocks.keys()) if (!nodes.has(node)) clocks.delete(node);
+      for (const node of withoutTime) if (!nodes.has(node)) withoutTime.delete(node);
+      for (const [eventKey, { node }] of events) if (!nodes.has(node)) events.delete(eventKey);
     },
   };
 }
 
-/** To the minute: each measurement differs a little, and a change is told to all nodes. */
-function describe(against: readonly { node: string; behind: number }[]): string {
-  const each = against.map(({ node, behind }) => {
+/** Rounds to minutes, because measurements vary slightly and each change is sent to all nodes. */
+function describe(disagreeing: readonly { node: string; behind: number }[]): string {
+  const parts = disagreeing.map(({ node, behind }) => {
     const span = formatDuration(Math.round(Math.abs(behind) / 60_000) * 60_000);
     return `${span} ${behind > 0 ? 'behind' : 'ahead of'} ${node}`;
   });
-  return `its clock is ${each.join(' and ')}`;
+  return `its clock is ${parts.join(' and ')}`;
 }

@@ -1,50 +1,53 @@
 import type { Fact } from '../../observed/facts.ts';
 
 export interface Contact {
-  /** False from the second conversation in a row that failed: one may be the network's hiccup. */
+  /**
+   * False after two failed exchanges in a row, because a single failure may be transient. Also
+   * false if the very first exchange fails.
+   */
   reached: boolean;
-  /** Unix ms. */
+  /** When `reached` took its current value, in Unix milliseconds. */
   since: number;
-  /** Conversations that failed in a row. */
+  /** The number of consecutive failed exchanges. */
   failures: number;
   error?: unknown;
 }
 
-const FAILURES = 2;
+const FAILURES_UNTIL_UNREACHABLE = 2;
 
-/** What became of the conversations with each of the others. */
+/** Tracks which of the other nodes are reachable, from the outcomes of gossip exchanges. */
 export function createContacts(now: () => number) {
   const contacts = new Map<string, Contact>();
-  /** When the failures of a node that fails began. */
-  const began = new Map<string, number>();
+  /** For each failing node, the time of its first consecutive failure. */
+  const failingSince = new Map<string, number>();
 
   return {
     note: (node: string, error: unknown): Contact => {
       const before = contacts.get(node);
       if (error === undefined) {
-        began.delete(node);
+        failingSince.delete(node);
         const since = before?.reached ? before.since : now();
         const contact = { reached: true, since, failures: 0 };
         contacts.set(node, contact);
         return contact;
       }
-      if (!began.has(node)) began.set(node, now());
+      if (!failingSince.has(node)) failingSince.set(node, now());
       const failures = (before?.failures ?? 0) + 1;
-      const isLost = failures >= FAILURES || before === undefined;
-      const since = isLost ? (began.get(node) ?? now()) : (before?.since ?? now());
-      const contact = { reached: !isLost, since, failures, error };
+      const isUnreachable = failures >= FAILURES_UNTIL_UNREACHABLE || before === undefined;
+      const since = isUnreachable ? (failingSince.get(node) ?? now()) : (before?.since ?? now());
+      const contact = { reached: !isUnreachable, since, failures, error };
       contacts.set(node, contact);
       return contact;
     },
-    /** Of nodes that it has talked with, or tried to. */
+    /** Returns all nodes with which an exchange has been attempted. */
     all: (): ReadonlyMap<string, Contact> => contacts,
-    /** Those that did not answer the last time. */
+    /** Returns the nodes whose last exchange failed. */
     failing: () => [...contacts].filter(([, { failures }]) => failures > 0).map(([node]) => node),
     keep: (nodes: ReadonlySet<string>): void => {
       for (const node of contacts.keys()) {
         if (nodes.has(node)) continue;
         contacts.delete(node);
-        began.delete(node);
+        failingSince.delete(node);
       }
     },
   };

@@ -27,46 +27,46 @@ import { type Clocks, createClocks } from './clocks.ts';
 import { type Contact, createContacts, reachFacts } from './contacts.ts';
 import { createGossipPeers } from './peers.ts';
 
-/** From one exchange to the next, in milliseconds, half as long to half as long again. */
-const ROUND = 1_000;
+/** The average time between two exchanges. Each delay is 0.5 to 1.5 times this. */
+const ROUND_INTERVAL_MS = 1_000;
 
-/** From one sending of news to the next; what comes in between goes together. */
-const NEWS_PAUSE = 50;
+/** The minimum time between two broadcasts of changes. Changes in between are batched. */
+const BROADCAST_INTERVAL_MS = 50;
 
-/** So many silent nodes are tried in each round: it is seen soon when one is back. */
-const RETRIED = 2;
+/** The number of unreachable nodes tried in each round, so that a recovery is noticed quickly. */
+const UNREACHABLE_NODES_PER_ROUND = 2;
 
-/** A peer that lives answers in milliseconds, and there is a next round. */
-const DEADLINE = 2_000;
+/** A live peer responds within milliseconds, and the next round retries anyway. */
+const EXCHANGE_TIMEOUT_MS = 2_000;
 
-/** Conversations with a node that fail in a row before it is said. */
-const PERSISTS = 10;
+/** The number of consecutive failed exchanges with a node before a warning is logged. */
+const FAILURES_UNTIL_WARNING = 10;
 
-/** Who was cut off for longer gets the states of others whole. */
-const KEEP_TOMBSTONES = 3_600_000;
-/** Longer than somebody is cut off, and then comes back with what has left meanwhile. */
-const KEEP_GONE = 7 * 24 * 3_600_000;
+/** A node that was partitioned for longer than this receives the other nodes' complete states. */
+const TOMBSTONE_RETENTION_MS = 3_600_000;
+/** Must outlast any partition, or a returning node would bring back nodes that have since left. */
+const DEPARTED_RETENTION_MS = 7 * 24 * 3_600_000;
 
-/** Is told what is said, for whoever counts it. */
+/** Receives all gossip traffic, for measurements. */
 export interface GossipCounter {
   conversations(ended: readonly Conversation[]): void;
   heard(request: Request): void;
 }
 
-/** What this node tells the others and hears of them. */
+/** This node's part in gossip: it publishes its own facts and holds those of the other nodes. */
 export interface NodeGossip {
   states(): ReadonlyMap<string, NodeState>;
-  /** Members as Consul said last, undefined before it said anything; and whether it answers now. */
+  /** Returns the members that Consul last listed, or undefined before its first response. */
   members(): readonly Member[] | undefined;
   consulAnswers(): boolean;
   /** Returns undefined if the local Consul agent cannot be queried. */
   consulHasLeader(): boolean | undefined;
   contacts(): ReadonlyMap<string, Contact>;
-  /** When something was that a node has dated, by this node's clock; 0: not known. */
+  /** Converts another node's timestamp to this node's clock. Returns 0 if that is impossible. */
   dated: Clocks['dated'];
-  /** What the others' clocks say of this node's. */
+  /** Compares this node's clock with the clocks of the other nodes. */
   clock(): ClockStanding;
-  /** Tells all nodes, soon. */
+  /** Publishes facts. They reach the other nodes asynchronously. */
   tell: Teller['tell'];
   leave(): void;
   hear(request: Request): Reply;
@@ -79,15 +79,15 @@ export function createNodeGossip(deps: {
   channels: Channels;
   port: number;
   logger: Logger;
-  /** Is set when anything that it knows has changed. */
+  /** Set whenever gossip or the list of members has changed. */
   changed: Pick<Watched<void>, 'set'>;
   counter?: GossipCounter;
-  /** Is told when the others' clocks begin to contradict this node's, or no longer do. */
+  /** Called when the comparison with the other nodes' clocks has a different result. */
   onClock?: () => void;
-  /** In milliseconds. */
+  /** The average time between two exchanges, in milliseconds. */
   round?: number;
 }): NodeGossip {
-  const { node, logger, changed, counter, round = ROUND } = deps;
+  const { node, logger, changed, counter, round = ROUND_INTERVAL_MS } = deps;
   const commit = programCommit();
   const random = Math.random;
   const replica = createReplica({
@@ -95,81 +95,81 @@ export function createNodeGossip(deps: {
     random,
     incarnation: Date.now(),
     now: Date.now,
-    keepTombstones: KEEP_TOMBSTONES,
-    keepGone: KEEP_GONE,
+    keepTombstones: TOMBSTONE_RETENTION_MS,
+    keepGone: DEPARTED_RETENTION_MS,
   });
   const gossip = createGossip({ replica, random });
   const peers = createGossipPeers({ node, states: replica.states, now: Date.now });
   const clocks = createClocks({ node });
   const address = async (name: string) => peers.addressOf(name);
-  /** By `Peer.Gossip`. */
+  /** Sends gossip with the `Peer.Gossip` RPC. */
   const transport: Transport = {
     send: async (name, request, signal) => {
       const peer = await connectionTo({ ...deps, address }, name);
-      const until = AbortSignal.any([signal, AbortSignal.timeout(DEADLINE)]);
-      const options = { signal: until, deadline: DEADLINE };
-      const began = performance.now();
-      const answer = await peer.call(peerMethods.Gossip, wireRequest(request), options);
-      clocks.heard(name, timeIn(answer), performance.now() - began);
-      return parseReply(answer);
+      const until = AbortSignal.any([signal, AbortSignal.timeout(EXCHANGE_TIMEOUT_MS)]);
+      const options = { signal: until, deadline: EXCHANGE_TIMEOUT_MS };
+      const startedAt = performance.now();
+      const reply = await peer.call(peerMethods.Gossip, wireRequest(request), options);
+      clocks.heard(name, timeIn(reply), performance.now() - startedAt);
+      return parseReply(reply);
     },
   };
   const rounds = { gossip, transport, random };
   const contacts = createContacts(Date.now);
-  const { tell } = createTeller((key, value) => {
+  const { tell: publish } = createTeller((key, value) => {
     replica.write(key, value);
     noteChange();
   });
-  const held = createWatched<void>(undefined);
+  const replicaChanged = createWatched<void>(undefined);
   let revision = replica.revision();
-  let judged = '';
+  let lastClockResult = '';
   let hasLeader: boolean | undefined;
 
-  /** Has others told, if anything is held that was not before. */
+  /** Triggers a broadcast if the replica has changed. */
   function noteChange(): void {
     if (replica.revision() === revision) return;
     revision = replica.revision();
-    held.set();
+    replicaChanged.set();
   }
 
-  function note(conversations: readonly Conversation[]): void {
+  function recordExchanges(conversations: readonly Conversation[]): void {
     counter?.conversations(conversations);
     for (const { node: name, error } of conversations) {
       const { failures } = contacts.note(name, error);
-      // A second without an answer is nothing; what does not go away is said once.
-      if (failures === PERSISTS)
+      // Brief failures are normal. A persistent one is logged once.
+      if (failures === FAILURES_UNTIL_WARNING)
         logger.warn({ node: name }, `Cannot exchange gossip with ${name}: ${asCoveyError(error).message}`);
     }
-    tell('reach', reachFacts(contacts));
+    publish('reach', reachFacts(contacts));
     const { wrong, witnesses } = clocks.standing();
-    const judgement = JSON.stringify([wrong, witnesses > 0]);
-    if (judgement !== judged) deps.onClock?.();
-    judged = judgement;
+    const clockResult = JSON.stringify([wrong, witnesses > 0]);
+    if (clockResult !== lastClockResult) deps.onClock?.();
+    lastClockResult = clockResult;
     noteChange();
   }
 
-  /** Nobody waits for an answer: one that does not come would hold up the next round. */
-  async function exchanges(signal: AbortSignal): Promise<void> {
+  /** Does not await the replies, because an unresponsive node would delay the next round. */
+  async function runExchanges(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       for (const name of peers.departed()) replica.remove(name);
       replica.collect();
       noteChange();
-      const silent = [...new Set([...contacts.failing(), ...peers.failed()])];
-      const besides = sample(silent, RETRIED, random);
-      void exchangeRound(rounds, [...peers.others().keys()], signal, besides).then(note);
+      const unreachable = [...new Set([...contacts.failing(), ...peers.failed()])];
+      const retried = sample(unreachable, UNREACHABLE_NODES_PER_ROUND, random);
+      void exchangeRound(rounds, [...peers.others().keys()], signal, retried).then(recordExchanges);
       await sleep(round * (0.5 + random()), signal);
     }
   }
 
-  async function news(signal: AbortSignal): Promise<void> {
-    for await (const _ of held.changes(signal)) {
+  async function runBroadcasts(signal: AbortSignal): Promise<void> {
+    for await (const _ of replicaChanged.changes(signal)) {
       changed.set();
-      void newsRound(rounds, [...peers.others().keys()], signal).then(note);
-      await sleep(NEWS_PAUSE, signal);
+      void newsRound(rounds, [...peers.others().keys()], signal).then(recordExchanges);
+      await sleep(BROADCAST_INTERVAL_MS, signal);
     }
   }
 
-  async function members(signal: AbortSignal): Promise<void> {
+  async function watchMembers(signal: AbortSignal): Promise<void> {
     const callbacks = {
       onLeader: (current: boolean | undefined) => {
         if (current === hasLeader) return;
@@ -193,7 +193,7 @@ export function createNodeGossip(deps: {
       contacts.keep(new Set(present));
       clocks.keep(new Set(present));
       const own = list.find(({ name }) => name === node);
-      if (own) tell('peer', new Map([[undefined, { version, commit, address: own.address }]]));
+      if (own) publish('peer', new Map([[undefined, { version, commit, address: own.address }]]));
       changed.set();
     }
   }
@@ -205,12 +205,12 @@ export function createNodeGossip(deps: {
     consulHasLeader: () => hasLeader,
     contacts: contacts.all,
     dated: clocks.dated,
-    // Before Consul has said who there is somebody may be.
+    // Until Consul has listed the members, assume that there are other nodes.
     clock: () => ({
       ...clocks.standing(),
       hasOthers: !peers.members() || [...peers.others().keys()].some(clocks.tells),
     }),
-    tell,
+    tell: publish,
     leave: () => {
       replica.leave();
       noteChange();
@@ -222,7 +222,7 @@ export function createNodeGossip(deps: {
       return reply;
     },
     run: async (signal) => {
-      await Promise.all([exchanges(signal), news(signal), members(signal)]);
+      await Promise.all([runExchanges(signal), runBroadcasts(signal), watchMembers(signal)]);
     },
   };
 }

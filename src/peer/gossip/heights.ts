@@ -1,59 +1,72 @@
-/** In milliseconds: what one number is of. */
-const SPAN = 10 * 60_000;
-/** A day. */
-const SPANS = 144;
+/** The period that one value covers. */
+const BUCKET_MS = 10 * 60_000;
+/** The buckets cover one day. */
+const BUCKET_COUNT = 144;
 
-/** How high some numbers were in each ten minutes of the last day, by a name: 600 bytes each. */
-export interface Heights<Part extends string> {
-  note(name: string, values: Record<Part, number>): void;
-  /** Those of which anything was noted, in order. */
+/**
+ * The peak values of some metrics in each ten minutes of the last day, stored by name. Each metric
+ * needs about 600 bytes per name.
+ */
+export interface Heights<Metric extends string> {
+  note(name: string, values: Record<Metric, number>): void;
+  /** Returns the sorted names that have a value from the last day. */
   names(): string[];
-  /** A number for each ten minutes, of which the last one goes on; -1: nothing was noted. */
-  lines(name: string): Record<Part, number[]>;
-  /** When the last ten minutes began, in unix milliseconds. */
+  /**
+   * Returns one value per ten minutes for each metric, or -1 for no data. The last is still open.
+   */
+  lines(name: string): Record<Metric, number[]>;
+  /** Returns the start of the current ten minutes, in Unix milliseconds. */
   since(): number;
 }
 
-export function createHeights<Part extends string>(
-  parts: readonly Part[],
+export function createHeights<Metric extends string>(
+  metrics: readonly Metric[],
   now: () => number = Date.now,
-): Heights<Part> {
-  const width = parts.length + 1;
-  /** Of each span its number and the heights, in a ring. */
+): Heights<Metric> {
+  const width = metrics.length + 1;
+  /** For each name, a ring buffer. Each slot holds the bucket's number, followed by its peaks. */
   const rings = new Map<string, { numbers: Float32Array; newest: number }>();
-  const spanNow = () => Math.floor(now() / SPAN);
+  const currentBucket = () => Math.floor(now() / BUCKET_MS);
 
   function sweep(): void {
-    for (const [name, { newest }] of rings) if (newest <= spanNow() - SPANS) rings.delete(name);
+    for (const [name, { newest }] of rings) if (newest <= currentBucket() - BUCKET_COUNT) rings.delete(name);
   }
 
   return {
     note: (name, values) => {
-      const span = spanNow();
-      const ring = rings.get(name) ?? { numbers: new Float32Array(SPANS * width).fill(-1), newest: span };
+      const bucket = currentBucket();
+      const ring = rings.get(name) ?? {
+        numbers: new Float32Array(BUCKET_COUNT * width).fill(-1),
+        newest: bucket,
+      };
       rings.set(name, ring);
-      const at = (span % SPANS) * width;
-      const isNew = ring.numbers[at] !== span;
-      const before = ring.numbers.slice(at + 1, at + width);
-      const next = parts.map((part, index) => Math.max(isNew ? -1 : (before[index] ?? -1), values[part]));
-      ring.numbers.set([span, ...next], at);
-      ring.newest = span;
+      const offset = (bucket % BUCKET_COUNT) * width;
+      const isNew = ring.numbers[offset] !== bucket;
+      const before = ring.numbers.slice(offset + 1, offset + width);
+      const next = metrics.map((metric, index) =>
+        Math.max(isNew ? -1 : (before[index] ?? -1), values[metric]),
+      );
+      ring.numbers.set([bucket, ...next], offset);
+      ring.newest = bucket;
     },
     names: () => {
       sweep();
       return [...rings.keys()].toSorted();
     },
     lines: (name) => {
-      const last = spanNow();
+      const last = currentBucket();
       const numbers = rings.get(name)?.numbers;
-      const all = Array.from({ length: SPANS }, (_, index) => last - SPANS + 1 + index);
-      const line = (index: number) =>
-        all.map((span) => {
-          const at = (span % SPANS) * width;
-          return numbers?.[at] === span ? Math.round(numbers[at + 1 + index] ?? -1) : -1;
+      const all = Array.from({ length: BUCKET_COUNT }, (_, index) => last - BUCKET_COUNT + 1 + index);
+      const seriesAt = (index: number) =>
+        all.map((bucket) => {
+          const offset = (bucket % BUCKET_COUNT) * width;
+          return numbers?.[offset] === bucket ? Math.round(numbers[offset + 1 + index] ?? -1) : -1;
         });
-      return Object.fromEntries(parts.map((part, index) => [part, line(index)])) as Record<Part, number[]>;
+      return Object.fromEntries(metrics.map((metric, index) => [metric, seriesAt(index)])) as Record<
+        Metric,
+        number[]
+      >;
     },
-    since: () => spanNow() * SPAN,
+    since: () => currentBucket() * BUCKET_MS,
   };
 }

@@ -20,68 +20,75 @@ export function createMemory(deps: {
   backups: Memory['backups'];
 }): Memory {
   const { node, gossip, changed } = deps;
-  const told = (name: string): Told | undefined => {
+  const factsOf = (name: string): Told | undefined => {
     const state = gossip.states().get(name);
     return state && toldBy(state);
   };
 
-  /** Other nodes that say that they reach this one, and are reached themselves. */
+  /** Returns the reachable nodes that report that they can reach the named node. */
   const reachedBy = (name: string) =>
     [...gossip.contacts()]
       .filter(
-        ([other, { reached }]) => reached && told(other)?.reach.some((it) => it.node === name && it.reached),
+        ([other, { reached }]) =>
+          reached && factsOf(other)?.reach.some((contact) => contact.node === name && contact.reached),
       )
       .map(([other]) => other);
 
-  /** Why nothing that the member tells may be taken for the present state; empty where it may. */
+  /**
+   * Returns the reason why the member's facts may be outdated, or an empty string if they are
+   * current.
+   */
   function errorOf({ name, state }: Pick<Member, 'name' | 'state'>): string {
     if (state !== 'alive' && gossip.consulAnswers())
       return `${name} is not alive: Consul reports it as "${state}"`;
     const contact = gossip.contacts().get(name);
     if (contact && !contact.reached && reachedBy(name).length === 0)
       return `The peer of ${name} is unreachable: ${asCoveyError(contact.error).message}`;
-    if (!told(name) && !gossip.members())
+    if (!factsOf(name) && !gossip.members())
       return `${name} has not been reached since the peer of ${node} started`;
-    if (!told(name)?.serving) return `The peer of ${name} has not reported its apps yet`;
+    if (!factsOf(name)?.serving) return `The peer of ${name} has not reported its apps yet`;
     return '';
   }
 
-  /** A snapshot has its date from the master, whoever has it by now. */
-  function inOurTime(name: string, volume: Fact<'volume'>): Fact<'volume'> {
+  /**
+   * Converts a volume's timestamps to this node's clock. A snapshot is dated by the master's clock,
+   * whichever node stores it now.
+   */
+  function withLocalTimes(name: string, volume: Fact<'volume'>): Fact<'volume'> {
     const master = recordOf(deps.view(), volume.app)?.master ?? name;
-    const what = `${name} ${volume.volume}`;
+    const eventKey = `${name} ${volume.volume}`;
     return {
       ...volume,
-      newestAt: gossip.dated(master, `${what} newest`, volume.newestAt),
-      replicatedAt: gossip.dated(name, `${what} replicated`, volume.replicatedAt),
+      newestAt: gossip.dated(master, `${eventKey} newest`, volume.newestAt),
+      replicatedAt: gossip.dated(name, `${eventKey} replicated`, volume.replicatedAt),
     };
   }
 
   function statusOf(member: Pick<Member, 'name' | 'state'>): NodeStatus {
     const { name } = member;
-    const its = told(name);
+    const facts = factsOf(name);
     const error = errorOf(member);
     return {
       name,
       reachable: error === '',
       error,
-      version: its?.peer?.version ?? '',
-      commit: its?.peer?.commit ?? '',
-      ...(its?.serving && { generation: its.serving.generation }),
-      containers: (its?.containers ?? []).map((each) => ({ ...each, completed: isCompleted(each) })),
-      quarantines: its?.quarantines ?? [],
-      volumes: (its?.volumes ?? []).map((volume) => inOurTime(name, volume)),
-      lacking: its?.lacking ?? [],
-      findings: (its?.findings ?? []).map((finding) => ({ node: name, ...finding })),
-      tenants: (its?.tenants ?? []).map((disk) => ({ node: name, ...disk })),
-      load: its?.load ?? null,
-      reach: its?.reach ?? [],
+      version: facts?.peer?.version ?? '',
+      commit: facts?.peer?.commit ?? '',
+      ...(facts?.serving && { generation: facts.serving.generation }),
+      containers: (facts?.containers ?? []).map((each) => ({ ...each, completed: isCompleted(each) })),
+      quarantines: facts?.quarantines ?? [],
+      volumes: (facts?.volumes ?? []).map((volume) => withLocalTimes(name, volume)),
+      lacking: facts?.lacking ?? [],
+      findings: (facts?.findings ?? []).map((finding) => ({ node: name, ...finding })),
+      tenants: (facts?.tenants ?? []).map((disk) => ({ node: name, ...disk })),
+      load: facts?.load ?? null,
+      reach: facts?.reach ?? [],
     };
   }
 
   function members(): readonly Member[] {
-    const known = gossip.members();
-    if (known) return known;
+    const listed = gossip.members();
+    if (listed) return listed;
     throw new CoveyError('unavailable', `${node} has not read the list of nodes from Consul yet.`, {
       hint: 'Try again when Consul is reachable. Check it with `docker exec covey-consul consul members`.',
     });
@@ -98,8 +105,8 @@ export function createMemory(deps: {
     members,
     nodes,
     view: () => {
-      const known = deps.view();
-      if (known) return known;
+      const view = deps.view();
+      if (view) return view;
       throw new CoveyError('unavailable', `${node} has not read the records from Consul yet.`, {
         hint: 'Try again when Consul is reachable. Check it with `docker exec covey-consul consul members`.',
       });
@@ -108,7 +115,7 @@ export function createMemory(deps: {
     consulHasLeader: gossip.consulHasLeader,
     follows: deps.follows,
     lease: deps.signs.of,
-    faultyCertificates: (name) => told(name)?.faultyCertificates ?? [],
+    faultyCertificates: (name) => factsOf(name)?.faultyCertificates ?? [],
     backups: deps.backups,
     changes: changed.changes,
   };

@@ -22,26 +22,31 @@ import type { Pins } from '../../volumes/transfer/pins.ts';
 import { originsOf } from '../../volumes/unchanged.ts';
 import { createLoadMeter } from './load.ts';
 
-/** Between two looks at the volumes, in milliseconds. */
-const VOLUMES_PAUSE = 200;
-/** The same where nothing has changed, as far as was told. */
-const VOLUMES_AGAIN = 60_000;
-const CHECKS_PAUSE = 60_000;
-const LOAD_PAUSE = 10_000;
-/** Docker tells of no healthcheck that says the same in other words. */
-const MEMBERS_PAUSE = 3_000;
+/** The minimum time between two scans of the volume store. */
+const MIN_SCAN_INTERVAL_MS = 200;
+/** The time between two scans if no change is reported. */
+const IDLE_SCAN_INTERVAL_MS = 60_000;
+const CHECKS_INTERVAL_MS = 60_000;
+const LOAD_INTERVAL_MS = 10_000;
+/**
+ * Quorum members are polled, because Docker sends no event if only a health check's output changes.
+ */
+const MEMBERS_INTERVAL_MS = 3_000;
 
-/** What a replica lacks is told in steps of so many bytes: its lag changes all the time. */
-const LAG_STEP = 1024 * 1024;
+/** A member's lag changes constantly, so it is published in steps of this size. */
+const LAG_STEP_BYTES = 1024 * 1024;
 
-/** What this node observes of itself, for the others to be told. */
+/** Observes this node's state and publishes it to the other nodes through gossip. */
 export interface Observing {
   containers(containers: readonly Container[]): void;
-  /** Other records, or they are served now. Undefined: none were ever read here. */
+  /**
+   * Call when the records change or the proxies start serving them. `view` is undefined if this
+   * node has never read the records.
+   */
   records(view: View | undefined): void;
-  /** What is known of volumes besides the store has changed: replicas, or the clock. */
+  /** Call when the replication state or the clock comparison has changed. */
   volumes(): void;
-  /** Looks at what nobody reports, until the signal. Never fails. */
+  /** Polls the state that triggers no events, until the signal aborts. Never throws. */
   run(signal: AbortSignal): Promise<void>;
 }
 
@@ -57,38 +62,38 @@ export interface ObservingDeps {
   pins: Pick<Pins, 'common'>;
   doubt: Parameters<typeof inventory>[0]['doubt'];
   onVolumes: () => void;
-  /** A container as it is now, by its name. */
+  /** Returns the current state of the named container. */
   container(name: string, signal: AbortSignal): Promise<Container | undefined>;
-  /** Of the doctor, such as are cheap; what they find wrong the others are told. */
+  /** The inexpensive `covey doctor` checks. Their warnings and errors are published. */
   checks: readonly Check[];
-  /** What they have on the disk, as it was measured last. */
+  /** Returns the last measured disk usage of each tenant. */
   tenants(): readonly Fact<'tenant'>[];
   logger: Logger;
 }
 
 export function createObserving(deps: ObservingDeps): Observing {
-  const { node, tell, served, store, replicas, pins, doubt, logger } = deps;
-  let seen: readonly Container[] | undefined;
+  const { node, tell: publish, served, store, replicas, pins, doubt, logger } = deps;
+  let lastContainers: readonly Container[] | undefined;
   let outsideStore: ReadonlySet<string> = new Set();
   let view: View | undefined;
-  let deciding = decidingIn(undefined);
-  /** What the store had at the last look. */
-  let held:
+  let quorumServices = quorumServicesIn(undefined);
+  /** The content of the store at the last scan. */
+  let lastScan:
     | Pick<Parameters<typeof inventory>[0], 'live' | 'snapshots' | 'subvolumes' | 'troubles' | 'origins'>
     | undefined;
 
-  function tellContainers(): void {
-    if (!seen) return;
+  function publishContainers(): void {
+    if (!lastContainers) return;
     const apps = new Map((view?.apps ?? []).map(({ name }) => [projectOf(name), name]));
     const facts = new Map<string, Fact<'container'>>();
-    for (const container of seen) {
+    for (const container of lastContainers) {
       const { project, service, name, state, health, restarts, oneOff, complaint } = container;
       const app = apps.get(project);
       if (app === undefined) continue;
       const healthOrNone = health === 'none' ? '' : health;
       const down = isDown(container);
-      const { role, lag = 0 } = (deciding.get(project)?.includes(service) && container.member) || {};
-      const lagBytes = Math.floor(lag / LAG_STEP) * LAG_STEP;
+      const { role, lag = 0 } = (quorumServices.get(project)?.includes(service) && container.member) || {};
+      const lagBytes = Math.floor(lag / LAG_STEP_BYTES) * LAG_STEP_BYTES;
       facts.set(name, {
         app,
         service,
@@ -102,51 +107,55 @@ export function createObserving(deps: ObservingDeps): Observing {
         ...(role && { member: { service, role, lagBytes } }),
       });
     }
-    tell('container', facts);
+    publish('container', facts);
   }
 
-  async function lookAtMembers(signal: AbortSignal): Promise<void> {
-    if (deciding.size === 0) return;
-    const members = (seen ?? []).filter(({ project, service }) => deciding.get(project)?.includes(service));
-    const now = await Promise.all(members.map(({ name }) => deps.container(name, signal)));
-    // Of all else a list may have come meanwhile that is newer.
-    const said = new Map(
-      now.flatMap((each) => (each ? [[each.id, { member: each.member, complaint: each.complaint }]] : [])),
+  async function pollQuorumMembers(signal: AbortSignal): Promise<void> {
+    if (quorumServices.size === 0) return;
+    const members = (lastContainers ?? []).filter(({ project, service }) =>
+      quorumServices.get(project)?.includes(service),
     );
-    seen = seen?.map((each) => ({ ...each, ...said.get(each.id) }));
-    tellContainers();
+    const current = await Promise.all(members.map(({ name }) => deps.container(name, signal)));
+    // Update only these fields, because a newer container list may have arrived in the meantime.
+    const updates = new Map(
+      current.flatMap((each) =>
+        each ? [[each.id, { member: each.member, complaint: each.complaint }]] : [],
+      ),
+    );
+    lastContainers = lastContainers?.map((each) => ({ ...each, ...updates.get(each.id) }));
+    publishContainers();
   }
 
-  /** Whoever hears it takes it that this node has told the rest too. */
-  function tellServing(): void {
-    if (!view || !seen || !held) return;
-    tell('serving', new Map([[undefined, { generation: served.generation() }]]));
-    const refused = Map.groupBy(served.quarantines(), ({ app, part }) => `${app}/${part}`);
-    const facts = [...refused].map(([name, all]): [string, Fact<'quarantine'>] => {
+  /** Other nodes take the `serving` fact to mean that all other facts have been published. */
+  function publishServing(): void {
+    if (!view || !lastContainers || !lastScan) return;
+    publish('serving', new Map([[undefined, { generation: served.generation() }]]));
+    const rejected = Map.groupBy(served.quarantines(), ({ app, part }) => `${app}/${part}`);
+    const facts = [...rejected].map(([name, all]): [string, Fact<'quarantine'>] => {
       const { app = '', part = '' } = all[0] ?? {};
       return [name, { app, part, error: joinSentences(all.map(({ error }) => error)) }];
     });
-    tell('quarantine', new Map(facts));
+    publish('quarantine', new Map(facts));
   }
 
-  /** What is told of the volumes changes with the records too, for which the store is not read. */
-  function tellVolumes(): void {
-    if (!held) return;
+  /** Uses the last scan, so a change of the records does not cause the store to be read again. */
+  function publishVolumes(): void {
+    if (!lastScan) return;
     const facts = inventory({
       node,
       view,
       replicas,
       pins,
       doubt,
-      ...held,
+      ...lastScan,
       outsideStore,
       now: Date.now(),
     });
-    tell('volume', new Map(facts.map((fact) => [fact.volume, fact])));
+    publish('volume', new Map(facts.map((fact) => [fact.volume, fact])));
   }
 
-  /** Never fails. */
-  async function lookAtVolumes(): Promise<void> {
+  /** Logs errors instead of throwing them. */
+  async function scanVolumes(): Promise<void> {
     try {
       const [all, provisional, snapshots, subvolumes, troubles] = await Promise.all([
         store.list(),
@@ -156,34 +165,34 @@ export function createObserving(deps: ObservingDeps): Observing {
         store.troubles(),
       ]);
       const live = all.filter((volume) => !provisional.includes(volume));
-      const missed = new Set(snapshots.filter(isOnlyCopy).map(({ volume }) => volume));
+      const withOnlyCopy = new Set(snapshots.filter(isOnlyCopy).map(({ volume }) => volume));
       const origins = await originsOf(
         store,
-        live.filter((volume) => missed.has(volume)),
+        live.filter((volume) => withOnlyCopy.has(volume)),
       );
-      const before = held?.live.join('/') ?? '';
-      held = { live, snapshots, subvolumes, troubles, origins };
-      tellVolumes();
+      const before = lastScan?.live.join('/') ?? '';
+      lastScan = { live, snapshots, subvolumes, troubles, origins };
+      publishVolumes();
       if (before !== live.join('/')) deps.onVolumes();
-      tellServing();
+      publishServing();
     } catch (thrown) {
       logger.warn(`Cannot scan the volume store: ${asCoveyError(thrown).message}`);
     }
   }
   const volumes = createWatched<void>(undefined);
 
-  async function followVolumes(signal: AbortSignal): Promise<void> {
+  async function scanOnChange(signal: AbortSignal): Promise<void> {
     for await (const _ of volumes.changes(signal)) {
-      await lookAtVolumes();
-      await sleep(VOLUMES_PAUSE, signal);
+      await scanVolumes();
+      await sleep(MIN_SCAN_INTERVAL_MS, signal);
     }
   }
 
-  async function again(every: number, work: () => Promise<void>, signal: AbortSignal): Promise<void> {
+  async function repeat(intervalMs: number, work: () => Promise<void>, signal: AbortSignal): Promise<void> {
     await poll(
       work,
       {
-        intervalMs: every,
+        intervalMs,
         reportRepeats: true,
         onError: ({ message }) => logger.warn(`Cannot collect the status of this node: ${message}`),
       },
@@ -191,32 +200,32 @@ export function createObserving(deps: ObservingDeps): Observing {
     );
   }
 
-  const loadNow = createLoadMeter(store.root);
-  const measure = async () => tell('load', new Map([[undefined, await loadNow()]]));
+  const measureLoad = createLoadMeter(store.root);
+  const publishLoad = async () => publish('load', new Map([[undefined, await measureLoad()]]));
 
   async function check(signal: AbortSignal): Promise<void> {
-    const wrong = (await examine(deps.checks, signal)).filter(({ state }) => state !== 'ok');
-    tell('finding', new Map(wrong.flatMap(findingFacts)));
-    tell('tenant', new Map(deps.tenants().map((each) => [each.tenant, each])));
+    const findings = (await examine(deps.checks, signal)).filter(({ state }) => state !== 'ok');
+    publish('finding', new Map(findings.flatMap(findingFacts)));
+    publish('tenant', new Map(deps.tenants().map((each) => [each.tenant, each])));
   }
 
   return {
     containers: (containers) => {
-      seen = containers;
-      tellContainers();
+      lastContainers = containers;
+      publishContainers();
       const before = outsideStore;
       outsideStore = mountedOutside(store.root, containers);
-      if (!isDeepStrictEqual(before, outsideStore)) tellVolumes();
-      tellServing();
+      if (!isDeepStrictEqual(before, outsideStore)) publishVolumes();
+      publishServing();
     },
     records: (newest) => {
       view = newest;
-      deciding = decidingIn(newest);
-      tellContainers();
-      tellVolumes();
-      tellServing();
+      quorumServices = quorumServicesIn(newest);
+      publishContainers();
+      publishVolumes();
+      publishServing();
     },
-    volumes: tellVolumes,
+    volumes: publishVolumes,
     run: async (signal) => {
       const watching = watchStore(store.root, {
         onChange: volumes.set,
@@ -225,11 +234,11 @@ export function createObserving(deps: ObservingDeps): Observing {
       });
       try {
         await Promise.all([
-          followVolumes(signal),
-          again(VOLUMES_AGAIN, async () => volumes.set(), signal),
-          again(LOAD_PAUSE, measure, signal),
-          again(MEMBERS_PAUSE, () => lookAtMembers(signal), signal),
-          again(CHECKS_PAUSE, () => check(signal), signal),
+          scanOnChange(signal),
+          repeat(IDLE_SCAN_INTERVAL_MS, async () => volumes.set(), signal),
+          repeat(LOAD_INTERVAL_MS, publishLoad, signal),
+          repeat(MEMBERS_INTERVAL_MS, () => pollQuorumMembers(signal), signal),
+          repeat(CHECKS_INTERVAL_MS, () => check(signal), signal),
         ]);
       } finally {
         watching.close();
@@ -258,8 +267,10 @@ function mountedOutside(root: string, containers: readonly Container[]): Set<str
   return new Set(outside.flatMap(({ name }) => name ?? []));
 }
 
-/** Compose project -> its services whose members decide by majority. */
-function decidingIn(view: View | undefined): Map<string, NonNullable<AppRecord['balanced']>['services']> {
+/** Returns the quorum services of each Compose project. */
+function quorumServicesIn(
+  view: View | undefined,
+): Map<string, NonNullable<AppRecord['balanced']>['services']> {
   const all = view ? recordedIn(view) : [];
   return new Map(
     all.flatMap(({ name, record: { balanced } }) =>
@@ -268,7 +279,7 @@ function decidingIn(view: View | undefined): Map<string, NonNullable<AppRecord['
   );
 }
 
-/** Whether it has ended and should not have, as a task does that has done its work. */
+/** Returns true if the container has exited and should be running. A finished task is not down. */
 function isDown({ state, exitCode, alwaysRestarted }: Container): boolean {
   if (state === 'dead') return true;
   return state === 'exited' && (exitCode !== 0 || alwaysRestarted);

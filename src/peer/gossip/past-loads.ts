@@ -5,10 +5,9 @@ import { toldBy } from '../../observed/told.ts';
 import type { NodeGossip } from './gossip.ts';
 import { createHeights } from './heights.ts';
 
-/** Between two looks, in milliseconds. */
-const PAUSE = 30_000;
+const SAMPLE_INTERVAL_MS = 30_000;
 
-/** How busy the nodes were in the last day. */
+/** The load of all nodes over the last day. */
 export interface PastLoads {
   reply(): LoadsReply;
   run(signal: AbortSignal): Promise<void>;
@@ -18,34 +17,34 @@ export function createPastLoads(
   { node, states, contacts }: { node: string } & Pick<NodeGossip, 'states' | 'contacts'>,
   now: () => number = Date.now,
 ): PastLoads {
-  const heights = createHeights(['cpu', 'memory', 'store', 'networkKb'], now);
+  const peaks = createHeights(['cpu', 'memory', 'store', 'networkKb'], now);
 
-  function look(): void {
+  function sample(): void {
     for (const [name, state] of states()) {
       const { load } = toldBy(state);
-      // What a node told before it was lost is no news.
-      if (load && (name === node || contacts().get(name)?.reached)) heights.note(name, heightsOf(load));
+      // The last load that an unreachable node published is outdated.
+      if (load && (name === node || contacts().get(name)?.reached)) peaks.note(name, metricsOf(load));
     }
   }
 
   return {
     reply: () => {
-      look();
-      const nodes = heights.names().map((name) => ({ name, ...heights.lines(name) }));
-      return { since: heights.since(), nodes };
+      sample();
+      const nodes = peaks.names().map((name) => ({ name, ...peaks.lines(name) }));
+      return { since: peaks.since(), nodes };
     },
     run: async (signal) => {
       while (!signal.aborted) {
-        look();
-        await sleep(PAUSE, signal);
+        sample();
+        await sleep(SAMPLE_INTERVAL_MS, signal);
       }
     },
   };
 }
 
-function heightsOf(load: NodeLoad) {
+function metricsOf(load: NodeLoad) {
   const { cpus = 1, memoryBytes, memoryAvailableBytes, storeBytes, storeFreeBytes, networkBytes } = load;
-  const used = (all: unknown, free: unknown) => percent(Number(all) - Number(free), Number(all));
+  const used = (total: unknown, free: unknown) => percent(Number(total) - Number(free), Number(total));
   return {
     cpu: percent(Number(load.load), cpus),
     memory: used(memoryBytes, memoryAvailableBytes),
@@ -54,5 +53,5 @@ function heightsOf(load: NodeLoad) {
   };
 }
 
-const percent = (part: number, whole: number): number =>
-  whole > 0 ? Math.min(100, Math.max(0, Math.round((part / whole) * 100))) : 0;
+const percent = (part: number, total: number): number =>
+  total > 0 ? Math.min(100, Math.max(0, Math.round((part / total) * 100))) : 0;

@@ -8,13 +8,13 @@ import { poll } from '../../lib/retry.ts';
 import type { Fact } from '../../observed/facts.ts';
 import { createHeights } from './heights.ts';
 
-/** Between two looks, in milliseconds: Docker is asked for each container. */
-const PAUSE = 5 * 60_000;
+/** The interval is long, because each sample needs one Docker request per container. */
+const SAMPLE_INTERVAL_MS = 5 * 60_000;
 
-/** What the apps of this node used in the last day, and how old the copies of their data were. */
+/** The resource usage of this node's apps over the last day, and the age of their replicas. */
 export interface AppsPast {
   of(app: string): Required<PastUse>[];
-  /** Looks now and then, until the signal. */
+  /** Takes samples periodically, until the signal aborts. */
   run(signal: AbortSignal): Promise<void>;
 }
 
@@ -30,50 +30,50 @@ export function createAppsPast(
   now: () => number = Date.now,
 ): AppsPast & { look(signal: AbortSignal): Promise<void> } {
   const { node, engine, containers, view, volumes, logger } = deps;
-  const heights = createHeights(['cpu', 'memoryMb', 'lagS'], now);
-  /** Container -> milliseconds of processors since it started, and when that was read. */
-  let before = new Map<string, { cpu: number; at: number }>();
+  const peaks = createHeights(['cpu', 'memoryMb', 'lagS'], now);
+  /** For each container, its total CPU time in milliseconds and when that was read. */
+  let previous = new Map<string, { cpu: number; at: number }>();
 
-  async function look(signal: AbortSignal): Promise<void> {
+  async function sample(signal: AbortSignal): Promise<void> {
     const running = containers().filter(({ state, oneOff }) => state === 'running' && !oneOff);
     const byProject = Map.groupBy(running, ({ project }) => project);
-    const copies = Map.groupBy(volumes(), ({ app }) => app);
-    const read: typeof before = new Map();
+    const volumesByApp = Map.groupBy(volumes(), ({ app }) => app);
+    const current: typeof previous = new Map();
     for (const { name } of recordedIn(view() ?? { apps: [] })) {
       const own = byProject.get(projectOf(name));
       if (!own) continue;
       let [cpu, memory] = [0, 0];
       for (const { id } of own) {
-        const used = await engine.usage(id, { signal });
-        if (!used) continue;
+        const usage = await engine.usage(id, { signal });
+        if (!usage) continue;
         const at = now();
-        const last = before.get(id);
-        read.set(id, { cpu: used.cpu, at });
-        if (last && at > last.at) cpu += (Math.max(0, used.cpu - last.cpu) / (at - last.at)) * 100;
-        memory += used.memory;
+        const last = previous.get(id);
+        current.set(id, { cpu: usage.cpu, at });
+        if (last && at > last.at) cpu += (Math.max(0, usage.cpu - last.cpu) / (at - last.at)) * 100;
+        memory += usage.memory;
       }
-      const ages = (copies.get(name) ?? []).flatMap(({ replicatedTo, replicatedAt }) =>
+      const ages = (volumesByApp.get(name) ?? []).flatMap(({ replicatedTo, replicatedAt }) =>
         replicatedTo && replicatedAt > 0 ? [Math.max(0, now() - replicatedAt) / 1_000] : [],
       );
-      // Of a processor, which it may have several of; before the second look nobody knows.
-      const isKnown = own.some(({ id }) => before.has(id));
-      heights.note(name, {
-        cpu: isKnown ? cpu : -1,
+      // CPU usage is a percentage of one core. It can only be computed from the second sample on.
+      const hasPreviousSample = own.some(({ id }) => previous.has(id));
+      peaks.note(name, {
+        cpu: hasPreviousSample ? cpu : -1,
         memoryMb: memory / 1_000_000,
         lagS: Math.max(-1, ...ages),
       });
     }
-    before = read;
+    previous = current;
   }
 
   return {
-    look,
-    of: (app) => (heights.names().includes(app) ? [{ node, ...heights.lines(app) }] : []),
+    look: sample,
+    of: (app) => (peaks.names().includes(app) ? [{ node, ...peaks.lines(app) }] : []),
     run: async (signal) => {
       await poll(
-        () => look(signal),
+        () => sample(signal),
         {
-          intervalMs: PAUSE,
+          intervalMs: SAMPLE_INTERVAL_MS,
           reportRepeats: true,
           onError: ({ message }) => logger.warn(`Cannot measure the resource usage of apps: ${message}`),
         },

@@ -2,10 +2,10 @@ import type { Member } from '../../consul/members.ts';
 import type { NodeState } from '../../gossip/node-state.ts';
 import { toldBy } from '../../observed/told.ts';
 
-/** So long a node is missing among Consul's members until it counts as gone. */
-const MISSING_FOR = 60_000;
+/** How long a node must be absent from Consul's members before it is treated as departed. */
+const DEPARTED_AFTER_MS = 60_000;
 
-/** With whom a node may talk, and who has left, by what Consul and gossip say. */
+/** Determines the nodes to gossip with and the nodes that have left, from Consul and gossip. */
 export function createGossipPeers(deps: {
   node: string;
   states: () => ReadonlyMap<string, NodeState>;
@@ -13,41 +13,44 @@ export function createGossipPeers(deps: {
 }) {
   const { node, states, now } = deps;
   let members = new Map<string, Member>();
-  let said: readonly Member[] | undefined;
-  let answers = false;
-  /** Since when they are missing, or when they were last said to be gone. */
+  let lastList: readonly Member[] | undefined;
+  let isConsulAvailable = false;
+  /** For each absent node, when it disappeared or was last reported as departed. */
   const missing = new Map<string, number>();
 
-  /** Addresses by name. Without Consul: of all that are known, by its last word or by gossip. */
+  /**
+   * Returns the addresses of the other live nodes by name. While Consul is unavailable, adds all
+   * nodes that have published an address through gossip.
+   */
   function others(): Map<string, string> {
-    const found = new Map<string, string>();
-    for (const state of answers ? [] : states().values()) {
+    const addresses = new Map<string, string>();
+    for (const state of isConsulAvailable ? [] : states().values()) {
       const address = toldBy(state).peer?.address;
-      if (address !== undefined) found.set(state.stamp.node, address);
+      if (address !== undefined) addresses.set(state.stamp.node, address);
     }
     for (const { name, address, state } of members.values()) {
-      if (state === 'alive') found.set(name, address);
-      // Without its agent nobody tells this node who is back.
-      else if (answers) found.delete(name);
+      if (state === 'alive') addresses.set(name, address);
+      // Without Consul, this node would not learn that a failed node is back.
+      else if (isConsulAvailable) addresses.delete(name);
     }
-    found.delete(node);
-    return found;
+    addresses.delete(node);
+    return addresses;
   }
 
   return {
-    /** What Consul says now. */
+    /** Stores Consul's current list of members. */
     update: (list: readonly Member[]): void => {
-      said = list;
+      lastList = list;
       members = new Map(list.map((member) => [member.name, member]));
-      answers = true;
+      isConsulAvailable = true;
     },
-    /** Consul does not answer. */
+    /** Records that Consul is unavailable. */
     lost: (): void => {
-      answers = false;
+      isConsulAvailable = false;
     },
-    members: () => said,
-    answers: () => answers,
-    /** Of any node that has not left. */
+    members: () => lastList,
+    answers: () => isConsulAvailable,
+    /** Returns the address of any node that has not left, even a failed one. */
     addressOf: (name: string): string | undefined => {
       const member = members.get(name);
       return member === undefined || member.state === 'left' ? others().get(name) : member.address;
@@ -57,10 +60,12 @@ export function createGossipPeers(deps: {
         .filter(({ name, state }) => state === 'failed' && name !== node)
         .map(({ name }) => name),
     others,
-    /** Nodes of which something is held, and that have left or are not known for a minute. */
+    /**
+     * Returns the nodes that have gossip state but have left Consul or been absent for a minute.
+     */
     departed: (): string[] => {
-      if (!answers) return [];
-      const gone: string[] = [];
+      if (!isConsulAvailable) return [];
+      const departedNodes: string[] = [];
       for (const { stamp } of states().values()) {
         const state = members.get(stamp.node)?.state;
         if (stamp.node === node || stamp.goneAt > 0 || (state !== undefined && state !== 'left')) {
@@ -68,13 +73,14 @@ export function createGossipPeers(deps: {
           continue;
         }
         const since = missing.get(stamp.node) ?? (state === 'left' ? 0 : now());
-        // A peer that runs on without its Consul refutes it: once a minute is enough.
+        // A peer that keeps running without its Consul agent refutes its departure, so report the
+        // departure only once a minute.
         missing.set(stamp.node, since);
-        if (since + MISSING_FOR > now()) continue;
+        if (since + DEPARTED_AFTER_MS > now()) continue;
         missing.set(stamp.node, now());
-        gone.push(stamp.node);
+        departedNodes.push(stamp.node);
       }
-      return gone;
+      return departedNodes;
     },
   };
 }

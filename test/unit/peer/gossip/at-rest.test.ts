@@ -6,7 +6,7 @@ import { createWatched } from '../../../../src/lib/watched.ts';
 import { createNodeGossip } from '../../../../src/peer/gossip/gossip.ts';
 import type { Channels } from '../../../../src/rpc/channels.ts';
 
-it('a node that has nothing new to tell does nothing until the next exchange', async () => {
+it('a node without changes sends no gossip until the next exchange', async () => {
   const watch: Members['watch'] = async function* (signal) {
     yield ['node1', 'node2'].map((name) => ({ name, state: 'alive', address: '10.0.0.1', server: true }));
     await new Promise((resolve) => signal.addEventListener('abort', resolve));
@@ -32,8 +32,8 @@ it('a node that has nothing new to tell does nothing until the next exchange', a
   });
   gossip.tell('load', new Map());
   await expect.poll(() => gossip.contacts().get('node2')?.reached).toBe(true);
-  await pause(400); // what it had to tell at first is told by then
+  await pause(400); // Lets the initial broadcasts finish.
   const before = rounds;
-  await pause(400); // time in which it could go on
+  await pause(400); // Leaves time for unwanted rounds.
   expect(rounds).toBe(before);
 });

@@ -9,8 +9,10 @@ import { volumeGuard } from '../../../../src/volumes/transfer/guard.ts';
 const HOUR = 3_600_000;
 const NOW = Date.UTC(2026, 2, 1, 10);
 
-/** This node's clock and those of others, each ahead of the right time by so much. */
-function world(mine: number, others: Record<string, number>) {
+/**
+ * Creates the clocks of this node and others. Each number is an offset from the true time, in ms.
+ */
+function setUp(mine: number, others: Record<string, number>) {
   const clock = { passed: 0, mine };
   const clocks = createClocks({
     node: 'node1',
@@ -22,24 +24,29 @@ function world(mine: number, others: Record<string, number>) {
 }
 
 it.each<[string, number, Record<string, number>, string | null]>([
-  ['nobody else', HOUR, {}, null],
-  ['all agree', 20_000, { node2: 0, node3: -5_000 }, null],
+  ['is accepted if there are no other nodes', HOUR, {}, null],
+  ['is accepted if all nodes agree', 20_000, { node2: 0, node3: -5_000 }, null],
   [
-    'all say otherwise',
+    'is wrong if it is ahead of all other nodes',
     3 * HOUR,
     { node2: 0, node3: 0 },
     'its clock is 3 h ahead of node2 and 3 h ahead of node3',
   ],
-  ['it is behind', -3 * HOUR, { node2: 0 }, 'its clock is 3 h behind node2'],
-  ['another one is wrong', 0, { node2: 0, node3: 3 * HOUR }, null],
-  ['of two that differ nobody knows which', 0, { node2: 3 * HOUR }, 'its clock is 3 h behind node2'],
-])('a clock where %s', (_, mine, others, wrong) => {
-  const { clocks } = world(mine, others);
+  ['is wrong if it is behind the only other node', -3 * HOUR, { node2: 0 }, 'its clock is 3 h behind node2'],
+  ['is accepted if only one of two other nodes disagrees', 0, { node2: 0, node3: 3 * HOUR }, null],
+  [
+    'is wrong if the only other node disagrees, because either could be wrong',
+    0,
+    { node2: 3 * HOUR },
+    'its clock is 3 h behind node2',
+  ],
+])('the local clock %s', (_, mine, others, wrong) => {
+  const { clocks } = setUp(mine, others);
   expect(clocks.standing()).toEqual({ wrong, witnesses: Object.keys(others).length });
 });
 
-it('that jumps is seen at once, though nobody answers any more, and so is that it came back', () => {
-  const { clock, clocks } = world(0, { node2: 0, node3: 0 });
+it('a jump of the local clock and its correction are detected without new replies', () => {
+  const { clock, clocks } = setUp(0, { node2: 0, node3: 0 });
   clock.passed = 5 * HOUR;
   expect(clocks.standing().wrong).toBeNull();
   clock.mine = 365 * 24 * HOUR;
@@ -48,25 +55,25 @@ it('that jumps is seen at once, though nobody answers any more, and so is that i
   expect(clocks.standing().wrong).toBeNull();
 });
 
-it('of a node that has left says nothing any more', () => {
-  const { clocks } = world(3 * HOUR, { node2: 0 });
+it('the clock of a node that has left is ignored', () => {
+  const { clocks } = setUp(3 * HOUR, { node2: 0 });
   clocks.keep(new Set(['node3']));
   expect(clocks.standing()).toEqual({ wrong: null, witnesses: 0 });
 });
 
-/** How long ago something was by the clock that `dated` speaks of. */
-function ageIn({ clock, clocks }: ReturnType<typeof world>, node: string, at: number) {
-  const here = clocks.dated(node, 'db', at);
-  return here === 0 ? 'unknown' : NOW + clock.passed + clock.mine - here;
+/** Returns the age of an event by this node's clock, after converting its timestamp. */
+function ageIn({ clock, clocks }: ReturnType<typeof setUp>, node: string, at: number) {
+  const localTime = clocks.dated(node, 'db', at);
+  return localTime === 0 ? 'unknown' : NOW + clock.passed + clock.mine - localTime;
 }
 
 it.each([
   ['both clocks are right', 0, 0],
-  ['the other is ahead', 0, 3 * HOUR],
-  ['this one is behind', -3 * HOUR, 0],
-  ['this one is ahead and the other behind', HOUR, -HOUR],
-])('a date is as old as it is where %s, also when they are set right', (_, mine, theirs) => {
-  const now = world(mine, { node2: theirs });
+  ['the remote clock is ahead', 0, 3 * HOUR],
+  ['the local clock is behind', -3 * HOUR, 0],
+  ['the local clock is ahead and the remote one behind', HOUR, -HOUR],
+])('a timestamp has the right age if %s, even after the clocks are corrected', (_, mine, theirs) => {
+  const now = setUp(mine, { node2: theirs });
   const at = NOW + theirs - 2 * HOUR;
   expect(ageIn(now, 'node2', at)).toBe(2 * HOUR);
   now.clock.mine = 0;
@@ -76,21 +83,21 @@ it.each([
   expect(ageIn(now, 'node2', NOW)).toBe(HOUR);
 });
 
-it('a date that had not come when it was first seen says nothing, also once it has', () => {
-  const now = world(0, { node2: 0 });
+it('a timestamp that was in the future when first seen keeps an unknown age', () => {
+  const now = setUp(0, { node2: 0 });
   expect(ageIn(now, 'node2', NOW + 3 * HOUR)).toBe('unknown');
   now.clock.passed = 4 * HOUR;
   expect(ageIn(now, 'node2', NOW + 3 * HOUR)).toBe('unknown');
 });
 
-it('a date stays to the millisecond what it is where the clocks agree, and where nothing is known of them', () => {
-  const now = world(3, { node2: -70 });
+it('a timestamp is unchanged if the clocks agree or the remote clock is unknown', () => {
+  const now = setUp(3, { node2: -70 });
   expect(now.clocks.dated('node2', 'db', NOW - 5)).toBe(NOW - 5);
   expect(now.clocks.dated('node9', 'db', NOW - 5)).toBe(NOW - 5);
   expect(now.clocks.dated('node2', 'db', 0)).toBe(0);
 });
 
-it('a purge by a clock that is a year ahead removes nothing, and one by the right clock what is old', async () => {
+it('a purge removes nothing while the clock is a year ahead, and old snapshots once it is right', async () => {
   vi.useFakeTimers({ toFake: ['Date'], now: NOW });
   onTestFinished(() => void vi.useRealTimers());
   const ages = [...Array(24).keys()].map((hour) => hour * HOUR);

@@ -6,7 +6,7 @@ function makeContacts() {
   return { clock, contacts: createContacts(() => clock.now) };
 }
 
-it('a node is lost from the second conversation in a row that failed, since the first', () => {
+it('a node is unreachable after two failed exchanges in a row, dated from the first', () => {
   const { clock, contacts } = makeContacts();
   contacts.note('n2', undefined);
   clock.now = 2_000;
@@ -25,7 +25,7 @@ it('a node is lost from the second conversation in a row that failed, since the 
   expect(contacts.failing()).toEqual([]);
 });
 
-it('a failure between two that went well changes nothing', () => {
+it('a single failure between successful exchanges leaves a node reachable', () => {
   const { clock, contacts } = makeContacts();
   contacts.note('n2', undefined);
   clock.now = 2_000;
@@ -35,13 +35,13 @@ it('a failure between two that went well changes nothing', () => {
   expect(contacts.all().get('n2')).toMatchObject({ reached: true, since: 1_000 });
 });
 
-it('one that never answered is lost at once', () => {
+it('a node is unreachable immediately if its first exchange fails', () => {
   const { contacts } = makeContacts();
   contacts.note('n2', new Error('refused'));
   expect(contacts.all().get('n2')).toMatchObject({ reached: false, since: 1_000 });
 });
 
-it('those that left are forgotten', () => {
+it('nodes that have left are removed', () => {
   const { contacts } = makeContacts();
   contacts.note('n2', undefined);
   contacts.note('n3', new Error('refused'));

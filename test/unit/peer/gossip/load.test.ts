@@ -2,7 +2,7 @@ import { tmpdir } from 'node:os';
 import { expect, it } from 'vitest';
 import { createLoadMeter, crossed } from '../../../../src/peer/gossip/load.ts';
 
-/** As the kernel prints it: what came has eight numbers, and so has what went. */
+/** The kernel's format: eight columns for received traffic, then eight for sent traffic. */
 const DEVICES = `Inter-|   Receive                                                |  Transmit
  face |bytes    packets errs drop fifo frame compressed multicast|bytes    packets errs drop fifo colls carrier compressed
     lo: 1000 1 0 0 0 0 0 0 1000 1 0 0 0 0 0 0
@@ -13,11 +13,11 @@ veth1a2b@if5: 9 5 0 0 0 0 0 0 9 7 0 0 0 0 0 0
 eth0.12: 9 5 0 0 0 0 0 0 9 7 0 0 0 0 0 0
 `;
 
-it('counts what crosses the network once', () => {
+it('counts only the traffic of physical interfaces', () => {
   expect(crossed(DEVICES)).toBe(4_870);
 });
 
-it('says how busy this machine is', async () => {
+it('measures the load of this machine', async () => {
   let now = 0;
   const measure = createLoadMeter(tmpdir(), () => now);
   expect(await measure()).toMatchObject({ networkBytes: 0, cpus: expect.any(Number) });

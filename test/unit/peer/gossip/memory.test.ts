@@ -22,36 +22,36 @@ const state = (node: string, facts: Facts): [string, NodeState] => [
   },
 ];
 
-const member = (name: string, itsState: Member['state'] = 'alive'): Member => ({
+const member = (name: string, memberState: Member['state'] = 'alive'): Member => ({
   name,
   address: '10.0.0.1',
-  state: itsState,
+  state: memberState,
   server: true,
 });
 const serving = { serving: { generation: 7 } };
 const reached: Contact = { reached: true, since: 1, failures: 0 };
 const lost: Contact = { reached: false, since: 1, failures: 2, error: new Error('refused') };
 
-const make = (given: {
+const make = (options: {
   states?: [string, NodeState][];
   members?: Member[] | undefined;
   contacts?: Record<string, Contact>;
   answers?: boolean;
   view?: View;
-  /** By how much the clock of a node is ahead. */
+  /** The offset of each node's clock, in milliseconds. */
   ahead?: Record<string, number>;
 }) =>
   createMemory({
     node: 'n1',
     gossip: {
-      states: () => new Map(given.states),
-      members: () => given.members,
-      consulAnswers: () => given.answers ?? true,
+      states: () => new Map(options.states),
+      members: () => options.members,
+      consulAnswers: () => options.answers ?? true,
       consulHasLeader: () => true,
-      contacts: () => new Map(Object.entries(given.contacts ?? {})),
-      dated: (name, _, at) => at - (given.ahead?.[name] ?? 0),
+      contacts: () => new Map(Object.entries(options.contacts ?? {})),
+      dated: (name, _, at) => at - (options.ahead?.[name] ?? 0),
     },
-    view: () => given.view,
+    view: () => options.view,
     backups: () => undefined,
     changed: createWatched<void>(undefined),
     signs: createSigns(() => 0),
@@ -59,58 +59,58 @@ const make = (given: {
   });
 
 describe('a node', () => {
-  const errorOf = (given: Parameters<typeof make>[0]) =>
-    make(given)
+  const statusOfN2 = (options: Parameters<typeof make>[0]) =>
+    make(options)
       .nodes()
       .find(({ name }) => name === 'n2');
 
-  it('is reachable when it answers and has told of itself', () => {
-    const given = {
+  it('is reachable if it responds and has published its state', () => {
+    const options = {
       states: [state('n2', serving)],
       members: [member('n1'), member('n2')],
       contacts: { n2: reached },
     };
-    expect(errorOf(given)).toMatchObject({ reachable: true, error: '', generation: 7 });
+    expect(statusOfN2(options)).toMatchObject({ reachable: true, error: '', generation: 7 });
   });
 
-  it('that does not answer this one is reachable still when another reaches it', () => {
-    const given = {
+  it('that does not respond to this node is reachable if another node reaches it', () => {
+    const options = {
       states: [state('n2', serving)],
       members: [member('n2'), member('n3')],
       contacts: { n2: lost, n3: reached },
     };
-    expect(errorOf(given)).toMatchObject({
+    expect(statusOfN2(options)).toMatchObject({
       reachable: false,
       error: 'The peer of n2 is unreachable: refused',
       generation: 7,
     });
     const seen = state('n3', { reach: { node: 'n2', reached: true, since: 1 } });
-    expect(errorOf({ ...given, states: [...given.states, seen] })).toMatchObject({ reachable: true });
-    // What is told by somebody who does not answer either is old.
-    const gone = { ...given, contacts: { n2: lost, n3: lost }, states: [...given.states, seen] };
-    expect(errorOf(gone)).toMatchObject({ reachable: false });
+    expect(statusOfN2({ ...options, states: [...options.states, seen] })).toMatchObject({ reachable: true });
+    // A report from a node that is itself unreachable is outdated.
+    const gone = { ...options, contacts: { n2: lost, n3: lost }, states: [...options.states, seen] };
+    expect(statusOfN2(gone)).toMatchObject({ reachable: false });
   });
 
-  it('that Consul calls failed is not reachable, as long as Consul answers', () => {
-    const given = {
+  it('that Consul lists as failed is unreachable while Consul is available', () => {
+    const options = {
       states: [state('n2', serving)],
       members: [member('n2', 'failed')],
       contacts: { n2: reached },
     };
-    expect(errorOf(given)).toMatchObject({
+    expect(statusOfN2(options)).toMatchObject({
       reachable: false,
       error: 'n2 is not alive: Consul reports it as "failed"',
     });
-    expect(errorOf({ ...given, answers: false })).toMatchObject({ reachable: true });
+    expect(statusOfN2({ ...options, answers: false })).toMatchObject({ reachable: true });
   });
 
-  it('that told only its address has told nothing of its apps', () => {
-    const given = {
+  it('that has published only its address is reported as not having reported its apps', () => {
+    const options = {
       states: [state('n2', { peer: { version: '1', address: '' } })],
       members: [member('n2')],
       contacts: { n2: reached },
     };
-    expect(errorOf(given)).toMatchObject({
+    expect(statusOfN2(options)).toMatchObject({
       reachable: false,
       version: '1',
       error: 'The peer of n2 has not reported its apps yet',
@@ -131,11 +131,11 @@ describe('a node', () => {
       down,
       oneOff: false,
     };
-    const given = { states: [state('n2', { ...serving, container })], members: [member('n2')] };
-    expect(errorOf(given)?.containers).toMatchObject([{ completed }]);
+    const options = { states: [state('n2', { ...serving, container })], members: [member('n2')] };
+    expect(statusOfN2(options)?.containers).toMatchObject([{ completed }]);
   });
 
-  it('that left is not among them', () => {
+  it('that has left is not listed', () => {
     expect(
       make({ members: [member('n1'), member('n2', 'left')] })
         .nodes()
@@ -144,7 +144,7 @@ describe('a node', () => {
   });
 });
 
-it('before Consul said anything nothing is known', () => {
+it('throws until Consul has listed the members and the records', () => {
   const memory = make({ members: undefined });
   expect(() => memory.nodes()).toThrow('n1 has not read the list of nodes from Consul yet.');
   expect(() => memory.view()).toThrow('n1 has not read the records from Consul yet.');
@@ -160,7 +160,7 @@ it('uses the stored members if Consul has listed none since the boot', () => {
   ]);
 });
 
-it('has the times of volumes by this node’s clock, those of snapshots by the clock of the master that made them', () => {
+it("converts volume timestamps to the local clock, using the master's clock for snapshots", () => {
   const volume: Fact<'volume'> = {
     volume: 'db',
     app: 'shop',

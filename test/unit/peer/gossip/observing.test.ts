@@ -18,7 +18,7 @@ let running: Promise<void> | undefined;
 let warnings: unknown[] = [];
 beforeEach(async () => {
   root = await mkdtemp(path.join(tmpdir(), 'covey-observing-'));
-  for (const folder of ['volumes', 'snapshots']) await mkdir(path.join(root, folder));
+  for (const directory of ['volumes', 'snapshots']) await mkdir(path.join(root, directory));
   stop.controller = new AbortController();
   warnings = [];
 });
@@ -57,19 +57,19 @@ function start(quarantines: Quarantined[] = [], appFindings: AppFinding[] = []) 
   const live: string[] = [];
   const provisional: string[] = [];
   const replicated = { at: 5 };
-  let looks = 0;
-  const now = new Map<string, Container>();
-  const { tell } = createTeller((key, value) => entries.set(key, value));
+  let scans = 0;
+  const currentContainers = new Map<string, Container>();
+  const { tell: publish } = createTeller((key, value) => entries.set(key, value));
   const observing = createObserving({
     node: 'n1',
-    container: async (name) => now.get(name),
-    tell,
+    container: async (name) => currentContainers.get(name),
+    tell: publish,
     served: { generation: () => 7, quarantines: () => quarantines },
     store: {
       subvolumes: async () => new Map([['shop_db', ['machines']]]),
       troubles: async () => [{ volume: 'shop_db', path: '/store/.old@shop_db', error: 'busy' }],
       list: async () => {
-        looks += 1;
+        scans += 1;
         return live;
       },
       root,
@@ -90,22 +90,30 @@ function start(quarantines: Quarantined[] = [], appFindings: AppFinding[] = []) 
     logger: { warn: (message: unknown) => warnings.push(message) } as unknown as Logger,
   });
   running = observing.run(stop.controller.signal);
-  const told = () =>
+  const published = () =>
     toldBy({
       stamp: { node: 'n1', incarnation: 1, version: 1, floor: 0, goneAt: 0 },
       entries: [...entries].map(([key, value]) => ({ key, value, version: 1 })),
     });
-  return { observing, told, now, live, provisional, replicated, looks: () => looks };
+  return {
+    observing,
+    published,
+    currentContainers,
+    live,
+    provisional,
+    replicated,
+    scans: () => scans,
+  };
 }
 
-const within = (check: () => void) => vi.waitFor(check, { timeout: 5_000, interval: 5 });
+const eventually = (check: () => void) => vi.waitFor(check, { timeout: 5_000, interval: 5 });
 
-it('containers of apps are told as soon as both are known, and no others', async () => {
-  const { observing, told } = start();
+it('publishes only the containers of apps, once both records and containers are available', async () => {
+  const { observing, published } = start();
   observing.containers([container('shop'), container('covey')]);
-  expect(told().containers).toEqual([]);
+  expect(published().containers).toEqual([]);
   observing.records(view);
-  expect(told().containers).toEqual([
+  expect(published().containers).toEqual([
     {
       app: 'shop',
       service: 'web',
@@ -118,62 +126,70 @@ it('containers of apps are told as soon as both are known, and no others', async
     },
   ]);
   observing.containers([container('shop', { state: 'exited', health: 'unhealthy' })]);
-  expect(told().containers).toMatchObject([{ state: 'exited', health: 'unhealthy' }]);
+  expect(published().containers).toMatchObject([{ state: 'exited', health: 'unhealthy' }]);
 });
 
-it('what a member of a database does is looked at again and again, since Docker does not tell', async () => {
-  const { observing, told, now } = start();
+it('polls the role of a quorum member, because Docker sends no event for it', async () => {
+  const { observing, published, currentContainers } = start();
   const balanced = { nodes: ['n1', 'n2', 'n3'], services: ['web'], hosts: [], quorum: ['web'] };
-  const deciding = JSON.stringify({ ...JSON.parse(record), balanced });
-  observing.records({ ...view, apps: [readApp('shop', deciding, 7)] });
-  const follows = container('shop', { id: 'one', member: { role: 'replica', lag: 1_500_000 } });
-  now.set('shop-web-1', container('shop', { id: 'one', member: { role: 'leader', lag: 0 } }));
-  observing.containers([follows]);
-  expect(told().containers).toMatchObject([{ member: { role: 'replica', lagBytes: 1024 ** 2 } }]);
-  await within(() => expect(told().containers).toMatchObject([{ member: { role: 'leader', lagBytes: 0 } }]));
-  now.set('shop-web-1', container('shop', { id: 'one', complaint: 'no way to the others' }));
-  await within(() => expect(told().containers).toMatchObject([{ complaint: 'no way to the others' }]));
+  const quorumRecord = JSON.stringify({ ...JSON.parse(record), balanced });
+  observing.records({ ...view, apps: [readApp('shop', quorumRecord, 7)] });
+  const follower = container('shop', { id: 'one', member: { role: 'replica', lag: 1_500_000 } });
+  currentContainers.set('shop-web-1', container('shop', { id: 'one', member: { role: 'leader', lag: 0 } }));
+  observing.containers([follower]);
+  expect(published().containers).toMatchObject([{ member: { role: 'replica', lagBytes: 1024 ** 2 } }]);
+  await eventually(() =>
+    expect(published().containers).toMatchObject([{ member: { role: 'leader', lagBytes: 0 } }]),
+  );
+  currentContainers.set('shop-web-1', container('shop', { id: 'one', complaint: 'no way to the others' }));
+  await eventually(() =>
+    expect(published().containers).toMatchObject([{ complaint: 'no way to the others' }]),
+  );
 });
 
 it.each<[string, Partial<Container>, boolean]>([
-  ['ended with 0 and does not start again', { state: 'exited', exitCode: 0, alwaysRestarted: false }, false],
-  ['ended with another status', { state: 'exited', exitCode: 3, alwaysRestarted: false }, true],
-  ['always starts again, and was stopped', { state: 'exited', exitCode: 0, alwaysRestarted: true }, true],
+  ['exited with 0 and is not restarted', { state: 'exited', exitCode: 0, alwaysRestarted: false }, false],
+  ['exited with another status', { state: 'exited', exitCode: 3, alwaysRestarted: false }, true],
+  [
+    'has the restart policy "always" and was stopped',
+    { state: 'exited', exitCode: 0, alwaysRestarted: true },
+    true,
+  ],
   ['could not be removed', { state: 'dead', exitCode: 0, alwaysRestarted: false }, true],
   ['was never started', { state: 'created', exitCode: 0, alwaysRestarted: true }, false],
-])('whether a container is down: one that %s', (_, more, down) => {
-  const { observing, told } = start();
+])('publishes `down` for a container that %s', (_, more, down) => {
+  const { observing, published } = start();
   observing.records(view);
   observing.containers([container('shop', more)]);
-  expect(told().containers).toMatchObject([{ down }]);
+  expect(published().containers).toMatchObject([{ down }]);
 });
 
-it('that it serves is told once the rest is', async () => {
-  const { observing, told } = start();
+it('publishes `serving` only after the volumes and containers', async () => {
+  const { observing, published } = start();
   observing.records(view);
-  await within(() => expect(told().volumes).toHaveLength(1));
-  expect(told().serving).toBeUndefined();
+  await eventually(() => expect(published().volumes).toHaveLength(1));
+  expect(published().serving).toBeUndefined();
   observing.containers([]);
-  expect(told().serving).toEqual({ generation: 7 });
+  expect(published().serving).toEqual({ generation: 7 });
 });
 
-it('what is refused of one part is told together', async () => {
-  const refused = { app: 'shop', part: 'haproxy' } as const;
-  const { observing, told } = start([
-    { ...refused, error: 'one' },
-    { ...refused, error: 'two' },
+it('combines the errors of one quarantined part into one fact', async () => {
+  const rejected = { app: 'shop', part: 'haproxy' } as const;
+  const { observing, published } = start([
+    { ...rejected, error: 'one' },
+    { ...rejected, error: 'two' },
   ]);
   observing.records(view);
   observing.containers([]);
-  await within(() => expect(told().quarantines).toEqual([{ ...refused, error: 'one. two.' }]));
+  await eventually(() => expect(published().quarantines).toEqual([{ ...rejected, error: 'one. two.' }]));
 });
 
-it('a volume that stands for what is to come is not told as live', async () => {
-  const { observing, told, live, provisional } = start();
+it('does not publish a placeholder volume as live', async () => {
+  const { observing, published, live, provisional } = start();
   live.push('shop_db');
   observing.records(view);
-  await within(() => expect(told().volumes).toMatchObject([{ live: true }]));
-  expect(told().volumes).toMatchObject([
+  await eventually(() => expect(published().volumes).toMatchObject([{ live: true }]));
+  expect(published().volumes).toMatchObject([
     {
       subvolumes: ['machines'],
       trouble: expect.stringContaining('/store/.old@shop_db is in the way of volume shop_db: busy'),
@@ -181,50 +197,50 @@ it('a volume that stands for what is to come is not told as live', async () => {
   ]);
   provisional.push('shop_db');
   await writeFile(path.join(root, 'volumes/.mark'), '');
-  await within(() => expect(told().volumes).toMatchObject([{ live: false }]));
+  await eventually(() => expect(published().volumes).toMatchObject([{ live: false }]));
 });
 
-it('volumes are looked at anew when one comes or goes, whoever made it', async () => {
-  const { observing, told, live } = start();
+it('scans the store again when a volume is created or removed', async () => {
+  const { observing, published, live } = start();
   observing.records(view);
-  await within(() =>
-    expect(told().volumes).toMatchObject([{ live: false, replicatedTo: 'n2', replicatedAt: 5 }]),
+  await eventually(() =>
+    expect(published().volumes).toMatchObject([{ live: false, replicatedTo: 'n2', replicatedAt: 5 }]),
   );
   live.push('shop_db');
   await mkdir(path.join(root, 'volumes/shop_db'));
-  await within(() => expect(told().volumes).toMatchObject([{ live: true }]));
+  await eventually(() => expect(published().volumes).toMatchObject([{ live: true }]));
   live.pop();
   await rm(path.join(root, 'volumes/shop_db'), { recursive: true });
-  await within(() => expect(told().volumes).toMatchObject([{ live: false }]));
+  await eventually(() => expect(published().volumes).toMatchObject([{ live: false }]));
 });
 
-it('records, replicas and the clock change what is told of volumes, and the store is not read for it', async () => {
-  const { observing, told, looks, replicated } = start();
+it('updates the volume facts for new records or replication state without scanning the store', async () => {
+  const { observing, published, scans, replicated } = start();
   observing.records(view);
-  await within(() => expect(told().volumes).toMatchObject([{ replicatedAt: 5 }]));
-  const before = looks();
+  await eventually(() => expect(published().volumes).toMatchObject([{ replicatedAt: 5 }]));
+  const before = scans();
   replicated.at = 6;
   observing.volumes();
-  expect(told().volumes).toMatchObject([{ replicatedAt: 6 }]);
+  expect(published().volumes).toMatchObject([{ replicatedAt: 6 }]);
   observing.records({ ...view, apps: [] });
-  expect(told().volumes).toEqual([]);
-  expect(looks()).toBe(before);
+  expect(published().volumes).toEqual([]);
+  expect(scans()).toBe(before);
 });
 
-it('the load is told', async () => {
-  const { told } = start();
-  await within(() => expect(told().load?.storeBytes).toBeGreaterThan(0));
-  expect(told().load?.cpus).toBeGreaterThan(0);
+it('publishes the load', async () => {
+  const { published } = start();
+  await eventually(() => expect(published().load?.storeBytes).toBeGreaterThan(0));
+  expect(published().load?.cpus).toBeGreaterThan(0);
 });
 
-it('tells what is not well with the node itself, and what tenants have on it', async () => {
-  const { told } = start();
+it('publishes failed checks and the disk usage of tenants', async () => {
+  const { published } = start();
   await vi.waitFor(() =>
-    expect(told().findings).toEqual([
+    expect(published().findings).toEqual([
       { check: 'disk', state: 'warning', found: 'it is nearly full', hint: 'make room' },
     ]),
   );
-  await vi.waitFor(() => expect(told().tenants).toEqual([tenant]));
+  await vi.waitFor(() => expect(published().tenants).toEqual([tenant]));
 });
 
 it('gossips a separate finding for each app and subject, and none that combines them', async () => {
@@ -235,22 +251,22 @@ it('gossips a separate finding for each app and subject, and none that combines 
     reason: 'cron-job-failed',
   });
   const findings = [failed('blog', 'mail'), failed('shop', 'feed'), failed('shop', 'mail')];
-  const { told } = start([], findings);
+  const { published } = start([], findings);
   await expect
-    .poll(() => told().findings.filter(({ check }) => check === 'jobs'))
+    .poll(() => published().findings.filter(({ check }) => check === 'jobs'))
     .toEqual(findings.map((finding) => ({ check: 'jobs', ...finding })));
 });
 
 it('reports a replicated volume that Docker mounts from outside the store', async () => {
-  const { observing, told } = start();
+  const { observing, published } = start();
   const mounting = (source: string) =>
     observing.containers([
       container('shop', { mounts: [{ volume: true, name: 'shop_db', source, writable: true }] }),
     ]);
   observing.records(view);
   mounting('/var/lib/docker/volumes/shop_db/_data');
-  await expect.poll(() => told().volumes[0]?.trouble).toContain('shop_db is not replicated');
-  const nodes = [{ name: 'n1', reachable: true, volumes: told().volumes }];
+  await expect.poll(() => published().volumes[0]?.trouble).toContain('shop_db is not replicated');
+  const nodes = [{ name: 'n1', reachable: true, volumes: published().volumes }];
   expect(volumeProblems(nodes)).toMatchObject([
     { reason: 'volume-not-on-btrfs', app: 'shop', node: 'n1', volume: 'shop_db', fix: expect.any(String) },
   ]);
@@ -258,5 +274,5 @@ it('reports a replicated volume that Docker mounts from outside the store', asyn
     { intervalMs: 0, error: expect.stringContaining('not on BTRFS. Deploy the app again') },
   ]);
   mounting(path.join(root, 'volumes', 'shop_db'));
-  expect(told().volumes[0]?.trouble).not.toContain('not replicated');
+  expect(published().volumes[0]?.trouble).not.toContain('not replicated');
 });

@@ -5,8 +5,8 @@ import { createPastLoads } from '../../../../src/peer/gossip/past-loads.ts';
 const MINUTE = 60_000;
 const GIB = 1024 ** 3;
 
-/** node1, which hears of node2 as long as that is reached; `load` is of both. */
-function heard() {
+/** Creates the load history of node1. `now.load` applies to both nodes, `now.reached` to node2. */
+function setUp() {
   const now = { time: 0, load: 1, reached: true };
   const state = (name: string) => ({
     stamp: unknown(name),
@@ -38,8 +38,8 @@ function heard() {
   return { now, loads, of };
 }
 
-test('each ten minutes have their highest percentage', () => {
-  const { now, loads, of } = heard();
+test('stores the peak percentage of each ten minutes', () => {
+  const { now, loads, of } = setUp();
   loads.reply();
   now.load = 3;
   now.time = 9 * MINUTE;
@@ -55,8 +55,8 @@ test('each ten minutes have their highest percentage', () => {
   });
 });
 
-test('of a node that is lost there is nothing new, and after a day nothing at all', () => {
-  const { now, of } = heard();
+test('records nothing for an unreachable node, and drops it after a day', () => {
+  const { now, of } = setUp();
   expect(of('node2')?.at(-1)).toBe(25);
   now.reached = false;
   now.time = 10 * MINUTE;

@@ -9,10 +9,10 @@ const { signal } = new AbortController();
 const container = (id: string, more = {}) =>
   ({ id, project: 'shopmain', state: 'running', oneOff: false, ...more }) as Container;
 
-it('has the highest use of each ten minutes, and the age of the copy', async () => {
+it("stores an app's peak usage and replica age for each ten minutes", async () => {
   let now = 0;
   const used: Record<string, number> = { web: 0, db: 1_000, task: 9e9, odd: 9e9 };
-  const past = createAppsPast(
+  const history = createAppsPast(
     {
       node: 'n1',
       engine: {
@@ -35,17 +35,17 @@ it('has the highest use of each ten minutes, and the age of the copy', async () 
     },
     () => now,
   );
-  await past.look(signal);
+  await history.look(signal);
   now = 5 * MINUTE;
   used.web = 3 * MINUTE;
   used.db = 1_000 + 6 * MINUTE;
-  await past.look(signal);
+  await history.look(signal);
   now = 10 * MINUTE;
-  await past.look(signal);
-  const [own] = past.of('shop_main');
+  await history.look(signal);
+  const [own] = history.of('shop_main');
   expect(own).toMatchObject({ node: 'n1' });
   expect(own?.cpu.slice(-3)).toEqual([-1, 180, 0]);
   expect(own?.memoryMb.slice(-3)).toEqual([-1, 4, 4]);
   expect(own?.lagS.slice(-2)).toEqual([90, 90]);
-  expect(past.of('blog')).toEqual([]);
+  expect(history.of('blog')).toEqual([]);
 });
