@@ -4,17 +4,17 @@ import { followAsDeclared } from '../../handlers/apps/follow.ts';
 import type { Job, Kind } from '../schedule/schedule.ts';
 import type { Follows } from './follows.ts';
 
-const RETRY = { first: 5_000, longest: 60_000 };
+const RETRY_MS = { first: 5_000, longest: 60_000 };
 
-/** After each deploy of an app the master sees to it that it follows as the compose file says. */
+/** Applies the compose file's `follow` setting on the app's master after each deploy. */
 export function declarations(deps: {
   node: string;
   kv: Pick<Kv, 'get' | 'cas' | 'remove'>;
   follows: Pick<Follows, 'get'>;
 }): Kind {
   const { node, kv, follows } = deps;
-  /** App -> the deploy of which that is done. */
-  const seen = new Map<string, string>();
+  /** For each app, the ID of the last deploy whose setting was applied. */
+  const applied = new Map<string, string>();
   return {
     failure: 'Cannot apply the `follow` setting of the compose file',
     atOnce: 3,
@@ -22,14 +22,14 @@ export function declarations(deps: {
       recordedIn(view).flatMap((existing): Job[] => {
         const { name: app, record } = existing;
         const { master, deploy_id: id = '' } = record;
-        const isConcerned = record.follow || follows.get().get(app)?.declared;
-        if (master !== node || !isConcerned || seen.get(app) === id) return [];
+        const isRelevant = record.follow || follows.get().get(app)?.declared;
+        if (master !== node || !isRelevant || applied.get(app) === id) return [];
         const run: Job['run'] = async (signal) => {
           await followAsDeclared(kv, existing, signal);
-          seen.set(app, id);
+          applied.set(app, id);
           return 'done';
         };
-        return [{ key: app, about: { app }, givesWay: false, due: 0, retry: RETRY, run }];
+        return [{ key: app, about: { app }, givesWay: false, due: 0, retry: RETRY_MS, run }];
       }),
   };
 }

@@ -5,13 +5,13 @@ import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
 
-/** The apps that follow their branch, by name, as Consul has said last. */
+/** The apps that follow their branch, by name, as last read from Consul. */
 export interface Follows extends Pick<Watched<ReadonlyMap<string, Follow>>, 'get' | 'changes'> {
-  /** Ends with the signal. */
+  /** Watches Consul until the signal aborts. */
   run(signal: AbortSignal): Promise<void>;
 }
 
-/** @param deps.changed is set after each change, for who follows all that a node knows */
+/** @param deps.changed is set after each change, for consumers that watch all of a node's state */
 export function createFollows(deps: {
   kv: Pick<Kv, 'watch'>;
   changed: Pick<Watched<void>, 'set'>;
@@ -19,14 +19,14 @@ export function createFollows(deps: {
 }): Follows {
   const { kv, changed, logger } = deps;
   const all = createWatched<ReadonlyMap<string, Follow>>(new Map());
-  let told = new Map<string, string>();
+  let invalidValues = new Map<string, string>();
 
   return {
     ...all,
     run: async (signal) => {
       for await (const { entries } of kv.watch(FOLLOW_PREFIX, signal)) {
-        const known = told;
-        told = new Map();
+        const alreadyLogged = invalidValues;
+        invalidValues = new Map();
         const follows = new Map<string, Follow>();
         for (const { key, value } of entries) {
           const app = key.slice(FOLLOW_PREFIX.length);
@@ -34,8 +34,8 @@ export function createFollows(deps: {
             if (app !== '' && value !== OFF) follows.set(app, parseFollow(app, value));
           } catch (thrown) {
             const { message, hint } = asCoveyError(thrown);
-            if (known.get(app) !== value) logger.warn({ app, why: hint }, message);
-            told.set(app, value);
+            if (alreadyLogged.get(app) !== value) logger.warn({ app, why: hint }, message);
+            invalidValues.set(app, value);
           }
         }
         all.set(follows);

@@ -24,147 +24,161 @@ export interface HooksDeps {
   signal: AbortSignal;
 }
 
-/** Answers a git server. `welcome` is called once it has shown that it knows a secret. */
-export type AnswerHook = (request: IncomingMessage, response: ServerResponse, welcome: () => void) => void;
+/** Handles a git server's webhook. Calls `onAuthenticated` once the signature is verified. */
+export type AnswerHook = (
+  request: IncomingMessage,
+  response: ServerResponse,
+  onAuthenticated: () => void,
+) => void;
 
-/** Of a body, in bytes. A push of thousands of commits may be longer, and is found by the clock. */
-const LONGEST = 1024 * 1024;
+/** A push of thousands of commits may exceed this. The periodic poll finds it instead. */
+const MAX_BODY_BYTES = 1024 * 1024;
 
-/** From one call of a master to the next about the same app, in milliseconds. */
-const CALM = 2_000;
+/** The minimum time between two notifications of a master about the same app. */
+const NOTIFY_INTERVAL_MS = 2_000;
 
-/** The same for an app that there is not as for a wrong secret. */
+/** An unknown app gets the same response as a wrong secret. */
 const UNSIGNED = [401, 'The request is not signed with a valid webhook secret.'] as const;
 
-type Answer = readonly [status: number, text: string];
+type HttpReply = readonly [status: number, text: string];
 
-/** What the master of an app was not told yet. */
-interface News {
+/** The events that have not been forwarded to an app's master yet. */
+interface PendingEvents {
   isPushed: boolean;
   requests: ToldRequest[];
 }
 
-const NONE: News = { isPushed: false, requests: [] };
+const NO_EVENTS: PendingEvents = { isPushed: false, requests: [] };
 
 /**
- * Webhooks of GitHub, GitLab, Gitea and Forgejo. What they are good for is that the master of an
- * app asks git at once, and knows which merge requests are open: git says what their branches have.
- * So one that is sent again, or is not true, does no harm.
+ * Handles the webhooks of GitHub, GitLab, Gitea and Forgejo. A webhook only makes the app's master
+ * poll git immediately, or reports which merge requests are open. The content of a branch always
+ * comes from git, so a replayed or false webhook does no harm.
  */
 export function createHooks({ kv, vault, follows, view, logger, signal }: HooksDeps): AnswerHook {
   const warn = warnSeldom(logger);
-  /** Stands for the secret of who has none, so that both take as long. */
-  const nobodys = randomUUID();
+  /** Used for apps without a secret, so that the response time does not reveal them. */
+  const dummySecret = randomUUID();
   const secrets = new Map<string, { id: string; secret: string }>();
-  /** The apps whose master was called just now, and what there is to tell it since. */
-  const called = new Map<string, News>();
+  /** The apps whose master was notified recently, with the events that have arrived since. */
+  const pending = new Map<string, PendingEvents>();
 
   async function secretOf(app: string): Promise<string> {
     const follow = follows.get().get(app);
     const { id } = follow?.webhook ?? {};
-    if (id === undefined) return nobodys;
-    const known = secrets.get(app);
-    if (known?.id === id) return known.secret;
-    const secret = (await hookSecret(vault, app, follow, signal)) ?? nobodys;
+    if (id === undefined) return dummySecret;
+    const cached = secrets.get(app);
+    if (cached?.id === id) return cached.secret;
+    const secret = (await hookSecret(vault, app, follow, signal)) ?? dummySecret;
     secrets.set(app, { id, secret });
     return secret;
   }
 
-  /** However many webhooks there are, Consul hears of them now and then, and once at their end. */
-  async function callMaster(app: string, { isPushed, requests }: News): Promise<void> {
-    const waiting = called.get(app);
-    called.set(app, {
+  /** Batches the events, so that a burst of webhooks causes only occasional writes to Consul. */
+  async function notifyMaster(app: string, { isPushed, requests }: PendingEvents): Promise<void> {
+    const waiting = pending.get(app);
+    pending.set(app, {
       isPushed: isPushed || waiting?.isPushed === true,
       requests: [...(waiting?.requests ?? []), ...requests],
     });
     if (waiting !== undefined) return;
     try {
-      for (let news = called.get(app); news && !signal.aborted; news = called.get(app)) {
-        if (!news.isPushed && news.requests.length === 0) break;
-        called.set(app, NONE);
-        if (news.requests.length > 0) await hearOf(kv, app, news.requests, signal);
-        if (news.isPushed) await askToLook(kv, app, signal);
-        // It is time itself that is to pass.
-        await sleep(CALM, signal);
+      for (let events = pending.get(app); events && !signal.aborted; events = pending.get(app)) {
+        if (!events.isPushed && events.requests.length === 0) break;
+        pending.set(app, NO_EVENTS);
+        if (events.requests.length > 0) await hearOf(kv, app, events.requests, signal);
+        if (events.isPushed) await askToLook(kv, app, signal);
+        // The delay is intended: it limits the rate of writes.
+        await sleep(NOTIFY_INTERVAL_MS, signal);
       }
     } catch (thrown) {
-      // The master looks for pushes by the clock too.
+      // The master's periodic poll finds pushes anyway.
       logger.warn({ app }, `Cannot forward a webhook to the app's master: ${asCoveyError(thrown).message}`);
     } finally {
-      called.delete(app);
+      pending.delete(app);
     }
   }
 
-  async function answer(request: IncomingMessage, welcome: () => void): Promise<Answer> {
+  async function handle(request: IncomingMessage, onAuthenticated: () => void): Promise<HttpReply> {
     if (request.method !== 'POST') return [405, 'Webhooks must use POST.'];
-    if (Number(request.headers['content-length'] ?? 0) > LONGEST) return TOO_LONG;
-    const shown = signatureIn(request);
-    if (shown === undefined) return UNSIGNED;
+    if (Number(request.headers['content-length'] ?? 0) > MAX_BODY_BYTES) return TOO_LONG;
+    const signature = signatureIn(request);
+    if (signature === undefined) return UNSIGNED;
     const app = appIn(request);
-    const body = await bodyOf(request);
+    const body = await readBody(request);
     if (body === undefined) return TOO_LONG;
     const secret = await secretOf(app);
-    const expected = shown.isToken ? secret : createHmac('sha256', secret).update(body).digest('hex');
-    if (!isSecretOf(shown.text, hashOf(expected)) || secret === nobodys) {
+    const expected = signature.isToken ? secret : createHmac('sha256', secret).update(body).digest('hex');
+    if (!isSecretOf(signature.text, hashOf(expected)) || secret === dummySecret) {
       warn('Rejected a webhook', { why: 'the signature is invalid' }, request.socket.remoteAddress);
       return UNSIGNED;
     }
-    welcome();
-    const told = toldBy(textIn(request, body));
-    if (told === undefined) return [200, 'Ignored: the event is not a push or a merge request.'];
-    return 'request' in told ? tryOut(app, told) : push(app, told);
+    onAuthenticated();
+    const event = toldBy(payloadIn(request, body));
+    if (event === undefined) return [200, 'Ignored: the event is not a push or a merge request.'];
+    return 'request' in event ? handleMergeRequest(app, event) : handlePush(app, event);
   }
 
-  function push(app: string, { branch }: { branch: string }): Answer {
+  function handlePush(app: string, { branch }: { branch: string }): HttpReply {
     const apps = siblingsOf(app).filter(({ record }) => record.branch === branch);
     const names = apps.map(({ name }) => name).filter((name) => follows.get().has(name));
-    for (const each of names) void callMaster(each, { isPushed: true, requests: [] });
+    for (const each of names) void notifyMaster(each, { isPushed: true, requests: [] });
     if (names.length === 0) return [200, `Ignored: no app follows branch ${branch}.`];
     return [202, `${names.join(', ')}: checking branch ${branch} for new commits.`];
   }
 
-  function tryOut(hooked: string, { request, into, isFork }: Extract<Told, { into: string }>): Answer {
+  function handleMergeRequest(
+    webhookApp: string,
+    { request, into, isFork }: Extract<Told, { into: string }>,
+  ): HttpReply {
     const { branch, isOpen } = request;
-    const nothing = (why: string): Answer => [200, `Ignored: ${why}`];
-    if (isFork) return nothing('the merge request comes from a fork.');
+    const ignored = (reason: string): HttpReply => [200, `Ignored: ${reason}`];
+    if (isFork) return ignored('the merge request comes from a fork.');
     try {
       assertBranch(branch);
     } catch (thrown) {
-      return nothing(asCoveyError(thrown).message);
+      return ignored(asCoveyError(thrown).message);
     }
-    const siblings = siblingsOf(hooked);
-    const app = triedFor(siblings, { hooked, into, request });
-    if (app === undefined) return nothing('no app has merge request previews enabled.');
+    const siblings = siblingsOf(webhookApp);
+    const app = selectPreviewedApp(siblings, { webhookApp, into, request });
+    if (app === undefined) return ignored('no app has merge request previews enabled.');
     const own = siblings.find(({ record }) => record.branch === branch && !record.trial);
-    if (own) return nothing(`${own.name} already runs branch ${branch}.`);
-    const known = (called.get(app)?.requests ?? []).reduce<readonly MergeRequest[]>(
+    if (own) return ignored(`${own.name} already runs branch ${branch}.`);
+    const tracked = (pending.get(app)?.requests ?? []).reduce<readonly MergeRequest[]>(
       (all, each) => heard(all, each, Date.now()) ?? all,
       follows.get().get(app)?.requests ?? [],
     );
-    const next = heard(known, request, Date.now());
+    const next = heard(tracked, request, Date.now());
     if (next === undefined)
-      return nothing(`${app} has reached the limit of ${MOST_TRIALS} merge request previews.`);
-    if (next !== known) void callMaster(app, { isPushed: false, requests: [request] });
+      return ignored(`${app} has reached the limit of ${MOST_TRIALS} merge request previews.`);
+    if (next !== tracked) void notifyMaster(app, { isPushed: false, requests: [request] });
     return [202, `${app}: ${isOpen ? 'deploying' : 'removing'} the preview of branch ${branch}.`];
   }
 
-  /** The app that knows of it, else the one that it would change, else that of the webhook. */
-  function triedFor(
+  /**
+   * Selects the app to preview for the merge request: the app that already tracks it, else the
+   * app of its target branch, else the webhook's app, else any app with previews enabled.
+   */
+  function selectPreviewedApp(
     siblings: readonly RecordedApp[],
-    { hooked, into, request: { number, isOpen } }: { hooked: string; into: string; request: ToldRequest },
+    {
+      webhookApp,
+      into,
+      request: { number, isOpen },
+    }: { webhookApp: string; into: string; request: ToldRequest },
   ): string | undefined {
     const all = siblings.flatMap(({ name, record }) => {
       const { trials, requests = [] } = follows.get().get(name) ?? {};
-      const isKnown = requests.some((each) => each.number === number);
-      // What was made before somebody ended that goes with its merge request too.
-      const isMeant = !record.trial && (trials !== undefined || (isKnown && !isOpen));
-      return isMeant ? [{ name, isKnown, branch: record.branch }] : [];
+      const isTracked = requests.some((each) => each.number === number);
+      // A preview that was created before previews were disabled is also removed on close.
+      const isCandidate = !record.trial && (trials !== undefined || (isTracked && !isOpen));
+      return isCandidate ? [{ name, isTracked, branch: record.branch }] : [];
     });
-    const best = all.find(({ isKnown }) => isKnown) ?? all.find(({ branch }) => branch === into);
-    return (best ?? all.find(({ name }) => name === hooked) ?? all[0])?.name;
+    const best = all.find(({ isTracked }) => isTracked) ?? all.find(({ branch }) => branch === into);
+    return (best ?? all.find(({ name }) => name === webhookApp) ?? all[0])?.name;
   }
 
-  /** Apps of the same repository and owner, itself too. */
+  /** Returns the apps with the same repository and owner, including the app itself. */
   function siblingsOf(app: string): readonly RecordedApp[] {
     const now = view();
     const own = recordOf(now, app);
@@ -175,10 +189,10 @@ export function createHooks({ kv, vault, follows, view, logger, signal }: HooksD
     );
   }
 
-  return (request, response, welcome) => {
-    answer(request, welcome)
+  return (request, response, onAuthenticated) => {
+    handle(request, onAuthenticated)
       .catch((thrown: unknown) => {
-        // A stranger does not learn that there is such an app.
+        // An unauthenticated client must not learn that the app exists.
         const why = asCoveyError(thrown).message;
         warn('Rejected a webhook', { why }, request.socket.remoteAddress);
         return UNSIGNED;
@@ -191,15 +205,15 @@ export function createHooks({ kv, vault, follows, view, logger, signal }: HooksD
   };
 }
 
-const TOO_LONG = [413, `The webhook body exceeds the limit of ${LONGEST / 1024 ** 2} MiB.`] as const;
+const TOO_LONG = [413, `The webhook body exceeds the limit of ${MAX_BODY_BYTES / 1024 ** 2} MiB.`] as const;
 
-/** By which headers each git server shows that it knows the secret. GitLab sends the secret. */
-const SIGNATURES = ['x-hub-signature-256', 'x-gitea-signature', 'x-forgejo-signature'];
+/** The headers in which git servers send a signature. GitLab sends the secret itself instead. */
+const SIGNATURE_HEADERS = ['x-hub-signature-256', 'x-gitea-signature', 'x-forgejo-signature'];
 
 function signatureIn({ headers }: IncomingMessage): { text: string; isToken: boolean } | undefined {
   const token = headers['x-gitlab-token'];
   if (typeof token === 'string') return { text: token, isToken: true };
-  const found = SIGNATURES.map((name) => headers[name]).find((value) => typeof value === 'string');
+  const found = SIGNATURE_HEADERS.map((name) => headers[name]).find((value) => typeof value === 'string');
   return typeof found === 'string' ? { text: found.replace(/^sha256=/, ''), isToken: false } : undefined;
 }
 
@@ -208,21 +222,21 @@ function appIn({ url = '' }: IncomingMessage): string {
   return decodeURIComponent(pathname.slice(HOOKS.length));
 }
 
-/** Undefined: it is too long. What is left of it is read no more than to answer needs. */
-async function bodyOf(request: IncomingMessage): Promise<Buffer | undefined> {
+/** Returns undefined as soon as the body exceeds the limit, without reading the rest. */
+async function readBody(request: IncomingMessage): Promise<Buffer | undefined> {
   const parts: Buffer[] = [];
   let length = 0;
-  // Else the connection would go before the answer.
+  // By default, leaving the loop would close the connection before the response is sent.
   for await (const part of request.iterator({ destroyOnReturn: false })) {
     length += part.length;
-    if (length > LONGEST) return undefined;
+    if (length > MAX_BODY_BYTES) return undefined;
     parts.push(part);
   }
   return Buffer.concat(parts);
 }
 
-/** GitHub can send the JSON as a field of a form. By curl it is called a form, and is none. */
-function textIn({ headers }: IncomingMessage, body: Buffer): string {
+/** GitHub can send the JSON as a form field. curl labels plain JSON as a form by default. */
+function payloadIn({ headers }: IncomingMessage, body: Buffer): string {
   const text = body.toString();
   const isForm = headers['content-type']?.startsWith('application/x-www-form-urlencoded') === true;
   return (isForm && new URLSearchParams(text).get('payload')) || text;

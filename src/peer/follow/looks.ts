@@ -28,64 +28,67 @@ export interface LooksDeps {
   git: Pick<Git, 'resolve'>;
   engine: Pick<Engine, 'containers'>;
   recognise: Recognise;
-  /** Behind the rules of who may do what. */
+  /** The handler behind the authorization guard. */
   deploy: Handlers['Cluster']['Deploy'];
   tellServer: TellServer;
   logger: Logger;
-  times?: typeof TIMES;
+  times?: typeof TIMES_MS;
 }
 
 /**
- * In milliseconds: from one look at a branch to the next, the least between two where somebody has
- * said that there is something new, and until the next where something was in the way.
+ * `every` is the polling interval, and `calm` the minimum time between two polls that were
+ * requested, for example by a webhook. `retry` applies after a failed or blocked poll.
  */
-const TIMES = { every: 5 * 60_000, calm: 5_000, retry: { first: 10_000, longest: 5 * 60_000 } };
+const TIMES_MS = { every: 5 * 60_000, calm: 5_000, retry: { first: 10_000, longest: 5 * 60_000 } };
 
-/** Looks that fail one after the other until people are told: most of it is gone in a moment. */
-const SILENT = 2;
+/** Most failures are transient, so this many consecutive failed polls are not reported to users. */
+const MAX_UNREPORTED_FAILURES = 2;
 
-/** How often a commit is tried where the reason may pass by itself. */
+/** The maximum number of attempts for a commit whose deploy fails with a transient error. */
 export const TRIES = 7;
 export const PASSING: ReadonlySet<ErrorCode> = new Set(['unavailable', 'timeout', 'refused']);
 
-/** Ids of the steps that may be felt by visitors, so that the same is not tried again and again. */
+/** Matches the IDs of steps that may disrupt clients. A deploy that reached one is not retried. */
 export const TOUCHES = /^(stop|script|start|beside)[@-]/;
 
-interface Seen {
-  /** The last call to look that was followed. */
+interface PollState {
+  /** The `Follow.asked` time of the last poll request that was handled. */
   asked: number;
-  /** Unix ms. */
+  /** The start of the last poll, in Unix milliseconds. */
   begun: number;
   due: number;
 }
 
 /**
- * The master of an app that follows its branch asks git for the newest commit, and deploys it as an
- * operator would. All that it knows of it afterwards is in Consul, for the next master.
+ * Polls git for the newest commit of each followed app of this master, and deploys it as an
+ * operator would. The outcome is stored in Consul, so that a new master can continue from it.
  */
 export function looks(deps: LooksDeps): Kind {
   const { node, kv, follows, git, engine, recognise, deploy, logger } = deps;
-  const { tellServer, times = TIMES } = deps;
-  const statuses = createCommitStatuses({ kv, tellServer });
-  const seen = new Map<string, Seen>();
+  const { tellServer: sendStatus, times = TIMES_MS } = deps;
+  const statuses = createCommitStatuses({ kv, tellServer: sendStatus });
+  const pollStates = new Map<string, PollState>();
   const failures = new Map<string, { of: string; count: number }>();
 
-  function dueAt(app: string, asked: number): number {
+  function dueAt(app: string, requestedAt: number): number {
     const now = Date.now();
-    const known = seen.get(app) ?? {
-      // What was said just before this peer came up counts.
+    const state = pollStates.get(app) ?? {
+      // Honor a request that was made shortly before this peer started.
       asked: now - times.every,
       begun: 0,
       due: now + Math.random() * times.every,
     };
-    seen.set(app, known);
-    if (asked > known.asked) return Math.min(now, known.begun) + times.calm;
-    // A clock that was set back must not put it off.
-    return Math.min(known.due, now + 2 * times.every);
+    pollStates.set(app, state);
+    if (requestedAt > state.asked) return Math.min(now, state.begun) + times.calm;
+    // A clock that was set back must not postpone the poll.
+    return Math.min(state.due, now + 2 * times.every);
   }
 
-  /** How often that has failed in a row, `of` being what was tried. */
-  function failed(app: string, of: string): number {
+  /**
+   * Counts a failure and returns the number in a row for the commit `of`, which is empty for a
+   * poll.
+   */
+  function countFailure(app: string, of: string): number {
     const before = failures.get(app);
     const count = before?.of === of ? before.count + 1 : 1;
     failures.set(app, { of, count });
@@ -99,8 +102,8 @@ export function looks(deps: LooksDeps): Kind {
     return { owner: app, tokenOf, api, record };
   }
 
-  /** Writes down what waits, and else what `change` says. */
-  async function settle(
+  /** Stores the waiting commit in the follow record, and applies `change` to the other fields. */
+  async function storeWaiting(
     app: string,
     waiting: Waiting | undefined,
     signal: AbortSignal,
@@ -110,7 +113,7 @@ export function looks(deps: LooksDeps): Kind {
     return 'done';
   }
 
-  async function look(
+  async function pollBranch(
     app: string,
     { repo, branch }: { repo: string; branch: string },
     signal: AbortSignal,
@@ -118,30 +121,35 @@ export function looks(deps: LooksDeps): Kind {
     const commit = await git.resolve(repo, branch, { signal }).catch(async (thrown) => {
       signal.throwIfAborted();
       const why = asCoveyError(thrown).message;
-      if (failed(app, '') > SILENT) await settle(app, { commit: '', why, failed: true }, signal);
+      if (countFailure(app, '') > MAX_UNREPORTED_FAILURES)
+        await storeWaiting(app, { commit: '', why, failed: true }, signal);
       throw thrown;
     });
-    // As they are now: to ask git may have taken long.
+    // Reload the state, because the git request may have taken a long time.
     const follow = await loadFollow(kv, app, signal);
     const record = (await loadRecord(kv, app, signal))?.record;
     if (follow === undefined || record?.master !== node) return 'done';
-    // A commit that runs, whoever has deployed it, ends what was held against those before it.
-    const renew = (now: Follow) => ({
+    // Once the newest commit is running, from any deploy, earlier commits are no longer
+    // skipped.
+    const clearSkipped = (now: Follow) => ({
       ...now,
       passed: now.passed.filter((each) => !follow.passed.includes(each)),
     });
-    if (commit === record.commit) return settle(app, undefined, signal, renew);
+    if (commit === record.commit) return storeWaiting(app, undefined, signal, clearSkipped);
     if (follow.passed.includes(commit)) {
-      const isTold = follow.waiting?.commit === commit && follow.waiting.failed;
+      const isReportedAsFailed = follow.waiting?.commit === commit && follow.waiting.failed;
       const why = 'the app was rolled back from this commit';
-      return settle(app, isTold ? follow.waiting : { commit, why, failed: false }, signal);
+      return storeWaiting(app, isReportedAsFailed ? follow.waiting : { commit, why, failed: false }, signal);
     }
-    const before = verdict(await triesIn(app, (each) => each.commit === commit, signal));
-    if (before !== undefined) {
-      const waiting = { commit, why: before.message, reason: before.reason, failed: true };
-      return settle(app, waiting, signal, (now) => passingOver(now, commit));
+    const earlierError = permanentErrorOf(
+      await deploysInHistory(app, (each) => each.commit === commit, signal),
+    );
+    if (earlierError !== undefined) {
+      const waiting = { commit, why: earlierError.message, reason: earlierError.reason, failed: true };
+      return storeWaiting(app, waiting, signal, (now) => passingOver(now, commit));
     }
-    const wait = (why: string, isFailed = false) => settle(app, { commit, why, failed: isFailed }, signal);
+    const wait = (why: string, isFailed = false) =>
+      storeWaiting(app, { commit, why, failed: isFailed }, signal);
     const { hours } = follow;
     if (hours && isWithin(hours, Date.now()))
       return wait(`automatic deploys are blocked during ${formatHours(hours)}`);
@@ -157,104 +165,105 @@ export function looks(deps: LooksDeps): Kind {
     const requestId = randomUUID();
     logger.info({ app, commit, request: requestId }, 'Deploying a new commit automatically');
     const target = statusTarget(app, record, follow);
-    const tell = (of: string, status: Pick<Report, 'state' | 'text'>) =>
+    const reportStatus = (of: string, status: Pick<Report, 'state' | 'text'>) =>
       statuses.set(target, { app, commit: of, ref: branch, url: siteOf(record), ...status }, signal);
-    // The branch may have got another commit before it was fetched.
+    // The branch may have received another commit before the deploy fetched it.
     const commitTried = async () =>
-      (await triesIn(app, ({ id }) => id === requestId, signal))[0]?.commit ?? commit;
-    await tell(commit, { state: 'pending', text: 'Deploying.' });
-    const failure = await bring({ repo, branch, requestId }, caller, signal);
+      (await deploysInHistory(app, ({ id }) => id === requestId, signal))[0]?.commit ?? commit;
+    await reportStatus(commit, { state: 'pending', text: 'Deploying.' });
+    const failure = await deployNewest({ repo, branch, requestId }, caller, signal);
     if (failure === undefined) {
-      await tell(await commitTried(), { state: 'success', text: 'Deployed.' });
-      return settle(app, undefined, signal, renew);
+      await reportStatus(await commitTried(), { state: 'success', text: 'Deployed.' });
+      return storeWaiting(app, undefined, signal, clearSkipped);
     }
     const { code, message, reason } = failure.error;
     if (code === 'locked') return 'soon';
-    if (PASSING.has(code) && !failure.hasTouched && failed(app, commit) < TRIES) {
+    if (PASSING.has(code) && !failure.hasTouched && countFailure(app, commit) < TRIES) {
       await wait(message, true);
       return 'later';
     }
     const tried = await commitTried();
     const waiting = { commit: tried, why: message, reason, failed: true };
-    await tell(tried, failureStatus(waiting, Boolean(record.trial)));
-    return settle(app, waiting, signal, (now) => passingOver(now, tried));
+    await reportStatus(tried, failureStatus(waiting, Boolean(record.trial)));
+    return storeWaiting(app, waiting, signal, (now) => passingOver(now, tried));
   }
 
-  /** Deploys the newest commit; what went wrong, if anything did. */
-  async function bring(
-    about: { repo: string; branch: string; requestId: string },
+  /** Deploys the newest commit. Returns the failure, if any. */
+  async function deployNewest(
+    source: { repo: string; branch: string; requestId: string },
     caller: Caller,
     signal: AbortSignal,
   ): Promise<{ error: CoveyError; hasTouched: boolean } | undefined> {
-    // Who runs the app stays.
-    const places = { master: '', slave: '', sameCommit: false, fromReplica: false, newestImages: false };
-    const request = { ...about, ...places, update: false, wait: false, planOnly: false, trial: null };
-    let hasTouched = false;
+    // Keep the app on its current nodes.
+    const placement = { master: '', slave: '', sameCommit: false, fromReplica: false, newestImages: false };
+    const request = { ...source, ...placement, update: false, wait: false, planOnly: false, trial: null };
+    let disrupted = false;
     try {
       for await (const { step, warning } of deploy(request, { signal, caller })) {
-        hasTouched ||= TOUCHES.test(step?.id ?? '');
-        if (warning) logger.warn({ request: about.requestId }, warning);
+        disrupted ||= TOUCHES.test(step?.id ?? '');
+        if (warning) logger.warn({ request: source.requestId }, warning);
       }
       return undefined;
     } catch (thrown) {
-      // A peer that stops has said nothing about the commit.
+      // An abort because the peer is stopping is not a failure of the commit.
       signal.throwIfAborted();
-      return { error: asCoveyError(thrown), hasTouched };
+      return { error: asCoveyError(thrown), hasTouched: disrupted };
     }
   }
 
-  /** Deploys of the app, as its history has them. */
-  async function triesIn(
+  /** Returns the matching deploys from the app's history. */
+  async function deploysInHistory(
     app: string,
-    isMeant: (operation: PastOperation) => boolean,
+    matches: (operation: PastOperation) => boolean,
     signal: AbortSignal,
   ): Promise<PastOperation[]> {
     const all = await loadHistory(kv, app, signal).catch((thrown: unknown) => {
-      // The next operation begins it anew.
+      // The next operation replaces an unreadable history.
       if (asCoveyError(thrown).code === 'invalid') return [];
       throw thrown;
     });
-    return (all ?? []).filter((each) => each.operation === 'deploy' && isMeant(each));
+    return (all ?? []).filter((each) => each.operation === 'deploy' && matches(each));
   }
 
   return {
     failure: 'Cannot check the branch for new commits to deploy',
-    // A build may take long, and is not to hold up all other apps.
+    // A slow build must not delay all other apps.
     atOnce: 3,
     changes: follows.changes,
     jobs: (view) => {
       const all = follows.get();
-      for (const app of seen.keys()) if (!all.has(app)) seen.delete(app);
+      for (const app of pollStates.keys()) if (!all.has(app)) pollStates.delete(app);
       return recordedIn(view).flatMap(({ name: app, record }): Job[] => {
-        const asked = all.get(app)?.asked;
-        if (record.master !== node || asked === undefined) return [];
+        const requestedAt = all.get(app)?.asked;
+        if (record.master !== node || requestedAt === undefined) return [];
         const run: Job['run'] = async (signal) => {
-          const begun = Date.now();
+          const startedAt = Date.now();
           await statuses.resend(statusTarget(app, record), signal);
-          const outcome = await look(app, { repo: record.repo_url, branch: record.branch }, signal);
-          // Not all at the same moment, also where all began at the same one.
-          const due = begun + times.every * (0.9 + Math.random() / 5);
+          const outcome = await pollBranch(app, { repo: record.repo_url, branch: record.branch }, signal);
+          // The jitter spreads out the polls of apps that started at the same time.
+          const due = startedAt + times.every * (0.9 + Math.random() / 5);
           if (outcome === 'done') {
             await statuses.finishAbandoned(statusTarget(app, record), signal);
-            seen.set(app, { asked, begun, due });
+            pollStates.set(app, { asked: requestedAt, begun: startedAt, due });
             failures.delete(app);
           }
           return outcome;
         };
-        // Who stops to follow ends no deploy that has begun.
-        const about = { key: app, about: { app }, isWhole: true, version: asked, retry: times.retry };
-        return [{ ...about, due: dueAt(app, asked), run }];
+        // Turning off following must not abort a deploy that is in progress.
+        const job = { key: app, about: { app }, isWhole: true, version: requestedAt, retry: times.retry };
+        return [{ ...job, due: dueAt(app, requestedAt), run }];
       });
     },
   };
 }
 
 /**
- * Why a commit is not tried once more, by what has become of it, whoever has deployed it;
- * undefined: it is. One that takes the machine down with it fails by what else may pass.
+ * Returns the error that rules out another attempt, given all deploys of a commit by any user.
+ * Returns undefined if the commit may be retried. Transient errors are limited too, because a
+ * commit that crashes the node fails with one.
  */
-function verdict(tries: readonly PastOperation[]): PastOperation['error'] {
-  const since = tries.slice(tries.findLastIndex(({ outcome }) => outcome === 'done') + 1);
+function permanentErrorOf(deploys: readonly PastOperation[]): PastOperation['error'] {
+  const since = deploys.slice(deploys.findLastIndex(({ outcome }) => outcome === 'done') + 1);
   const failures = since.flatMap(({ outcome, error }) => (outcome === 'failed' && error ? [error] : []));
   const last = failures.at(-1);
   if (last === undefined) return undefined;
@@ -262,14 +271,14 @@ function verdict(tries: readonly PastOperation[]): PastOperation['error'] {
 }
 
 /**
- * Who has something done by itself, by the rights that he has now.
- * @throws CoveyError `denied` where he has none any more
+ * Returns the caller for an automatic action, with the user's current permissions.
+ * @throws CoveyError `denied` if the user no longer has access
  */
 export function callerFor(
   { by, role }: { by: string; role: string },
-  what: 'follow' | 'update' | 'try',
+  action: 'follow' | 'update' | 'try',
   recognise: Recognise,
 ): Caller {
-  const known = recognise({ certificate: { name: by, role: role === 'peer' ? 'peer' : 'operator' } });
-  return { ...known, name: `${by} (${what})` };
+  const caller = recognise({ certificate: { name: by, role: role === 'peer' ? 'peer' : 'operator' } });
+  return { ...caller, name: `${by} (${action})` };
 }

@@ -22,50 +22,63 @@ export interface MergeRequestDeps {
   follows: Pick<Follows, 'get' | 'changes'>;
   git: Pick<Git, 'resolve'>;
   recognise: Recognise;
-  /** Behind the rules of who may do what. */
+  /** The handlers behind the authorization guard. */
   cluster: Pick<Handlers['Cluster'], 'Deploy' | 'Follow' | 'Migrate'>;
   tellServer: TellServer;
   logger: Logger;
-  retry?: typeof RETRY;
+  retry?: typeof RETRY_MS;
 }
 
-/** In milliseconds, where something was in the way. */
-const RETRY = { first: 10_000, longest: 5 * 60_000 };
+/** The retry delays after a transient failure. */
+const RETRY_MS = { first: 10_000, longest: 5 * 60_000 };
 
 /**
- * The master of an app makes a try-out of each open merge request that the git server has told of,
- * as `covey preview` does, by the rights of who has the app followed. Once one is there it follows
- * its branch by itself; its own master ends it.
+ * Deploys a preview of each open merge request that the git server has reported. The app's master
+ * does this as `covey preview` would, with the permissions of the user who enabled following. The
+ * preview then follows its own branch, and its own master removes it.
  */
 export function mergeRequests(deps: MergeRequestDeps): Kind {
-  const { node, kv, follows, git, recognise, cluster, tellServer, logger, retry = RETRY } = deps;
-  const statuses = createCommitStatuses({ kv, tellServer });
-  /** What was seen to of each, until Consul tells of that. */
-  const settled = new Map<string, string>();
+  const {
+    node,
+    kv,
+    follows,
+    git,
+    recognise,
+    cluster,
+    tellServer: sendStatus,
+    logger,
+    retry = RETRY_MS,
+  } = deps;
+  const statuses = createCommitStatuses({ kv, tellServer: sendStatus });
+  /**
+   * The last handled state of each merge request. This bridges the delay until Consul reports it.
+   */
+  const handled = new Map<string, string>();
   const failures = new Map<string, number>();
 
-  const settle = (app: string, number: number, change: Partial<MergeRequest>, signal: AbortSignal) =>
+  const updateRequest = (app: string, number: number, change: Partial<MergeRequest>, signal: AbortSignal) =>
     changeFollow(kv, app, signal, (now) => {
-      const changed = (one: MergeRequest) => (one.number === number ? { ...one, ...change } : one);
+      const changed = (request: MergeRequest) =>
+        request.number === number ? { ...request, ...change } : request;
       return now && { ...now, requests: now.requests.map(changed) };
     });
 
-  async function see(app: string, number: number, signal: AbortSignal): ReturnType<Job['run']> {
-    // As they are now: to wait for the app's lock may have taken long.
+  async function handleRequest(app: string, number: number, signal: AbortSignal): ReturnType<Job['run']> {
+    // Reload the state, because the job may have waited a long time for the app's lock.
     const follow = await loadFollow(kv, app, signal);
     const request = follow?.requests.find((each) => each.number === number);
-    const time = askedTrials(follow?.trials ?? '');
-    if (!follow || !request || !time) return 'done';
+    const lifetime = askedTrials(follow?.trials ?? '');
+    if (!follow || !request || !lifetime) return 'done';
     const records = await loadRecords(kv, signal);
     const { record } = findApp(records, app);
-    const there = branchIn(records.readable, record.repo_url, request.branch);
-    if (record.master !== node || !isDue(app, request, there)) return 'done';
+    const existing = findAppOfBranch(records.readable, record.repo_url, request.branch);
+    if (record.master !== node || !isDue(app, request, existing)) return 'done';
     const { commit, branch } = request;
     const done = async (change: Partial<MergeRequest> = {}): Promise<'done'> => {
-      await settle(app, number, { seen: commit, why: undefined, ...change }, signal);
+      await updateRequest(app, number, { seen: commit, why: undefined, ...change }, signal);
       return 'done';
     };
-    if (there && !lacksData(app, request, there)) return done();
+    if (existing && !isMissingData(app, request, existing)) return done();
     const newest = await git.resolve(record.repo_url, branch, { signal }).catch((thrown) => {
       signal.throwIfAborted();
       if (asCoveyError(thrown).code === 'not-found') return undefined;
@@ -75,17 +88,17 @@ export function mergeRequests(deps: MergeRequestDeps): Kind {
 
     const { name } = identify(record.repo_url, branch);
     const target = { owner: app, tokenOf: app, api: follow.report, record };
-    const tell = (report: Omit<Report, 'commit'>) =>
+    const reportStatus = (report: Omit<Report, 'commit'>) =>
       statuses.set(target, { app: name, commit: newest, ref: branch, ...report }, signal);
-    const until = there?.record.trial?.until ?? Date.now() + parseInterval(time);
+    const until = existing?.record.trial?.until ?? Date.now() + parseInterval(lifetime);
     try {
       const caller = callerFor(follow, 'try', recognise);
-      // Written down first, so that it goes with its merge request whatever becomes of this node.
-      await settle(app, number, { until }, signal);
+      // Store the expiry first, so that the preview is removed on close even if this node dies.
+      await updateRequest(app, number, { until }, signal);
       logger.info({ app, branch, request: number }, 'Deploying the preview of a merge request');
-      await tell({ state: 'pending', text: 'Deploying the preview.' });
+      await reportStatus({ state: 'pending', text: 'Deploying the preview.' });
       const { repo_url: repo, master, slave, volumes } = record;
-      const made = await makeTryOut(callsFor(cluster, { signal, caller }, logger), {
+      const previewName = await makeTryOut(callsFor(cluster, { signal, caller }, logger), {
         of: { name: app, repo, master, slave: slave ?? '', volumes },
         branch,
         until,
@@ -95,31 +108,39 @@ export function mergeRequests(deps: MergeRequestDeps): Kind {
         data: true,
         wait: true,
       });
-      const its = await loadRecord(kv, made, signal);
-      await tell({ state: 'success', text: 'Preview deployed.', url: its && siteOf(its.record) });
+      const preview = await loadRecord(kv, previewName, signal);
+      await reportStatus({
+        state: 'success',
+        text: 'Preview deployed.',
+        url: preview && siteOf(preview.record),
+      });
       failures.delete(keyOf(app, number));
       return done();
     } catch (thrown) {
-      // A peer that stops has said nothing about the branch.
+      // An abort because the peer is stopping is not a failure of the branch.
       signal.throwIfAborted();
       const { code, message, reason } = asCoveyError(thrown);
-      const isThere = branchIn((await loadRecords(kv, signal)).readable, record.repo_url, branch);
-      const left = { why: message, until: isThere ? until : undefined };
-      const tries = (failures.get(keyOf(app, number)) ?? 0) + 1;
-      if (PASSING.has(code) && tries < TRIES) {
-        failures.set(keyOf(app, number), tries);
-        await settle(app, number, left, signal);
+      const createdPreview = findAppOfBranch(
+        (await loadRecords(kv, signal)).readable,
+        record.repo_url,
+        branch,
+      );
+      const outcome = { why: message, until: createdPreview ? until : undefined };
+      const attempts = (failures.get(keyOf(app, number)) ?? 0) + 1;
+      if (PASSING.has(code) && attempts < TRIES) {
+        failures.set(keyOf(app, number), attempts);
+        await updateRequest(app, number, outcome, signal);
         return 'later';
       }
       failures.delete(keyOf(app, number));
-      await tell(failureStatus({ why: message, reason }, true));
-      return done(left);
+      await reportStatus(failureStatus({ why: message, reason }, true));
+      return done(outcome);
     }
   }
 
   return {
     failure: 'Cannot deploy the preview of a merge request',
-    // A build may take long, and is not to hold up those of other apps.
+    // A slow build must not delay the previews of other apps.
     atOnce: 2,
     changes: follows.changes,
     jobs: (view) => {
@@ -132,16 +153,17 @@ export function mergeRequests(deps: MergeRequestDeps): Kind {
           const key = keyOf(app, number);
           const now = JSON.stringify(request);
           if (
-            settled.get(key) === now ||
-            !isDue(app, request, branchIn(all, record.repo_url, request.branch))
+            handled.get(key) === now ||
+            !isDue(app, request, findAppOfBranch(all, record.repo_url, request.branch))
           )
             return [];
           const run: Job['run'] = async (signal) => {
-            const outcome = await see(app, number, signal);
-            if (outcome === 'done') settled.set(key, now);
+            const outcome = await handleRequest(app, number, signal);
+            if (outcome === 'done') handled.set(key, now);
             return outcome;
           };
-          // Who closes it ends no deploy that has begun: what was made goes afterwards.
+          // Closing the merge request does not abort a running deploy. The preview is removed
+          // later.
           return [{ key, about: { app }, isWhole: true, version, due: 0, retry, run }];
         });
       });
@@ -151,32 +173,38 @@ export function mergeRequests(deps: MergeRequestDeps): Kind {
 
 const keyOf = (app: string, number: number): string => JSON.stringify([app, number]);
 
-const branchIn = (all: readonly RecordedApp[], repo: string, branch: string): RecordedApp | undefined =>
+const findAppOfBranch = (
+  all: readonly RecordedApp[],
+  repo: string,
+  branch: string,
+): RecordedApp | undefined =>
   all.find(
     ({ record }) => record.branch === branch && normaliseRepo(record.repo_url) === normaliseRepo(repo),
   );
 
-/** Whether it is to be seen to, also since people have mended what had failed. */
-function isDue(app: string, request: MergeRequest, there: RecordedApp | undefined): boolean {
+/**
+ * Returns true if the request needs a preview, or if a user has fixed a preview that had failed.
+ */
+function isDue(app: string, request: MergeRequest, existing: RecordedApp | undefined): boolean {
   if (isPending(request)) return true;
-  const isMended = request.until === undefined || there?.record.migrated?.source === app;
-  return request.isOpen && request.why !== undefined && there !== undefined && isMended;
+  const isFixed = request.until === undefined || existing?.record.migrated?.source === app;
+  return request.isOpen && request.why !== undefined && existing !== undefined && isFixed;
 }
 
-/** Whether this was begun, and something came between before the data was there. */
-const lacksData = (app: string, request: MergeRequest, { record }: RecordedApp): boolean =>
+/** Returns true if this job created the preview, but was interrupted before it copied the data. */
+const isMissingData = (app: string, request: MergeRequest, { record }: RecordedApp): boolean =>
   record.trial?.until === request.until &&
   request.seen === undefined &&
   record.volumes.length > 0 &&
   record.migrated?.source !== app;
 
-/** The calls as whoever has the app followed would make them. */
+/** Returns the calls for creating a preview, made as the user who enabled following. */
 function callsFor(
   { Deploy, Follow, Migrate }: MergeRequestDeps['cluster'],
   call: CallContext,
   logger: Logger,
 ): TryOutCalls {
-  const ended = async (stream: ReturnType<typeof Deploy>): Promise<string> => {
+  const awaitOutcome = async (stream: ReturnType<typeof Deploy>): Promise<string> => {
     let app = '';
     for await (const { outcome, warning } of stream) {
       if (warning) logger.warn({ by: call.caller.name }, warning);
@@ -184,10 +212,10 @@ function callsFor(
     }
     return app;
   };
-  const asBefore = { off: false, notBetween: '', zone: '', webhook: false, report: '', trials: '' };
+  const unchanged = { off: false, notBetween: '', zone: '', webhook: false, report: '', trials: '' };
   return {
-    deploy: (request) => ended(Deploy(request, call)),
-    follow: (app) => Follow({ app, ...asBefore, asDeclared: false, reportOtherHost: false }, call),
-    migrate: (request) => ended(Migrate(request, call)),
+    deploy: (request) => awaitOutcome(Deploy(request, call)),
+    follow: (app) => Follow({ app, ...unchanged, asDeclared: false, reportOtherHost: false }, call),
+    migrate: (request) => awaitOutcome(Migrate(request, call)),
   };
 }

@@ -10,7 +10,7 @@ import { sleep } from '../../lib/sleep.ts';
 import { version } from '../../lib/version.ts';
 import type { Vault } from '../../secrets/vault.ts';
 
-/** How far the deploy of a commit is, for the pages of the git server. */
+/** The state of a commit's deploy, as shown in the git server's web UI. */
 export type Report = Pick<OpenStatus, 'commit' | 'ref' | 'state' | 'text' | 'url'>;
 
 /** Why the git server did not accept a status. `isTransient`: a later attempt may succeed. */
@@ -19,35 +19,38 @@ export interface ReportFailure {
   isTransient: boolean;
 }
 
-/** The address of an app that people are led to. */
+/** Returns the app URL that a commit status links to. Prefers HTTPS. */
 export function siteOf(record: Pick<AppRecord, 'urls'>): string | undefined {
   const urls = siteUrls(record);
   return urls.find((url) => url.startsWith('https:')) ?? urls[0];
 }
 
 /**
- * Tells the git server of an app, where that is asked for. Returns a failure instead of throwing
- * it, and takes at most half a minute.
- * @param about.tokenOf the app whose secret is the server's token
+ * Sends a commit status to the app's git server, if reporting is enabled. Returns a failure instead
+ * of throwing it, and takes at most half a minute.
+ * @param target.tokenOf the app whose secret is the server's API token
  */
 export type TellServer = (
-  about: { app: string; tokenOf: string; follow: Pick<Follow, 'report'>; record: Reported },
+  target: { app: string; tokenOf: string; follow: Pick<Follow, 'report'>; record: ReportedRepository },
   report: Report,
   signal: AbortSignal,
 ) => Promise<ReportFailure | undefined>;
 
-type Reported = Pick<AppRecord, 'repo_url' | 'owner'>;
+type ReportedRepository = Pick<AppRecord, 'repo_url' | 'owner'>;
 
-/** Longest wait for an answer, in milliseconds: the deploy waits too. */
-const TIMEOUT = 5_000;
+/** The timeout is short, because the deploy waits for the request. */
+const REQUEST_TIMEOUT_MS = 5_000;
 
-/** Characters of a text that GitHub takes. */
-const LONGEST = 140;
+/** GitHub's limit for a description. */
+const MAX_DESCRIPTION_CHARS = 140;
 
-/** Between the attempts for a final status. A pending one is sent once, since the deploy waits. */
+/**
+ * The delays between attempts for a final status. A pending one is sent only once, because the
+ * deploy waits for it.
+ */
 const RETRY_DELAYS_MS = [500, 2_000];
 
-/** Of an error response, only this much is read. */
+/** The maximum size of an error response that is read. */
 const MAX_RESPONSE_BYTES = 8_192;
 
 /** GitLab responds with 409 while another status of the commit is being written. */
@@ -73,35 +76,35 @@ export function createReports(deps: {
   retryDelaysMs?: readonly number[];
 }): TellServer {
   const { vault, logger, retryDelaysMs = RETRY_DELAYS_MS } = deps;
-  /** What was told last of each app: GitLab refuses the same state twice. */
-  const last = new Map<string, string>();
+  /** The last status sent for each app, because GitLab rejects a repeated state. */
+  const lastSent = new Map<string, string>();
 
-  async function tokenOf(app: string, { owner }: Reported, signal: AbortSignal): Promise<string> {
-    const place = { app, owner, name: API_TOKEN };
-    const kept = await vault.find(place, signal);
-    const token = kept && (await vault.open(place, kept, signal)).toString().trim();
+  async function tokenOf(app: string, { owner }: ReportedRepository, signal: AbortSignal): Promise<string> {
+    const secretId = { app, owner, name: API_TOKEN };
+    const stored = await vault.find(secretId, signal);
+    const token = stored && (await vault.open(secretId, stored, signal)).toString().trim();
     // The error of fetch for an invalid header would quote the token.
     if (token && /^[\x20-\x7e]+$/.test(token)) return token;
-    if (kept !== undefined)
+    if (stored !== undefined)
       throw new CoveyError('invalid', `The secret ${API_TOKEN} of ${app} is not one line of ASCII text.`);
     throw new CoveyError('not-found', `${app} has no secret ${API_TOKEN}.`);
   }
 
   async function post(
     api: string,
-    { app, tokenOf: of, record }: Parameters<TellServer>[0],
+    { app, tokenOf: tokenApp, record }: Parameters<TellServer>[0],
     report: Report,
     signal: AbortSignal,
   ): Promise<ReportFailure | undefined> {
-    const bounded = AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT)]);
+    const deadline = AbortSignal.any([signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)]);
     try {
-      const token = await tokenOf(of, record, bounded);
+      const token = await tokenOf(tokenApp, record, deadline);
       const { url, headers, body } = requestFor(api, { app, repo: record.repo_url, token }, report);
       const response = await fetch(url, {
         method: 'POST',
         body: JSON.stringify(body),
         redirect: 'error',
-        signal: bounded,
+        signal: deadline,
         headers: { ...headers, 'content-type': 'application/json', 'user-agent': `covey/${version}` },
       });
       if (response.ok) {
@@ -121,18 +124,18 @@ export function createReports(deps: {
     }
   }
 
-  return async (about, report, signal) => {
-    const { app, follow } = about;
+  return async (target, report, signal) => {
+    const { app, follow } = target;
     const { commit, state } = report;
-    const news = `${commit} ${state}`;
-    if (follow.report === undefined || last.get(app) === news) return undefined;
-    let failure = await post(follow.report, about, report, signal);
+    const statusKey = `${commit} ${state}`;
+    if (follow.report === undefined || lastSent.get(app) === statusKey) return undefined;
+    let failure = await post(follow.report, target, report, signal);
     for (const delayMs of state === 'pending' ? [] : retryDelaysMs) {
       if (!failure?.isTransient) break;
       await sleep(delayMs, signal);
-      failure = await post(follow.report, about, report, signal);
+      failure = await post(follow.report, target, report, signal);
     }
-    if (failure === undefined) last.set(app, news);
+    if (failure === undefined) lastSent.set(app, statusKey);
     else
       logger.warn(
         { app, commit, state },
@@ -149,14 +152,15 @@ function repositoryName(api: string, repo: string): string {
   return prefix && scheme.startsWith('http') && path.startsWith(prefix) ? path.slice(prefix.length) : path;
 }
 
-/** GitLab has an API of its own; Gitea and Forgejo have that of GitHub for this. */
+/** Builds the API request. GitLab has its own API, while Gitea and Forgejo use GitHub's. */
 function requestFor(
   api: string,
   { app, repo, token }: { app: string; repo: string; token: string },
   { commit, ref, state, text, url }: Report,
 ) {
   const path = repositoryName(api, repo);
-  const description = text.length <= LONGEST ? text : `${text.slice(0, LONGEST - 1)}…`;
+  const description =
+    text.length <= MAX_DESCRIPTION_CHARS ? text : `${text.slice(0, MAX_DESCRIPTION_CHARS - 1)}…`;
   const name = `covey/${app}`;
   const link = url !== undefined && { target_url: url };
   if (/\/api\/v4$/.test(api)) {

@@ -16,7 +16,7 @@ export interface StatusTarget {
   owner: string;
   /** The app whose secret is the API token. */
   tokenOf: string;
-  /** Undefined: statuses are not reported. */
+  /** The git server's API URL, or undefined if statuses are not reported. */
   api: string | undefined;
   record: Pick<AppRecord, 'repo_url' | 'owner'>;
 }
@@ -36,7 +36,7 @@ export interface CommitStatuses {
 
 /**
  * Returns the status of a failed deploy. A preview has no secrets until an operator sets them,
- * which is no fault of the commit. GitHub has no neutral state, and GitLab's can block the merge.
+ * which is not the commit's fault. GitHub has no neutral state, and GitLab's can block the merge.
  */
 export function failureStatus(
   { why, reason }: Pick<Waiting, 'why' | 'reason'>,
@@ -60,7 +60,7 @@ export function createCommitStatuses(deps: {
   kv: Pick<Kv, 'get' | 'cas'>;
   tellServer: TellServer;
 }): CommitStatuses {
-  const { kv, tellServer } = deps;
+  const { kv, tellServer: sendStatus } = deps;
 
   const openOf = async ({ owner }: StatusTarget, signal: AbortSignal) =>
     (await loadFollow(kv, owner, signal))?.statuses ?? [];
@@ -75,7 +75,7 @@ export function createCommitStatuses(deps: {
         statuses: [...open.filter((each) => !isSameCommit(each, status)), status].slice(-MAX_OPEN_STATUSES),
       }));
     }
-    const failure = await tellServer(
+    const failure = await sendStatus(
       { app: status.app, tokenOf, follow: { report: api }, record },
       status,
       signal,

@@ -2,14 +2,17 @@ import { z } from 'zod';
 import type { ToldRequest } from '../../app/merge-requests.ts';
 import { readJson } from '../../lib/json.ts';
 
-/** What a webhook says. Of all else in it nothing is believed: git knows what a branch has. */
+/**
+ * The event in a webhook. The rest of the payload is ignored, because the content of a branch
+ * always comes from git.
+ */
 export type Told =
   | { branch: string }
   | {
       request: ToldRequest;
-      /** The branch that it is to be merged into. */
+      /** The target branch of the merge request. */
       into: string;
-      /** Its branch is of another repository, in which anybody may write what he likes. */
+      /** The source branch is in another repository, whose content anyone may control. */
       isFork: boolean;
     };
 
@@ -20,13 +23,13 @@ const pushSchema = z
 const commit = z.string().regex(/^[0-9a-f]{40,64}$/);
 const number = z.int().positive();
 
-/** GitLab writes `2026-03-01 09:00:00 UTC` too. A time that can't be read is now. */
+/** GitLab also uses the format `2026-03-01 09:00:00 UTC`. An unreadable time defaults to now. */
 const time = z
   .string()
   .nullish()
   .transform((text) => Date.parse(text ?? '') || Date.now());
 
-/** "Merge Request Hook" of GitLab. The source is null once its project has gone. */
+/** GitLab's "Merge Request Hook". The source project is null once it has been deleted. */
 const gitlabSchema = z
   .looseObject({
     object_kind: z.literal('merge_request'),
@@ -41,36 +44,49 @@ const gitlabSchema = z
       updated_at: time,
     }),
   })
-  .transform(({ object_attributes: its }): Told => {
-    const about = { number: its.iid, branch: its.source_branch, commit: its.last_commit.id };
-    const isOpen = !['closed', 'merged'].includes(its.state);
+  .transform(({ object_attributes: attributes }): Told => {
+    const source = {
+      number: attributes.iid,
+      branch: attributes.source_branch,
+      commit: attributes.last_commit.id,
+    };
+    const isOpen = !['closed', 'merged'].includes(attributes.state);
     return {
-      request: { ...about, isOpen, changed: its.updated_at },
-      into: its.target_branch,
-      isFork: its.source_project_id !== its.target_project_id,
+      request: { ...source, isOpen, changed: attributes.updated_at },
+      into: attributes.target_branch,
+      isFork: attributes.source_project_id !== attributes.target_project_id,
     };
   });
 
-const side = z.looseObject({ ref: z.string(), repo: z.looseObject({ full_name: z.string() }).nullish() });
+const branchSchema = z.looseObject({
+  ref: z.string(),
+  repo: z.looseObject({ full_name: z.string() }).nullish(),
+});
 
-/** `pull_request` of GitHub, Gitea and Forgejo. A repository is null once it has gone. */
+/** The `pull_request` event of GitHub, Gitea and Forgejo. A deleted repository is null. */
 const pullSchema = z
   .looseObject({
     pull_request: z.looseObject({
       number,
       state: z.string(),
-      head: side.extend({ sha: commit }),
-      base: side,
+      head: branchSchema.extend({ sha: commit }),
+      base: branchSchema,
       updated_at: time,
     }),
   })
-  .transform(({ pull_request: { head, base, state, updated_at: changed, number: its } }): Told => {
-    const request = { number: its, branch: head.ref, commit: head.sha, isOpen: state !== 'closed', changed };
+  .transform(({ pull_request: { head, base, state, updated_at: changed, number: requestNumber } }): Told => {
+    const request = {
+      number: requestNumber,
+      branch: head.ref,
+      commit: head.sha,
+      isOpen: state !== 'closed',
+      changed,
+    };
     const isFork = !head.repo || head.repo.full_name !== base.repo?.full_name;
     return { request, into: base.ref, isFork };
   });
 
-const toldSchema = z.union([pushSchema, gitlabSchema, pullSchema]);
+const eventSchema = z.union([pushSchema, gitlabSchema, pullSchema]);
 
-/** Undefined: it tells neither of a push nor of a merge request. */
-export const toldBy = (text: string): Told | undefined => readJson(text, toldSchema);
+/** Returns undefined if the payload is neither a push nor a merge request. */
+export const toldBy = (text: string): Told | undefined => readJson(text, eventSchema);

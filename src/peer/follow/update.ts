@@ -15,28 +15,31 @@ import type { UpdateByClock } from '../schedule/commands.ts';
 import { callerFor, PASSING, TOUCHES } from './looks.ts';
 import { isStopped } from './stopped.ts';
 
-/** For registries, in milliseconds: nobody waits. */
-const PATIENCE = 5 * 60_000;
+/** The timeout is generous, because no user is waiting for the result. */
+const REGISTRY_TIMEOUT_MS = 5 * 60_000;
 
 /** Docker reports a failed pull only as text. These texts blame the registry, not the image. */
 const REGISTRY_FAILURE =
   /toomanyrequests|too many requests|unauthorized|access denied|no basic auth|forbidden|bad gateway|service unavailable|gateway time-?out|internal server error|dial tcp|i\/o timeout|handshake timeout|deadline exceeded|connection reset|unexpected EOF/i;
 
-interface UpdateDeps {
+interface ScheduledUpdateDeps {
   kv: Kv;
   engine: Pick<Engine, 'containers'>;
   outdated: OutdatedHere;
   recognise: Recognise;
-  /** Behind the rules of who may do what. */
+  /** The handler behind the authorization guard. */
   deploy: Handlers['Cluster']['Deploy'];
   logger: Logger;
 }
 
-/** What brings another release. A move has other nodes before and after. */
-const RELEASES = ['deploy', 'update', 'rollback'];
+/** The operations that change the release. Moves are excluded by comparing the masters. */
+const RELEASE_OPERATIONS = ['deploy', 'update', 'rollback'];
 
-/** Whether somebody has rolled back from a release that had just these: then newer ones count. */
-async function wereLeft(
+/**
+ * Returns true if the last release change was a rollback, and earlier releases had all of these
+ * images. The update then waits for newer ones.
+ */
+async function wereRolledBack(
   kv: Pick<Kv, 'get'>,
   app: string,
   images: readonly string[],
@@ -44,32 +47,33 @@ async function wereLeft(
 ): Promise<boolean> {
   const last = (await loadHistory(kv, app, signal))?.findLast(
     ({ operation, outcome, from, to }) =>
-      RELEASES.includes(operation) && outcome === 'done' && from?.master === to?.master,
+      RELEASE_OPERATIONS.includes(operation) && outcome === 'done' && from?.master === to?.master,
   );
   if (last?.operation !== 'rollback') return false;
-  const origins = (await loadReleases(kv, app, signal)).flatMap(({ images: its }) =>
-    Object.values(its.origins ?? {}),
+  const origins = (await loadReleases(kv, app, signal)).flatMap(({ images: releaseImages }) =>
+    Object.values(releaseImages.origins ?? {}),
   );
-  const had = new Set(origins.flatMap(Object.entries).map(([name, digest]) => `${name}@${digest}`));
-  return images.every((image) => had.has(image));
+  const earlierImages = new Set(origins.flatMap(Object.entries).map(([name, digest]) => `${name}@${digest}`));
+  return images.every((image) => earlierImages.has(image));
 }
 
 /**
- * Deploys the newer images of an app whose compose file asks for that, for who has deployed it last
- * and by his rights. Never where it would start what somebody has stopped.
+ * Returns a function that deploys an app's newer images, for apps whose compose file schedules
+ * updates. It runs as the user who last deployed the app, and never starts an app that a user has
+ * stopped.
  */
-export function updateByClock(deps: UpdateDeps): UpdateByClock {
+export function updateByClock(deps: ScheduledUpdateDeps): UpdateByClock {
   const { kv, engine, outdated, recognise, deploy, logger } = deps;
   return async (app, tried, signal) => {
     const record = (await loadRecord(kv, app, signal))?.record;
-    const who = record?.deployed_by;
-    // Without anybody's rights nothing is done.
-    if (!record || !who || (await isMaintained(kv, app, signal))) return undefined;
+    const deployedBy = record?.deployed_by;
+    // Without a recorded user, there are no permissions to deploy with.
+    if (!record || !deployedBy || (await isMaintained(kv, app, signal))) return undefined;
     if (isStopped(record, await engine.containers({ project: projectOf(app), signal }))) return undefined;
     let newer: string | undefined;
     let disrupted = false;
     try {
-      const images = await outdated({ app, now: false, withinMs: PATIENCE }, signal);
+      const images = await outdated({ app, now: false, withinMs: REGISTRY_TIMEOUT_MS }, signal);
       const all = images.flatMap((each) => (each.outdated ? [`${each.image}@${each.newest}`] : []));
       const unchecked = images.filter(({ image, newest }) => image !== '' && newest === '');
       // An update pulls all images, so it would fail at the same registry.
@@ -78,12 +82,12 @@ export function updateByClock(deps: UpdateDeps): UpdateByClock {
         throw new CoveyError('unavailable', joinSentences(['Cannot check for newer images.', ...reasons]));
       }
       newer = all.join(' ');
-      if (newer === '' || (await wereLeft(kv, app, all, signal))) return undefined;
+      if (newer === '' || (await wereRolledBack(kv, app, all, signal))) return undefined;
       if (newer === tried)
         throw new CoveyError('failed', 'The newest images failed to start earlier. Waiting for newer ones.');
-      const caller = callerFor({ by: who.name, role: who.role }, 'update', recognise);
+      const caller = callerFor({ by: deployedBy.name, role: deployedBy.role }, 'update', recognise);
       const { repo_url: repo, branch } = record;
-      const places = {
+      const defaults = {
         master: '',
         slave: '',
         fromReplica: false,
@@ -92,9 +96,9 @@ export function updateByClock(deps: UpdateDeps): UpdateByClock {
         planOnly: false,
         trial: null,
       };
-      const what = { repo, branch, sameCommit: true, newestImages: true, requestId: randomUUID() };
+      const request = { repo, branch, sameCommit: true, newestImages: true, requestId: randomUUID() };
       logger.info({ app, images: newer }, 'Deploying newer images of the app');
-      for await (const { step, warning } of deploy({ ...places, ...what }, { signal, caller })) {
+      for await (const { step, warning } of deploy({ ...defaults, ...request }, { signal, caller })) {
         disrupted ||= TOUCHES.test(step?.id ?? '');
         if (warning) logger.warn({ app }, warning);
       }

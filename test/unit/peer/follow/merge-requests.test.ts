@@ -20,14 +20,14 @@ const shop = recordSchema.parse({
   slave: 'n2',
   volumes: ['shop_data'],
 });
-const { name: copy } = identify(repo, 'cart');
+const { name: previewName } = identify(repo, 'cart');
 const opened: MergeRequest = { number: 7, branch: 'cart', isOpen: true, commit: 'a', changed: 1 };
 const day = 86_400_000;
 
-/** The master of `shop` with a merge request; `fails` says which call does, and how. */
+/** Starts the master of `shop` with one merge request. `fails` maps calls to their error codes. */
 function start(
   request: Partial<MergeRequest> = {},
-  about: {
+  options: {
     fails?: Record<string, ErrorCode>;
     branches?: string[];
     there?: Partial<AppRecord>;
@@ -35,14 +35,14 @@ function start(
     reason?: ErrorReason;
   } = {},
 ) {
-  const { fails = {}, branches = ['main', 'cart'], there } = about;
+  const { fails = {}, branches = ['main', 'cart'], there } = options;
   const kv = plainKv();
   const calls: string[] = [];
-  const told: string[] = [];
+  const statusLines: string[] = [];
   const reports: Report[] = [];
-  const kept = () => parseFollow('shop', kv.entries.get('covey/follow/shop')?.value ?? '');
+  const storedFollow = () => parseFollow('shop', kv.entries.get('covey/follow/shop')?.value ?? '');
   const follows = createWatched<ReadonlyMap<string, Follow>>(new Map());
-  /** As Consul's watches tell of them. */
+  /** Returns the view that Consul's watches would deliver. */
   const view = (): View => {
     const apps = [...kv.entries.values()].filter(({ key }) => key.startsWith('app/'));
     return {
@@ -52,15 +52,15 @@ function start(
     };
   };
   const change = (next: Partial<MergeRequest>) => {
-    const requests = kept().requests.map((each) => ({ ...each, ...next }));
-    kv.write('covey/follow/shop', formatFollow({ ...kept(), requests }));
+    const requests = storedFollow().requests.map((each) => ({ ...each, ...next }));
+    kv.write('covey/follow/shop', formatFollow({ ...storedFollow(), requests }));
   };
   const record = (more: Partial<AppRecord>) =>
-    kv.write(`app/${copy}`, formatRecord({ ...shop, branch: 'cart', ...more }));
-  const call = (name: string, what = '') => {
-    calls.push(`${name}${what}`);
+    kv.write(`app/${previewName}`, formatRecord({ ...shop, branch: 'cart', ...more }));
+  const call = (name: string, details = '') => {
+    calls.push(`${name}${details}`);
     const code = fails[name];
-    if (code) throw new CoveyError(code, about.message ?? `${name} fails`, { reason: about.reason });
+    if (code) throw new CoveyError(code, options.message ?? `${name} fails`, { reason: options.reason });
   };
   const cluster: MergeRequestDeps['cluster'] = {
     async *Deploy({ branch, master, trial }, { caller }) {
@@ -68,7 +68,7 @@ function start(
       yield {};
       const { of = '', until = 0 } = trial ?? {};
       record({ trial: { of, until, label: branch, hosts: {} }, urls: 'http://x, https://cart.shop' });
-      yield { outcome: { app: copy } };
+      yield { outcome: { app: previewName } };
     },
     async Follow({ app }) {
       call('Follow', ` ${app}`);
@@ -77,7 +77,7 @@ function start(
     async *Migrate({ source, target }) {
       call('Migrate', ` ${source?.name} to ${target?.name}`);
       yield {};
-      const before = recordSchema.parse(JSON.parse(kv.entries.get(`app/${copy}`)?.value ?? '{}'));
+      const before = recordSchema.parse(JSON.parse(kv.entries.get(`app/${previewName}`)?.value ?? '{}'));
       record({ ...before, migrated: { id: 'r', source: 'shop', date: '' } });
     },
   };
@@ -86,7 +86,7 @@ function start(
   const all = { by: 'alice', role: 'operator', report, trials: '7d', requests: [{ ...opened, ...request }] };
   kv.write('covey/follow/shop', JSON.stringify(all));
   if (there) record(there);
-  follows.set(new Map([['shop', kept()]]));
+  follows.set(new Map([['shop', storedFollow()]]));
   const kind = mergeRequests({
     node: 'n1',
     kv,
@@ -99,65 +99,69 @@ function start(
         throw new CoveyError('not-found', `no ${branch}`);
       },
     },
-    recognise: (shown) => {
-      if ('token' in shown) throw new Error('it has none');
-      return { ...shown.certificate, role: 'operator', user: shown.certificate.name };
+    recognise: (credentials) => {
+      if ('token' in credentials) throw new Error('it has none');
+      return { ...credentials.certificate, role: 'operator', user: credentials.certificate.name };
     },
     tellServer: async ({ app, tokenOf }, report) => {
       const { commit, state, url = '-' } = report;
       reports.push(report);
-      told.push([app, tokenOf, commit, state, url].join(' '));
+      statusLines.push([app, tokenOf, commit, state, url].join(' '));
       return undefined;
     },
     retry: { first: 5, longest: 10 },
   });
   const schedule = startSchedule([kind], view());
-  const heard = () => {
+  const refresh = () => {
     schedule.change(view());
-    follows.set(new Map([['shop', kept()]]));
+    follows.set(new Map([['shop', storedFollow()]]));
   };
   return {
     calls,
-    told,
+    statusLines,
     reports,
     change,
     record,
-    heard,
-    request: () => kept().requests[0],
+    refresh,
+    request: () => storedFollow().requests[0],
     stop: schedule.stop,
   };
 }
 
-const made = ['Deploy cart on n2 by alice (try)', `Follow ${copy}`, `Migrate shop to ${copy}`];
+const expectedCalls = [
+  'Deploy cart on n2 by alice (try)',
+  `Follow ${previewName}`,
+  `Migrate shop to ${previewName}`,
+];
 
-it('is tried out once, as covey preview does, for as long as is said', async () => {
-  const { calls, told, heard, request } = start();
+it('deploys one preview for a merge request, with the configured lifetime', async () => {
+  const { calls, statusLines, refresh, request } = start();
   await vi.waitFor(() => expect(request()?.seen).toBe('a'));
-  heard();
-  expect(calls).toEqual(made);
+  refresh();
+  expect(calls).toEqual(expectedCalls);
   const left = (request()?.until ?? 0) - Date.now();
   expect([left > 6.9 * day, left <= 7 * day, request()?.why]).toEqual([true, true, undefined]);
-  const about = `${copy} shop newest`;
-  expect(told).toEqual([`${about} pending -`, `${about} success https://cart.shop`]);
+  const options = `${previewName} shop newest`;
+  expect(statusLines).toEqual([`${options} pending -`, `${options} success https://cart.shop`]);
 });
 
-it('what is pushed to it later is left to the copy, and one that is gone is made anew', async () => {
-  const { calls, heard, request, change, record } = start({ seen: 'old' }, { there: {} });
+it('leaves later pushes to an existing preview, and recreates a missing one', async () => {
+  const { calls, refresh, request, change, record } = start({ seen: 'old' }, { there: {} });
   await vi.waitFor(() => expect(request()?.seen).toBe('a'));
   expect(calls).toEqual([]);
   record({ branch: 'none' });
   change({ commit: 'b' });
-  heard();
+  refresh();
   await vi.waitFor(() => expect(request()?.seen).toBe('b'));
-  expect(calls).toEqual(made);
+  expect(calls).toEqual(expectedCalls);
 });
 
-it('goes on where a node has died before the data came, and lets people’s data be', async () => {
+it('resumes a preview that was interrupted before the data copy, and never overwrites copied data', async () => {
   const trial = { of: 'shop', label: 'cart', hosts: {}, until: Date.now() + day };
-  const begun = start({ until: trial.until }, { there: { trial } });
-  await vi.waitFor(() => expect(begun.request()?.seen).toBe('a'));
-  expect(begun.calls).toEqual(made);
-  expect(begun.request()?.until).toBe(trial.until);
+  const resumed = start({ until: trial.until }, { there: { trial } });
+  await vi.waitFor(() => expect(resumed.request()?.seen).toBe('a'));
+  expect(resumed.calls).toEqual(expectedCalls);
+  expect(resumed.request()?.until).toBe(trial.until);
   for (const there of [{ trial }, { trial: { ...trial, until: 0 } }]) {
     const migrated = { id: 'r', source: 'shop', date: '' };
     const own = start({ until: trial.until }, { there: { ...there, migrated } });
@@ -166,44 +170,44 @@ it('goes on where a node has died before the data came, and lets people’s data
   }
 });
 
-it('does nothing for a branch that git does not have', async () => {
-  const { calls, told, request } = start({}, { branches: ['main'] });
+it('does nothing if the branch does not exist', async () => {
+  const { calls, statusLines, request } = start({}, { branches: ['main'] });
   await vi.waitFor(() => expect(request()?.seen).toBe('a'));
-  expect([calls, told, request()?.why]).toEqual([[], [], undefined]);
+  expect([calls, statusLines, request()?.why]).toEqual([[], [], undefined]);
 });
 
-it('what fails is told, and waits for another commit, or for people', async () => {
+it('reports a failure, and waits for a new commit or a manual fix', async () => {
   const fails: Record<string, ErrorCode> = { Deploy: 'failed' };
-  const { calls, told, heard, request, change, record } = start({}, { fails });
+  const { calls, statusLines, refresh, request, change, record } = start({}, { fails });
   await vi.waitFor(() => expect(request()).toMatchObject({ seen: 'a', why: 'Deploy fails' }));
-  expect([request()?.until, told.at(-1)]).toEqual([undefined, `${copy} shop newest failure -`]);
-  heard();
+  expect([request()?.until, statusLines.at(-1)]).toEqual([undefined, `${previewName} shop newest failure -`]);
+  refresh();
   record({});
-  heard();
+  refresh();
   await vi.waitFor(() => expect(request()?.why).toBeUndefined());
   expect(calls).toHaveLength(1);
   record({ branch: 'none' });
   delete fails.Deploy;
   change({ commit: 'b' });
-  heard();
+  refresh();
   await vi.waitFor(() => expect(request()).toMatchObject({ seen: 'b' }));
-  expect(calls.slice(1)).toEqual(made);
+  expect(calls.slice(1)).toEqual(expectedCalls);
 });
 
-it('what may pass by itself is tried some times', async () => {
+it('retries a transient failure a limited number of times', async () => {
   const { calls, request } = start({}, { fails: { Deploy: 'unavailable' } });
   await vi.waitFor(() => expect(request()?.seen).toBe('a'));
   expect(calls).toHaveLength(7);
   expect(request()?.why).toBe('Deploy fails');
 });
 
-it('a copy without data is there, and says how to bring it until somebody has', async () => {
-  const { heard, request, record } = start({}, { fails: { Migrate: 'refused' } });
-  const why = `Preview ${copy} is running, but copying the data of shop failed: Migrate fails`;
+it('keeps a preview whose data copy failed, and reports the error until a user copies the data', async () => {
+  const { refresh, request, record } = start({}, { fails: { Migrate: 'refused' } });
+  const why = `Preview ${previewName} is running, but copying the data of shop failed: Migrate fails`;
   await vi.waitFor(() => expect(request()).toMatchObject({ seen: 'a', why }));
   expect(request()?.until).toBeGreaterThan(Date.now());
   record({ migrated: { id: 'r', source: 'shop', date: '' } });
-  heard();
+  refresh();
   await vi.waitFor(() => expect(request()?.why).toBeUndefined());
 });
 

@@ -7,19 +7,19 @@ import { updateByClock } from '../../../../src/peer/follow/update.ts';
 import { plainKv } from '../../../support/plain-kv.ts';
 
 const { signal } = new AbortController();
-const about = {
+const fields = {
   repo_url: 'https://git.example.com/shop',
   branch: 'main',
   master: 'n1',
   urls: 'http://shop.lab',
 };
-const record = recordSchema.parse({ ...about, deployed_by: { name: 'alice', role: 'operator' } });
+const record = recordSchema.parse({ ...fields, deployed_by: { name: 'alice', role: 'operator' } });
 const web = { state: 'running', exitCode: 0, oneOff: false } as Container;
 const newer = { image: 'node:24', newest: 'sha256:b', outdated: true };
 
-/** An update of `shop` by the clock; `ends` is how the deploy does. */
+/** Runs a scheduled update of `shop`. The deploy throws `ends`, if that is set. */
 async function update(
-  how: {
+  options: {
     images?: object[];
     tried?: string;
     containers?: Container[];
@@ -30,7 +30,7 @@ async function update(
     step?: string;
   } = {},
 ) {
-  const { images = [newer], tried, containers = [web], ends, off, last, nobodys } = how;
+  const { images = [newer], tried, containers = [web], ends, off, last, nobodys } = options;
   const kv = plainKv();
   kv.write('app/shop', formatRecord(nobodys ? { ...record, deployed_by: null } : record));
   if (off) kv.write('maintenance/shop', '');
@@ -48,48 +48,48 @@ async function update(
     };
     kv.write('covey/history/shop', JSON.stringify({ operations: [{ ...ended, operation: last }] }));
   }
-  const asked: unknown[] = [];
+  const deploys: unknown[] = [];
   const run = updateByClock({
     kv,
     logger: createLogger({ level: 'silent' }),
     engine: { containers: async () => containers },
     outdated: async ({ now }) => (now ? [] : images),
-    recognise: (shown) => {
-      if ('token' in shown) throw new Error('it has none');
-      return { ...shown.certificate, role: 'operator', user: shown.certificate.name };
+    recognise: (credentials) => {
+      if ('token' in credentials) throw new Error('it has none');
+      return { ...credentials.certificate, role: 'operator', user: credentials.certificate.name };
     },
     async *deploy({ repo, branch, sameCommit, newestImages, master }, { caller }) {
-      asked.push({ repo, branch, sameCommit, newestImages, master, by: caller.name });
-      yield how.step ? { step: { id: how.step } } : {};
+      deploys.push({ repo, branch, sameCommit, newestImages, master, by: caller.name });
+      yield options.step ? { step: { id: options.step } } : {};
       if (ends) throw ends;
     },
   });
-  return { outcome: await run('shop', tried, signal), asked };
+  return { outcome: await run('shop', tried, signal), asked: deploys };
 }
 
-it('deploys the commit that runs, by the rights of who has deployed it', async () => {
-  const { outcome, asked } = await update();
+it('redeploys the running commit as the user who deployed it', async () => {
+  const { outcome, asked: deploys } = await update();
   expect(outcome).toBeUndefined();
-  const { repo_url: repo, branch } = about;
-  const what = { sameCommit: true, newestImages: true, master: '' };
-  expect(asked).toEqual([{ repo, branch, ...what, by: 'alice (update)' }]);
+  const { repo_url: repo, branch } = fields;
+  const expected = { sameCommit: true, newestImages: true, master: '' };
+  expect(deploys).toEqual([{ repo, branch, ...expected, by: 'alice (update)' }]);
 });
 
 it.each([
-  ['nothing is newer', { images: [{ ...newer, outdated: false }] }],
-  ['somebody has stopped the app', { containers: [] }],
+  ['there are no newer images', { images: [{ ...newer, outdated: false }] }],
+  ['a user has stopped the app', { containers: [] }],
   ['the app is in maintenance', { off: true }],
-  ['it is not known who has deployed it', { nobodys: true }],
-  ['somebody has rolled back from them', { last: 'rollback' }],
-])('does nothing where %s', async (_, how) => {
-  expect(await update(how)).toEqual({ outcome: undefined, asked: [] });
+  ['the record does not name the user who deployed it', { nobodys: true }],
+  ['a user has rolled back from the newer images', { last: 'rollback' }],
+])('does nothing if %s', async (_, options) => {
+  expect(await update(options)).toEqual({ outcome: undefined, asked: [] });
 });
 
-it('takes what an earlier release had where nobody has rolled back from that', async () => {
+it('deploys images of an earlier release if they were not rolled back', async () => {
   expect((await update({ last: 'update' })).asked).toHaveLength(1);
 });
 
-it('does not try again what did not come up, but what failed by something that passes', async () => {
+it('does not retry images that failed to start, but retries after a transient error', async () => {
   const broken = await update({ ends: new CoveyError('failed', 'web is unhealthy') });
   expect(broken.outcome).toEqual({ error: 'update: web is unhealthy', tried: 'node:24@sha256:b' });
   const again = await update({ tried: 'node:24@sha256:b' });
@@ -97,8 +97,8 @@ it('does not try again what did not come up, but what failed by something that p
     'update: The newest images failed to start earlier. Waiting for newer ones.',
   );
   expect(again.asked).toEqual([]);
-  const away = await update({ ends: new CoveyError('unavailable', 'no route') });
-  expect(away.outcome).toEqual({ error: 'update: no route' });
+  const unavailable = await update({ ends: new CoveyError('unavailable', 'no route') });
+  expect(unavailable.outcome).toEqual({ error: 'update: no route' });
 });
 
 const rejected = { image: 'postgres:17', newest: '', outdated: false, error: '429 Too Many Requests' };
