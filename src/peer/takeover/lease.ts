@@ -10,16 +10,18 @@ import type { Logger } from '../../lib/logger.ts';
 
 export interface NodeLease {
   keeper: Keeper;
-  /** What is seen of the others' leases, by the clock beside it. */
+  /** Observes the leases of the other nodes, using the clock `time`. */
   signs: Signs;
   time: Clock;
-  /** From now on the records are known. `start`: as at the boot. */
+  /** Call once the records are available. `start` starts an app as after a boot. */
   follow(view: () => View | undefined, start: StartAgain): void;
-  /** The peer stops. Before the connection to Consul ends. */
+  /** Call when the peer stops, before the connection to Consul is closed. */
   close(): Promise<void>;
 }
 
-/** Begins at once: apps may have to stop in time, whether Consul answers or not. */
+/**
+ * Starts the lease keeper immediately, because apps may have to stop even if Consul is unreachable.
+ */
 export async function startLease(deps: {
   config: Pick<Config, 'node' | 'state'>;
   kv: Kv;
@@ -44,10 +46,10 @@ export async function startLease(deps: {
     time: whileAwake,
     follow: (view, start) => {
       let last: { view: View | undefined; own: string[] | undefined } = { view: undefined, own: undefined };
-      // Asked again for each of thousands of apps.
+      // Cached by view, because the keeper calls this for each of possibly thousands of apps.
       const own = () => {
-        const now = view();
-        if (now !== last.view) last = { view: now, own: ownApps(node, now) };
+        const current = view();
+        if (current !== last.view) last = { view: current, own: ownApps(node, current) };
         return last.own;
       };
       keeper.follow(own, start);
@@ -59,7 +61,7 @@ export async function startLease(deps: {
   };
 }
 
-/** This node's apps that others may take over; without a slave nobody does. */
+/** Returns this master's apps that have automatic failover and a slave to fail over to. */
 export function ownApps(node: string, view: View | undefined): string[] | undefined {
   const isCovered = ({ record: { master, slave, takeover } }: RecordedApp) =>
     master === node && slave !== null && takeover;

@@ -17,29 +17,34 @@ import { createLogFilter } from '../../lib/log-filter.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 
-const LOOK = 500;
+const CHECK_INTERVAL_MS = 500;
 
-/** To the next try, in milliseconds: the lock of a lost node is free after 15 to 30 s. */
-const RETRY_LOCKED = 2_000;
-/** The same after a failure: each stands in the app's history. */
-const RETRY_FAILED = 20_000;
+/** The retry delay if the app is locked. The lock of a lost node is released after 15 to 30 s. */
+const RETRY_LOCKED_MS = 2_000;
+/**
+ * The retry delay after a failure. It is longer, because each attempt adds to the app's history.
+ */
+const RETRY_FAILED_MS = 20_000;
 
-/** Consul's leader has so long to say whether a lease was renewed, in milliseconds. */
-const READ_DEADLINE = 2_000;
+/** How long Consul's leader has to report whether a lease was renewed. */
+const LEASE_READ_TIMEOUT_MS = 2_000;
 
-/** At once, since a start is hard on the machine and on its disks. */
-const TOGETHER = 4;
+/** Starting an app puts a heavy load on the machine and its disks. */
+const MAX_CONCURRENT_FAILOVERS = 4;
 
 export interface TakeoverDeps {
   node: string;
   kv: Pick<Kv, 'get' | 'watch'>;
   memory: Memory;
   signs: Signs;
-  /** That of `signs`. */
+  /** The clock that `signs` uses. */
   time: Clock;
-  /** Whether the machine with that address gives any sign of life. It never fails. */
+  /** Returns true if the machine at that address responds in any way. Never throws. */
   answers(address: string): Promise<boolean>;
-  takeOver(about: { app: string; requestId: string; fence: FenceAction }, signal: AbortSignal): Promise<void>;
+  takeOver(
+    request: { app: string; requestId: string; fence: FenceAction },
+    signal: AbortSignal,
+  ): Promise<void>;
   logger: Pick<Logger, 'warn' | 'error'>;
 }
 
@@ -50,113 +55,116 @@ export async function followLeases(
   for await (const { entries } of kv.watch(LEASE_PREFIX, signal)) signs.leases(entries);
 }
 
-/** Takes over apps of this slave when their master is lost. Ends with the signal. */
+/** Fails over this slave's apps when their master is lost. Runs until the signal aborts. */
 export async function takeOverWhenLost(deps: TakeoverDeps, signal: AbortSignal): Promise<void> {
   const { memory, node, logger } = deps;
   const running = new Map<string, Promise<void>>();
-  /** App -> what was logged of it last. */
+  /** Suppresses repeated log messages for an app. */
   const logFilter = createLogFilter();
-  const asked = new Set<string>();
+  const probing = new Set<string>();
 
-  function look(): void {
+  function checkMasters(): void {
     const apps = recordedIn(memory.view()).filter(({ record }) => record.takeover);
     for (const master of new Set(apps.map(({ record }) => record.master))) {
-      noteSigns(deps, master);
-      void ask(master);
+      recordSignsOfLife(deps, master);
+      void probeMaster(master);
     }
     for (const app of apps.filter(({ record }) => record.slave === node)) {
       const situation = running.has(app.name) ? undefined : situationOf(memory, app, Date.now());
       if (situation === undefined) continue;
       const decision = decide(situation);
-      if (decision.verdict !== 'take over') tell(app.name, decision.verdict === 'refuse' ? decision.why : '');
-      else if (running.size < TOGETHER)
+      if (decision.verdict !== 'take over')
+        warnOnce(app.name, decision.verdict === 'refuse' ? decision.why : '');
+      else if (running.size < MAX_CONCURRENT_FAILOVERS)
         running.set(
           app.name,
-          take(app).finally(() => running.delete(app.name)),
+          failOver(app).finally(() => running.delete(app.name)),
         );
     }
   }
 
-  /** A machine that answers though its lease is silent has lost its peer alone. */
-  async function ask(master: string): Promise<void> {
+  /** Probes a master whose lease is overdue. If the machine responds, only its peer has failed. */
+  async function probeMaster(master: string): Promise<void> {
     const { signs, time } = deps;
     const address = memory.members().find(({ name }) => name === master)?.address;
     const silentFor = signs.of(master)?.silentFor ?? 0;
-    if (address === undefined || silentFor < SILENT_AFTER || asked.has(master)) return;
-    asked.add(master);
+    if (address === undefined || silentFor < SILENT_AFTER || probing.has(master)) return;
+    probing.add(master);
     const now = time.now();
     if (await deps.answers(address)) signs.alive(master, now);
-    asked.delete(master);
+    probing.delete(master);
   }
 
-  function tell(app: string, why: string): void {
-    // How long it lasts is no news.
-    const gist = why.replaceAll(/\d+ \w+/g, '');
-    if (logFilter.isNew(gist, app) && gist !== '') logger.warn({ app }, `Cannot fail over the app: ${why}`);
+  function warnOnce(app: string, reason: string): void {
+    // A message that differs only in a duration is a repeat.
+    const gist = reason.replaceAll(/\d+ \w+/g, '');
+    if (logFilter.isNew(gist, app) && gist !== '')
+      logger.warn({ app }, `Cannot fail over the app: ${reason}`);
   }
 
-  /** Never fails. The next look comes after it. */
-  async function take(app: Existing): Promise<void> {
+  /** Attempts the failover, and waits before it returns if that fails. Never throws. */
+  async function failOver(app: Existing): Promise<void> {
     const { name, record } = app;
     try {
       const unfinishedOn = await unfinishedNode(deps, app, signal);
       const situation = situationOf(memory, app, Date.now());
       const decision = situation && decide({ ...situation, unfinishedOn });
-      const seen = memory.lease(record.master);
-      if (situation === undefined || decision?.verdict !== 'take over' || seen === undefined) {
-        tell(name, decision?.verdict === 'refuse' ? decision.why : '');
+      const observed = memory.lease(record.master);
+      if (situation === undefined || decision?.verdict !== 'take over' || observed === undefined) {
+        warnOnce(name, decision?.verdict === 'refuse' ? decision.why : '');
         return;
       }
-      const { incarnation, counter } = seen.lease;
-      // What was seen here may be old, and a takeover that finds that out stands in the history.
-      if (!(await isNewest(deps, record.master, seen.lease, signal))) return;
-      const notBefore = deps.time.now() + situation.after - seen.silentFor;
+      const { incarnation, counter } = observed.lease;
+      // The observed lease may be outdated. A failover that found this out later would leave a
+      // failure in the history.
+      if (!(await isLeaseUnchanged(deps, record.master, observed.lease, signal))) return;
+      const notBefore = deps.time.now() + situation.after - observed.silentFor;
       logger.warn({ app: name }, `Failing over the app because its master ${record.master} is lost`);
       const fence = { kind: 'fence', holder: record.master, incarnation, counter, notBefore } as const;
       await deps.takeOver({ app: name, requestId: randomUUID(), fence }, signal);
     } catch (thrown) {
       if (signal.aborted) return;
       const { code, message, hint = '' } = asCoveyError(thrown);
-      tell(name, joinSentences([message, hint]));
-      await deps.time.sleep(code === 'locked' ? RETRY_LOCKED : RETRY_FAILED, signal);
+      warnOnce(name, joinSentences([message, hint]));
+      await deps.time.sleep(code === 'locked' ? RETRY_LOCKED_MS : RETRY_FAILED_MS, signal);
     }
   }
 
   while (!signal.aborted) {
     try {
-      look();
+      checkMasters();
     } catch (thrown) {
-      // Before Consul has told anything there is nothing to decide.
+      // There is nothing to decide until the records and members have been read from Consul.
       if (asCoveyError(thrown).code !== 'unavailable') throw thrown;
     }
-    await deps.time.sleep(LOOK, signal);
+    await deps.time.sleep(CHECK_INTERVAL_MS, signal);
   }
   await Promise.all(running.values());
 }
 
-/** That Consul or somebody's peer knows the master alive says that it was, some time ago. */
-function noteSigns({ memory, signs, time }: TakeoverDeps, master: string): void {
+/** Records signs of life from Consul and gossip. Both lag, so the signs are backdated. */
+function recordSignsOfLife({ memory, signs, time }: TakeoverDeps, master: string): void {
   const isAlive = memory.members().some(({ name, state }) => name === master && state === 'alive');
   if (isAlive && memory.consulAnswers()) signs.alive(master, time.now() - CONSUL_LAG);
   if (reachersOf(memory, master).length > 0) signs.alive(master, time.now() - GOSSIP_LAG);
 }
 
-/** Whether the lease is still as it was seen last, for Consul's leader. */
-async function isNewest(
+/** Returns true if Consul's leader has the same lease as the one that was last observed. */
+async function isLeaseUnchanged(
   { kv, time }: TakeoverDeps,
   master: string,
   { incarnation, counter }: Lease,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const bounded = startDeadline(time, READ_DEADLINE, signal);
-  const found = await kv
-    .get(leaseKey(master), { consistent: true, signal: bounded.signal })
-    .finally(bounded.done);
-  const lease = found && parseLease(found.value);
+  const deadline = startDeadline(time, LEASE_READ_TIMEOUT_MS, signal);
+  const entry = await kv
+    .get(leaseKey(master), { consistent: true, signal: deadline.signal })
+    .finally(deadline.done);
+  const lease = entry && parseLease(entry.value);
   return lease?.incarnation === incarnation && lease.counter === counter;
 }
 
-/** The master, or a node that is not alive, on which something is begun and not recorded. */
+/** Returns the master or a dead node, if an uncommitted operation has started a step there. */
 async function unfinishedNode(
   { kv, memory }: TakeoverDeps,
   { name, record }: Existing,

@@ -46,16 +46,16 @@ const cluster = (state: 'alive' | 'failed', more: Remembered = {}): Remembered =
 });
 
 let time: VirtualTime;
-let ending: AbortController;
+let stopping: AbortController;
 beforeEach(() => {
   time = createVirtualTime();
-  ending = new AbortController();
+  stopping = new AbortController();
 });
 afterEach(() => {
-  ending.abort();
+  stopping.abort();
 });
 
-/** A slave, node2, whose master renews its lease until it is told otherwise. */
+/** Starts the slave node2. Its master has renewed the lease twice, and `renew` renews it again. */
 async function slave(
   first: Remembered,
   options: { failing?: CoveyError[]; journal?: string; answers?: boolean; newer?: boolean } = {},
@@ -63,15 +63,15 @@ async function slave(
   const keys = followedKeys();
   const memory = livingMemory(first);
   const signs = createSigns(time.now);
-  const taken: string[] = [];
-  const told: string[] = [];
+  const failovers: string[] = [];
+  const logged: string[] = [];
   const deps: TakeoverDeps = {
     node: 'node2',
     kv: {
       watch: keys.watch,
       get: async (key) => {
-        const held = formatLease({ ...lease, counter: options.newer ? 3 : 2 });
-        const value = key === 'covey/lease/node1' ? held : options.journal;
+        const leaseValue = formatLease({ ...lease, counter: options.newer ? 3 : 2 });
+        const value = key === 'covey/lease/node1' ? leaseValue : options.journal;
         return value === undefined ? undefined : { key, value, modifyIndex: 1, createIndex: 1 };
       },
     },
@@ -80,100 +80,102 @@ async function slave(
     time,
     answers: async () => options.answers ?? false,
     takeOver: async ({ app, fence }) => {
-      taken.push(`${app} from ${fence.holder}, ${fence.incarnation} ${fence.counter} at ${fence.notBefore}`);
+      failovers.push(
+        `${app} from ${fence.holder}, ${fence.incarnation} ${fence.counter} at ${fence.notBefore}`,
+      );
       const error = options.failing?.shift();
       if (error) throw error;
       memory.becomes(cluster('failed', { records: { a: record({ master: 'node2', slave: null }) } }));
     },
     logger: {
-      warn: (_about: object, text: string) => told.push(text),
-      error: (_about: object, text: string) => told.push(text),
+      warn: (_fields: object, text: string) => logged.push(text),
+      error: (_fields: object, text: string) => logged.push(text),
     } as never,
   };
   const renew = (counter: number) =>
     keys.put('covey/lease/', { 'covey/lease/node1': formatLease({ ...lease, counter }) });
-  const { signal } = ending;
+  const { signal } = stopping;
   void followLeases(deps, signal);
   void takeOverWhenLost(deps, signal);
   for (const counter of [1, 2]) {
     renew(counter);
     await time.runTo(time.now() + 1_000);
   }
-  return { memory, taken, told, renew };
+  return { memory, failovers, logged, renew };
 }
 
 describe('a slave', () => {
-  it('takes over once, when the master is lost for long enough', async () => {
-    const { memory, taken, told } = await slave(cluster('alive'));
+  it('fails over once, after the master has been lost for long enough', async () => {
+    const { memory, failovers, logged } = await slave(cluster('alive'));
     memory.becomes(cluster('failed'));
     await time.runTo(time.now() + 4_000);
-    expect(taken).toEqual([]);
+    expect(failovers).toEqual([]);
     await time.runTo(time.now() + 30_000);
-    expect(taken).toEqual(['a from node1, x 2 at 11000']);
-    expect(told).toEqual(['Failing over the app because its master node1 is lost']);
+    expect(failovers).toEqual(['a from node1, x 2 at 11000']);
+    expect(logged).toEqual(['Failing over the app because its master node1 is lost']);
   });
 
-  it('takes nothing over while the master renews its lease, or while Consul has it alive', async () => {
-    const { memory, taken, renew } = await slave(cluster('failed'));
+  it('does not fail over while the master renews its lease, or after it was alive without renewing', async () => {
+    const { memory, failovers, renew } = await slave(cluster('failed'));
     for (let counter = 3; counter < 40; counter++) {
       renew(counter);
       await time.runTo(time.now() + 1_000);
     }
     memory.becomes(cluster('alive'));
     await time.runTo(time.now() + 60_000);
-    // Whoever was silent for so long and alive is not guarded any more.
+    // A master that stayed alive without renewing its lease may not have stopped the app.
     memory.becomes(cluster('failed'));
     await time.runTo(time.now() + 60_000);
-    expect(taken).toEqual([]);
+    expect(failovers).toEqual([]);
   });
 
-  it('takes nothing over from a machine that answers: only its peer is gone', async () => {
-    const { memory, taken, told } = await slave(cluster('alive'), { answers: true });
+  it("does not fail over if the master's machine still responds", async () => {
+    const { memory, failovers, logged } = await slave(cluster('alive'), { answers: true });
     memory.becomes(cluster('failed'));
     await time.runTo(time.now() + 60_000);
-    expect(taken).toEqual([]);
-    expect(told).toEqual([expect.stringContaining('only its peer may have failed')]);
+    expect(failovers).toEqual([]);
+    expect(logged).toEqual([expect.stringContaining('only its peer may have failed')]);
   });
 
-  it('begins nothing when Consul’s leader has a newer renewal than this node has seen', async () => {
-    const { memory, taken, told } = await slave(cluster('alive'), { newer: true });
+  it("does not fail over if Consul's leader has a newer renewal than this node has seen", async () => {
+    const { memory, failovers, logged } = await slave(cluster('alive'), { newer: true });
     memory.becomes(cluster('failed'));
     await time.runTo(time.now() + 30_000);
-    expect(taken).toEqual([]);
-    expect(told).toEqual([]);
+    expect(failovers).toEqual([]);
+    expect(logged).toEqual([]);
   });
 
-  it('says once why people have to decide', async () => {
-    const { memory, taken, told } = await slave(cluster('alive'));
+  it('logs once why an operator has to decide', async () => {
+    const { memory, failovers, logged } = await slave(cluster('alive'));
     memory.becomes(cluster('failed', { nodes: [{ name: 'node2', reachable: true }] }));
     await time.runTo(time.now() + 60_000);
-    expect(taken).toEqual([]);
-    expect(told).toEqual(['Cannot fail over the app: volume a_db has no replica']);
+    expect(failovers).toEqual([]);
+    expect(logged).toEqual(['Cannot fail over the app: volume a_db has no replica']);
   });
 
-  it('tries again when it could not', async () => {
+  it('retries while the app is locked, and logs that once', async () => {
     const failing = [
       new CoveyError('locked', 'a is being deployed'),
       new CoveyError('locked', 'a is being deployed'),
     ];
-    const { memory, taken, told } = await slave(cluster('alive'), { failing });
+    const { memory, failovers, logged } = await slave(cluster('alive'), { failing });
     memory.becomes(cluster('failed'));
     await time.runTo(time.now() + 40_000);
-    expect(taken).toHaveLength(3);
-    expect(told.filter((text) => text.includes('is being deployed'))).toHaveLength(1);
+    expect(failovers).toHaveLength(3);
+    expect(logged.filter((text) => text.includes('is being deployed'))).toHaveLength(1);
   });
 
-  it('tries less often what fails, since each try stands in the history', async () => {
+  it('retries less often after a failure, because each attempt adds to the history', async () => {
     const failing = [new CoveyError('failed', 'no disk'), new CoveyError('failed', 'no disk')];
-    const { memory, taken } = await slave(cluster('alive'), { failing });
+    const { memory, failovers } = await slave(cluster('alive'), { failing });
     memory.becomes(cluster('failed'));
     await time.runTo(time.now() + 20_000);
-    expect(taken).toHaveLength(1);
+    expect(failovers).toHaveLength(1);
     await time.runTo(time.now() + 40_000);
-    expect(taken).toHaveLength(3);
+    expect(failovers).toHaveLength(3);
   });
 
-  it('leaves alone what a lost node may have begun to start', async () => {
+  it('does not fail over while a lost node may have started the app', async () => {
     const step = {
       id: 'start@node3',
       node: 'node3',
@@ -184,20 +186,20 @@ describe('a slave', () => {
     const plan = { app: 'a', operation: 'deploy', steps: [step], warnings: [] } as unknown as Plan;
     const entry = newEntry({ requestId: 'r', coordinator: 'node3', plan });
     const journal = JSON.stringify({ ...entry, begun: [step.id] });
-    const { memory, taken, told } = await slave(cluster('alive'), { journal });
+    const { memory, failovers, logged } = await slave(cluster('alive'), { journal });
     memory.becomes(cluster('failed'));
     await time.runTo(time.now() + 30_000);
-    expect(taken).toEqual([]);
-    expect(told[0]).toContain('has run steps on node3');
+    expect(failovers).toEqual([]);
+    expect(logged[0]).toContain('has run steps on node3');
     memory.becomes(
       cluster('failed', { members: [member('node1', 'failed'), member('node2'), member('node3')] }),
     );
     await time.runTo(time.now() + 5_000);
-    expect(taken).toHaveLength(1);
+    expect(failovers).toHaveLength(1);
   });
 });
 
-it('a node keeps the lease of its apps that somebody may take over', () => {
+it("a node's lease covers only its own apps with automatic failover and a slave", () => {
   const apps = [
     readApp('a', record(), 1),
     readApp('of-another', record({ master: 'node2', slave: 'node1' }), 1),
