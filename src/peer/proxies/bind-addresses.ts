@@ -15,7 +15,7 @@ const HINT =
   'write `ipv4@host.docker.internal:PORT`.';
 
 /**
- * Reports apps that bind an IP address which this node does not have. HAProxy accepts such a bind,
+ * Reports apps that bind an IP address that this node does not have. HAProxy accepts such a bind,
  * but no connection arrives there.
  */
 export function bindAddressChecks(view: () => View | undefined): Check[] {

@@ -8,31 +8,31 @@ import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Watched } from '../../lib/watched.ts';
 
-interface NamesDeps {
+interface ContainerNamesDeps {
   node: string;
   engine: Pick<Engine, 'containers' | 'renameContainer'>;
   locks: Pick<Locks, 'holder'>;
   view(): View | undefined;
-  /** All of the machine. */
+  /** All containers on the machine. */
   containers: Pick<Watched<readonly Container[]>, 'changes'>;
   logger: Logger;
 }
 
 /**
- * Gives containers the names by which routes lead to them, where somebody has had compose make them
- * anew: one that has come beside another keeps its number, and compose names by that. Ends by the
- * signal.
+ * Renames containers to the names that the routes use, until the signal aborts. A container from a
+ * start-first deploy keeps its Compose number, so if a user recreates it with Compose, it gets a
+ * name with that number.
  */
-export async function tendNames(deps: NamesDeps, signal: AbortSignal): Promise<void> {
+export async function tendNames(deps: ContainerNamesDeps, signal: AbortSignal): Promise<void> {
   const { node, engine, locks, view, logger } = deps;
 
-  async function tend(app: string, project: string): Promise<void> {
+  async function renameContainers(app: string, project: string): Promise<void> {
     try {
-      // An operation sees to its own.
+      // A running operation renames the containers itself.
       if ((await locks.holder(lockKey(app), signal)) === undefined)
         await settleNames(engine, project, signal);
     } catch (thrown) {
-      // The next change, or the next operation, tries again.
+      // The next container change or the next operation retries.
       if (!signal.aborted)
         logger.warn(
           { app },
@@ -45,14 +45,14 @@ export async function tendNames(deps: NamesDeps, signal: AbortSignal): Promise<v
     for (const { name: app, record } of recordedIn(view() ?? { apps: [] })) {
       if (record.master !== node) continue;
       const project = projectOf(app);
-      const known = Object.values(record.ct);
+      const routedNames = Object.values(record.ct);
       const own = containers.filter((each) => each.project === project);
       const names = own.map(({ name }) => name);
-      const isMissed = own.some((each) => {
+      const needsRename = own.some((each) => {
         const name = firstName(each);
-        return known.includes(name) && !names.includes(name);
+        return routedNames.includes(name) && !names.includes(name);
       });
-      if (isMissed && !signal.aborted) await tend(app, project);
+      if (needsRename && !signal.aborted) await renameContainers(app, project);
     }
   }
 }

@@ -10,45 +10,44 @@ export interface HoldsDeps {
   kv: Pick<Kv, 'list' | 'get' | 'cas' | 'remove'>;
   locks: Pick<Locks, 'holder'>;
   logger: Logger;
-  /** Between two looks, in milliseconds. */
+  /** The polling interval, in milliseconds. */
   every?: number;
   /**
-   * So long one that has ended stays as it is, by this peer's clock: for those that waited, and
-   * connections that are kept.
+   * How long a finished hold is retained, in milliseconds by this peer's clock. Held requests and
+   * keep-alive connections still need it.
    */
   after?: number;
 }
 
 /**
- * Looks after holds that nobody is at work on: removes those that ended a while ago, and ends those
- * whose operation is not there any more. All peers do so; each write is for what was read only.
- * Ends by the signal.
+ * Removes holds that finished a while ago, and releases holds whose operation no longer exists. All
+ * peers do this, which is safe because each write is a check-and-set. Runs until the signal aborts.
  */
 export async function tendHolds(
   { kv, locks, logger, every = 5_000, after = 60_000 }: HoldsDeps,
   signal: AbortSignal,
 ): Promise<void> {
-  /** Since when this peer has seen each as it is. */
+  /** For each hold, when this peer first saw its current version. */
   const seen = new Map<string, { index: number; since: number }>();
 
-  const sinceWhen = ({ key, modifyIndex: index }: KvEntry): number => {
-    const known = seen.get(key);
-    const since = known?.index === index ? known.since : performance.now();
+  const unchangedSince = ({ key, modifyIndex: index }: KvEntry): number => {
+    const previous = seen.get(key);
+    const since = previous?.index === index ? previous.since : performance.now();
     seen.set(key, { index, since });
     return since;
   };
 
-  /** Between the operation's first write and its last one its app is locked, or has a journal. */
+  /** From an operation's first write to its last, the app is locked or has a journal. */
   const isAbandoned = async (app: string): Promise<boolean> =>
     (await kv.get(`${JOURNAL_PREFIX}${app}`, { signal, consistent: true })) === undefined &&
     (await locks.holder(lockKey(app), signal)) === undefined;
 
-  const tend = async (entry: KvEntry): Promise<void> => {
+  const cleanUp = async (entry: KvEntry): Promise<void> => {
     const { key, value, modifyIndex } = entry;
     const hold = parseHold(value);
-    // One that can't be read holds nothing.
+    // An unreadable hold does not hold any requests.
     if (hold === undefined || hasEnded(hold)) {
-      if (performance.now() - sinceWhen(entry) >= after) await kv.remove(key, modifyIndex, signal);
+      if (performance.now() - unchangedSince(entry) >= after) await kv.remove(key, modifyIndex, signal);
       return;
     }
     const app = key.slice(HOLD_PREFIX.length);
@@ -66,8 +65,8 @@ export async function tendHolds(
     const entries = await kv.list(HOLD_PREFIX, { signal, consistent: true });
     for (const key of seen.keys()) if (!entries.some((entry) => entry.key === key)) seen.delete(key);
     for (const entry of entries) {
-      await tend(entry).catch((thrown) => {
-        // The next poll tries again.
+      await cleanUp(entry).catch((thrown) => {
+        // The next poll retries.
         if (!signal.aborted)
           logger.debug(`Cannot clean up the hold ${entry.key}: ${asCoveyError(thrown).message}`);
       });
@@ -76,7 +75,9 @@ export async function tendHolds(
   }
 }
 
-/** One step back at a look: who is to receive has to be ready before anybody sends. */
+/**
+ * Undoes one state per poll, because the receiving node must be ready before any node sends to it.
+ */
 function nextState({ node, from, state }: Hold): Hold['state'] {
   return node !== from && state === 'held' ? 'returning' : 'returned';
 }

@@ -6,9 +6,9 @@ import { unsafeIn } from '../../render/caddyfile/problems.ts';
 import { readHaproxy, refusedIn } from '../../render/haproxy/definition.ts';
 
 /**
- * Tells of each app of this node, once for each of its records, what its CADDYFILE and HAPROXY have
- * that a new commit could not have by now: it is served as it was. With a thousand apps that takes
- * a second, so the peer answers others between two of them.
+ * Returns a function that logs the lines in the CADDYFILE and HAPROXY of this master's apps that a
+ * new commit could no longer contain. Such lines are still served. Each record is checked once. A
+ * thousand apps take a second, so the function yields to the event loop between apps.
  */
 export function olderLines(
   node: string,
@@ -23,19 +23,19 @@ export function olderLines(
       seen.add(record);
       await yieldToEventLoop();
       if (signal.aborted) return;
-      for (const fault of [...unsafeIn(record.caddyfile, nodes), ...refusedOf(record)])
+      for (const violation of [...unsafeIn(record.caddyfile, nodes), ...haproxyViolationsOf(record)])
         logger.warn(
           { app },
-          `The app's proxy configuration is still served, but would be rejected in a new commit: ${fault}`,
+          `The app's proxy configuration is still served, but would be rejected in a new commit: ${violation}`,
         );
     }
   };
 }
 
-function refusedOf({ haproxy }: AppRecord): string[] {
+function haproxyViolationsOf({ haproxy }: AppRecord): string[] {
   try {
     return refusedIn(readHaproxy(haproxy));
   } catch {
-    return []; // it can't be read at all, which its routes tell
+    return []; // The app's quarantine already reports an unreadable definition.
   }
 }

@@ -29,36 +29,35 @@ import { olderLines } from './older-lines.ts';
 import { caddySettings, haproxySettings, pathsOf } from './settings.ts';
 import { underWayBy } from './under-way.ts';
 
-/** Where HAProxy asks for the names of containers. */
-const NAMES = { host: '127.0.0.1', port: 7753 };
+/** The DNS server at which HAProxy resolves container names. */
+const DNS_ADDRESS = { host: '127.0.0.1', port: 7753 };
 
-/** Where it asks for requests that wait. */
-const QUESTIONS = { host: '127.0.0.1', port: 7755 };
+/** The server that receives HAProxy's subrequests for held requests. */
+const HOLD_SERVER_ADDRESS = { host: '127.0.0.1', port: 7755 };
 
-/** The node's proxies, kept in step with the records. */
+/** The node's proxies, kept in sync with the records. */
 export interface Proxies {
-  /** What this node knew when it last ran. */
+  /** The view that this node stored when it last ran. */
   remembered: View | undefined;
   /**
-   * The newest view, or the last known one from disk; undefined on a node that has never seen the
-   * records.
+   * Returns the newest view, or the stored one. Undefined if this node has never read the records.
    */
   view(): View | undefined;
   progress: Routes['progress'];
-  /** The first view from Consul; when the signal ends the waiting, the last known one. */
+  /** Waits for the first view from Consul. If the signal aborts first, returns the stored view. */
   known(signal: AbortSignal): Promise<View | undefined>;
   check(name: string, record: AppRecord, signal: AbortSignal): Promise<void>;
   /**
-   * As `Applier.show` of the newest view, with all that was refused. @throws CoveyError `not-found`
-   * for an unknown app
+   * Returns `Applier.show` for the newest view, including all rejected parts.
+   * @throws CoveyError `not-found` for an unknown app
    */
   show(app: string | undefined): ReturnType<Applier['show']>;
-  /** Resolves once Caddy lets go of the configuration before. */
+  /** Resolves once Caddy has released its previous configuration. */
   idle(): Promise<void>;
   requests: CaddyRequests['requests'];
   balance: BalanceControl;
   standIn: StandIn;
-  /** Has the proxies load everything anew. */
+  /** Makes the proxies reload their complete configuration. */
   reload(): void;
   detour: CaddyDetour['detour'];
   close(): Promise<void>;
@@ -67,17 +66,17 @@ export interface Proxies {
 export async function startProxies(deps: {
   config: Config;
   engine: Engine;
-  /** As Consul has it. */
+  /** Direct access to Consul's keys. */
   kv: Kv;
   members: Members;
   served: Served;
   logger: Logger;
   signal: AbortSignal;
-  /** All containers of the machine, when one has changed. */
+  /** Receives all containers on the machine whenever one changes. */
   onContainers: (containers: readonly Container[]) => void;
-  /** The records that this node goes by from now on, as Consul has them or had. */
+  /** Receives the records that this node now uses, either from Consul or from its stored copy. */
   onSources: (sources: Sources) => void;
-  /** There are other records, or they are served now. */
+  /** Called when the records change, and when the proxies start serving them. */
   onRecords: (view: View | undefined) => void;
 }): Promise<Proxies> {
   const { config, engine, kv, members, served, logger, signal } = deps;
@@ -97,17 +96,17 @@ export async function startProxies(deps: {
       routes.again();
     },
   });
-  let present: readonly Container[] = [];
-  const underWay = underWayBy({
+  let currentContainers: readonly Container[] = [];
+  const countInFlight = underWayBy({
     apps: () => recordedIn(view() ?? { apps: [] }).map(({ name }) => name),
-    containers: () => present,
+    containers: () => currentContainers,
     requests: caddy.requests,
     signal,
   });
-  const asides = asidesIn(config.run, { underWay, hold: config.cutover.hold });
-  const questions = await serveQuestions(asides, QUESTIONS);
+  const diversions = asidesIn(config.run, { underWay: countInFlight, hold: config.cutover.hold });
+  const holdServer = await serveQuestions(diversions, HOLD_SERVER_ADDRESS);
   const haproxyFailsToStart = () =>
-    isFailingToStart(present.find(({ name }) => name === config.haproxyContainer));
+    isFailingToStart(currentContainers.find(({ name }) => name === config.haproxyContainer));
   const applier = createApplier({
     haproxyFailsToStart,
     node: config.node,
@@ -122,31 +121,31 @@ export async function startProxies(deps: {
     haproxySettings: haproxySettings(config),
     goodParts: { ...goodParts, save: savingParts.save },
     asides: {
-      ...asides,
-      // What is left there leads nobody anywhere: no app has to wait for its end.
-      clear: (apps) => asides.clear(apps).catch(({ message }) => logger.warn(message)),
+      ...diversions,
+      // Leftover files divert no requests, so a failure to remove them must not block any app.
+      clear: (apps) => diversions.clear(apps).catch(({ message }) => logger.warn(message)),
     },
   });
   const lastKnown = lastKnownIn(config.state, logger);
-  const savingKnown = saveSoon(lastKnown.save, ({ message }) =>
+  const savingLastKnown = saveSoon(lastKnown.save, ({ message }) =>
     logger.error(`Cannot cache the records on disk: ${message}`),
   );
   const stored = await lastKnown.load();
   if (stored) deps.onSources(stored);
   const remembered = stored && viewOf(stored);
-  const tellOlder = olderLines(config.node, logger, signal);
+  const warnAboutLegacyConfig = olderLines(config.node, logger, signal);
   const routes = createRoutes({
     node: config.node,
     applier,
     served,
-    lastKnown: { ...lastKnown, save: savingKnown.save },
+    lastKnown: { ...lastKnown, save: savingLastKnown.save },
     logger,
     signal,
     remembered,
     onChange: () => {
-      // It tells of what is served, and the proxies do not wait for it.
+      // Check only the configuration that is being served, and do not make the proxies wait.
       if (routes.progress().behindSince === undefined)
-        tellOlder(routes.view()).catch((thrown) =>
+        warnAboutLegacyConfig(routes.view()).catch((thrown) =>
           logger.error(`Cannot check the proxy configuration of all apps: ${asCoveyError(thrown).message}`),
         );
       deps.onRecords(routes.view());
@@ -155,14 +154,14 @@ export async function startProxies(deps: {
   const { view } = routes;
   deps.onRecords(view());
 
-  const first = Promise.withResolvers<void>();
+  const firstView = Promise.withResolvers<void>();
   const gate = createGate({ kv, logger, signal }, stored);
-  const following = followSources({ kv, members, logger }, signal, (said) => {
-    const sources = gate(said);
+  const following = followSources({ kv, members, logger }, signal, (received) => {
+    const sources = gate(received);
     deps.onSources(sources);
     routes.update(sources);
-    // Else a node that comes up would start what was destroyed while it was away.
-    if (!sources.isUntold) first.resolve();
+    // Otherwise a booting node would start apps that were destroyed while it was offline.
+    if (!sources.isUntold) firstView.resolve();
   });
   following.catch((thrown) =>
     logger.error(`Cannot watch the records in Consul: ${asCoveyError(thrown).message}`),
@@ -175,7 +174,7 @@ export async function startProxies(deps: {
       const named = containers.map((each) => ({ ...each, first: firstName(each) }));
       addresses = addressesOf(named, CLUSTER_NETWORK, isTenantNetwork);
       const wasFailing = haproxyFailsToStart();
-      present = containers;
+      currentContainers = containers;
       if (!wasFailing && haproxyFailsToStart()) {
         const hint = `Run \`docker logs --tail 20 ${config.haproxyContainer}\` to see the cause.`;
         logger.error({ hint }, "HAProxy does not start. Retrying without the apps' HAPROXY sections.");
@@ -186,7 +185,7 @@ export async function startProxies(deps: {
     },
     () => routes.again(),
   );
-  const names = await serveNames(NAMES, (name) => lookUp(name, addresses, view()));
+  const dnsServer = await serveNames(DNS_ADDRESS, (name) => lookUp(name, addresses, view()));
 
   const current = (): View => {
     const now = view();
@@ -203,9 +202,9 @@ export async function startProxies(deps: {
     reload: routes.again,
     detour: caddy.detour,
     known: async (until) => {
-      const ended = Promise.withResolvers<void>();
-      until.addEventListener('abort', () => ended.resolve(), { once: true });
-      await Promise.race([first.promise, ended.promise]);
+      const aborted = Promise.withResolvers<void>();
+      until.addEventListener('abort', () => aborted.resolve(), { once: true });
+      await Promise.race([firstView.promise, aborted.promise]);
       return view();
     },
     check: async (name, record, checkSignal) => {
@@ -225,24 +224,24 @@ export async function startProxies(deps: {
       answers: async (app, scheme, until) => {
         const record = recordOf(view(), app);
         const balance = record && haproxyBalance(record);
-        // Of a service without a site HAProxy asks the service itself.
+        // For a service without a site, HAProxy checks the service directly.
         if (balance === undefined) return record?.balanced?.hosts.length === 0;
         return askCheck(paths.haproxy.caddyHttp, app, { checks: balance.checks, scheme }, until);
       },
     },
     close: async () => {
       await Promise.allSettled([following, watching]);
-      await names.close();
-      await questions.close();
+      await dnsServer.close();
+      await holdServer.close();
       await routes.idle();
       await caddy.idle();
       await savingParts.flush();
-      await savingKnown.flush();
+      await savingLastKnown.flush();
     },
   };
 }
 
-/** Errors: `not-found`. Exported for its test. */
+/** Throws `not-found` if the view has no such app or swarm key. Exported for its test. */
 export function assertThere(app: string, { apps, swarm = [] }: View): void {
   if (apps.some(({ name }) => name === app)) return;
   if (swarm.some(({ key }) => `${SWARM_PREFIX}${key}` === app)) return;
@@ -252,7 +251,7 @@ export function assertThere(app: string, { apps, swarm = [] }: View): void {
   });
 }
 
-/** Tells all containers whenever one changes, and when a proxy was started. */
+/** Reports all containers whenever one changes, and reports each restart of a proxy. */
 async function watchContainers(
   deps: { engine: Engine; names: readonly string[]; logger: Logger; signal: AbortSignal },
   onContainers: (containers: readonly Container[]) => void,

@@ -6,7 +6,7 @@ import { tokenOf } from '../../consul/client.ts';
 import { type CaddySettings, caddyPaths } from '../../render/caddy.ts';
 import { type HaproxySettings, haproxyDefaults, type Proof } from '../../render/haproxy/settings.ts';
 
-/** What an operator set for Caddy. */
+/** Returns Caddy's settings for this node's configuration. */
 export function caddySettings(config: Config): CaddySettings {
   return {
     internalCa: config.certificates === 'internal',
@@ -15,7 +15,7 @@ export function caddySettings(config: Config): CaddySettings {
   };
 }
 
-/** Where the files and sockets of the proxies lie. */
+/** Returns the paths of the proxies' files and sockets. */
 export function pathsOf({ state, run }: Pick<Config, 'state' | 'run'>) {
   const caddy = {
     ...caddyPaths,
@@ -38,20 +38,20 @@ export function pathsOf({ state, run }: Pick<Config, 'state' | 'run'>) {
   };
 }
 
-/** There where the kernel speaks IPv6, whatever addresses the host has. */
-const IPV6 = '/proc/net/if_inet6';
+/** This file exists if the kernel supports IPv6, whatever addresses the host has. */
+const IPV6_PROC_FILE = '/proc/net/if_inet6';
 
 /**
- * By what nodes know each other's connections: made of what lets them into Consul
- * (`node/consul.sh`). They ask for it once Consul is closed to strangers, since all others say it
- * by then.
+ * Returns the secret by which the nodes' proxies authenticate each other. It is derived from the
+ * Consul token (see `node/consul.sh`). A node requires the secret once Consul rejects anonymous
+ * access, because all other nodes send it by then.
  */
-function proofOf({ consul }: Pick<Config, 'consul'>): Proof | undefined {
+function nodeSecretOf({ consul }: Pick<Config, 'consul'>): Proof | undefined {
   let token: string | undefined;
   try {
     token = tokenOf(consul);
   } catch {
-    return undefined; // each call to Consul says what is wrong, and visitors are served all the same
+    return undefined; // Every call to Consul reports this error, and clients must still be served.
   }
   if (token === undefined) return undefined;
   const secret = createHash('sha256').update(`${token} between proxies`).digest('hex');
@@ -59,20 +59,20 @@ function proofOf({ consul }: Pick<Config, 'consul'>): Proof | undefined {
 }
 
 /**
- * What an operator set for HAProxy.
- * @param ipv6 whether the host has it: the peer is in its network, as HAProxy is
+ * Returns HAProxy's settings for this node's configuration.
+ * @param ipv6 whether the host supports IPv6. The peer and HAProxy both use the host's network.
  */
-export function haproxySettings(config: Config, ipv6 = existsSync(IPV6)): HaproxySettings {
+export function haproxySettings(config: Config, ipv6 = existsSync(IPV6_PROC_FILE)): HaproxySettings {
   const { hold, queue } = config.cutover;
   const { linger, processes, trusted, proxyProtocol } = config.edge;
-  // A node that lets none wait has no part in a hold; what is written is never used.
+  // A node with holding turned off never takes part in a hold, so this value is unused.
   const seconds = hold === 0 ? haproxyDefaults.hold.seconds : Math.ceil(hold / 1_000);
   return {
     ...haproxyDefaults,
     ipv6,
     trusted,
     proxyProtocol,
-    proof: proofOf(config),
+    proof: nodeSecretOf(config),
     linger: { time: `${Math.ceil(linger / 1_000)}s`, processes },
     paths: pathsOf(config).haproxy,
     hold: { seconds, queue },

@@ -7,40 +7,40 @@ import type { Logger } from '../../lib/logger.ts';
 import { poll } from '../../lib/retry.ts';
 import { sleep } from '../../lib/sleep.ts';
 
-/** In milliseconds: what one number is of, and between two looks. */
-const [SPAN, PAUSE] = [10 * 60_000, 20_000];
-/** A day. */
-const SPANS = 144;
+/** The period that one value covers, and the time between two reads of the log. */
+const [BUCKET_MS, POLL_INTERVAL_MS] = [10 * 60_000, 20_000];
+/** The buckets cover one day. */
+const BUCKET_COUNT = 144;
 
 /**
- * Lines of Caddy's log that a look reads at most. What a look costs is bounded by it, however much
- * is asked; with more lines than that, those that were read stand for all.
+ * Limits the cost of a poll, whatever the traffic. If the log has more new lines than this, the
+ * counts are extrapolated from the lines that were read.
  */
-const LINES = 1_000;
+const MAX_LINES_PER_POLL = 1_000;
 
-/** Sites that are remembered at most, each with 3 KB; then the one that was quiet longest goes. */
-const MOST = 2_000;
+/** Each site needs 3 KB. Beyond this limit, the site that has been idle longest is dropped. */
+const MAX_SITES = 2_000;
 
-/** Numbers of a span: which one it is of, and those that `SiteTraffic` has. */
-const FIELDS = 4;
+/** A bucket stores its own number and the three series of `SiteTraffic`. */
+const FIELDS_PER_BUCKET = 4;
 
-/** Times are counted by their length, four steps for twice as long: up to an hour. */
-const STEPS = 88;
-const stepOf = (ms: number) => Math.min(STEPS - 1, Math.round(4 * Math.log2(1 + ms)));
-const lengthOf = (step: number) => Math.round(2 ** (step / 4) - 1);
+/** Durations go into a logarithmic histogram with four steps per doubling, up to an hour. */
+const HISTOGRAM_STEPS = 88;
+const stepOf = (ms: number) => Math.min(HISTOGRAM_STEPS - 1, Math.round(4 * Math.log2(1 + ms)));
+const durationOf = (step: number) => Math.round(2 ** (step / 4) - 1);
 
 interface Site {
   app: string;
   host: string;
-  /** `FIELDS` numbers for each span, in a ring. */
+  /** A ring buffer with `FIELDS_PER_BUCKET` numbers for each bucket. */
   numbers: Float32Array;
-  /** How many requests of the newest span took so long. */
+  /** The histogram of request durations in the newest bucket. */
   times: Float32Array;
   newest: number;
 }
 
-/** A request as Caddy's access log has it. */
-const asked = z.object({
+/** A request in Caddy's access log. */
+const accessLogSchema = z.object({
   logger: z.string().startsWith('http.log.access.'),
   request: z.object({ host: z.string() }),
   duration: z.number(),
@@ -48,17 +48,17 @@ const asked = z.object({
   resp_headers: z.object({ 'Content-Type': z.array(z.string()).optional() }).optional(),
 });
 
-/** What the sites of this node were asked in the last 24 hours. */
+/** The requests to this node's sites in the last 24 hours. */
 export interface Traffic {
-  /** When the last span began, in unix milliseconds, and the sites of an app. */
+  /** Returns the start of the current bucket, in Unix milliseconds, and the app's sites. */
   of(app: string): { since: number; sites: Required<SiteTraffic>[] };
-  /** Reads Caddy's log now and then, until the signal. */
+  /** Reads Caddy's log periodically, until the signal aborts. */
   run(signal: AbortSignal): Promise<void>;
 }
 
 /**
- * Counts requests by the log that Caddy writes anyway, so that none gets slower by it.
- * @param caddy its container; undefined: there is none now
+ * Counts requests from the log that Caddy writes anyway, so counting does not slow them down.
+ * @param deps.caddy returns Caddy's container, or undefined if there is none at the moment
  */
 export function createTraffic(
   deps: {
@@ -70,83 +70,84 @@ export function createTraffic(
 ): Traffic & { look(signal: AbortSignal): Promise<void> } {
   const { caddy, engine, logger } = deps;
   const sites = new Map<string, Site>();
-  /** The last spans in which this peer has counted. */
+  /** The buckets of the last day in which this peer has read the log. */
   const counted = new Set<number>();
-  const spanNow = () => Math.floor(now() / SPAN);
-  /** Up to where the log is read: a time of Docker's, or microseconds. */
-  let read: string | number = now() * 1_000;
-  let lookedAt = now();
+  const currentBucket = () => Math.floor(now() / BUCKET_MS);
+  /** The position in the log: a Docker timestamp, or initially Unix microseconds. */
+  let position: string | number = now() * 1_000;
+  let polledAt = now();
 
   function siteOf(app: string, host: string): Site {
     const key = `${app} ${host}`;
     const found = sites.get(key);
     if (found) return found;
-    if (sites.size >= MOST) {
+    if (sites.size >= MAX_SITES) {
       const [quietest] = [...sites].reduce((a, b) => (b[1].newest < a[1].newest ? b : a));
       sites.delete(quietest);
     }
-    const numbers = new Float32Array(SPANS * FIELDS);
-    const site = { app, host, numbers, times: new Float32Array(STEPS), newest: 0 };
+    const numbers = new Float32Array(BUCKET_COUNT * FIELDS_PER_BUCKET);
+    const site = { app, host, numbers, times: new Float32Array(HISTOGRAM_STEPS), newest: 0 };
     sites.set(key, site);
     return site;
   }
 
-  /** @param weight how many requests this one stands for */
+  /** @param weight the number of requests that this line represents */
   function count(line: LogLine, weight: number): void {
-    const request = requestIn(line);
+    const request = parseAccessLine(line);
     if (request === undefined) return;
     const { app, host, ms, isError } = request;
     const site = siteOf(app, host);
-    const span = spanNow();
-    if (site.newest !== span) site.times.fill(0);
-    site.newest = span;
-    const at = (span % SPANS) * FIELDS;
-    if (site.numbers[at] !== span) site.numbers.set([span, 0, 0, 0], at);
-    const [, requests = 0, errors = 0] = site.numbers.subarray(at, at + FIELDS);
+    const bucket = currentBucket();
+    if (site.newest !== bucket) site.times.fill(0);
+    site.newest = bucket;
+    const offset = (bucket % BUCKET_COUNT) * FIELDS_PER_BUCKET;
+    if (site.numbers[offset] !== bucket) site.numbers.set([bucket, 0, 0, 0], offset);
+    const [, requests = 0, errors = 0] = site.numbers.subarray(offset, offset + FIELDS_PER_BUCKET);
     if (ms !== undefined) {
       const step = stepOf(ms);
       site.times[step] = (site.times[step] ?? 0) + weight;
     }
-    site.numbers.set([requests + weight, errors + (isError ? weight : 0)], at + 1);
+    site.numbers.set([requests + weight, errors + (isError ? weight : 0)], offset + 1);
   }
 
-  async function look(signal: AbortSignal): Promise<void> {
+  async function readLog(signal: AbortSignal): Promise<void> {
     const container = caddy();
-    const [from, before] = [lookedAt, read];
+    const [from, before] = [polledAt, position];
     if (container === undefined) return;
-    const options = { signal, tail: LINES, since: before, follow: false, name: container.name };
+    const options = { signal, tail: MAX_LINES_PER_POLL, since: before, follow: false, name: container.name };
     const lines = await Array.fromAsync(engine.logLines(container.id, options));
-    // Docker gives the last line that was read once more.
+    // Docker returns the last line of the previous poll again.
     const fresh = lines.filter(({ time }) => typeof before === 'number' || time > before);
-    lookedAt = now();
-    read = fresh.at(-1)?.time ?? before;
+    polledAt = now();
+    position = fresh.at(-1)?.time ?? before;
     const first = Date.parse(fresh[0]?.time ?? '');
-    const isPart = lines.length >= LINES && first > from;
-    const weight = isPart ? (lookedAt - from) / Math.max(1, lookedAt - first) : 1;
+    const isTruncated = lines.length >= MAX_LINES_PER_POLL && first > from;
+    const weight = isTruncated ? (polledAt - from) / Math.max(1, polledAt - first) : 1;
     for (const line of fresh) count(line, weight);
-    const span = spanNow();
-    counted.add(span);
-    for (const each of counted) if (each <= span - SPANS) counted.delete(each);
-    for (const [key, { newest }] of sites) if (newest <= span - SPANS) sites.delete(key);
+    const bucket = currentBucket();
+    counted.add(bucket);
+    for (const each of counted) if (each <= bucket - BUCKET_COUNT) counted.delete(each);
+    for (const [key, { newest }] of sites) if (newest <= bucket - BUCKET_COUNT) sites.delete(key);
     for (const site of sites.values())
-      if (site.newest === span) site.numbers[(span % SPANS) * FIELDS + 3] = slowIn(site.times);
+      if (site.newest === bucket)
+        site.numbers[(bucket % BUCKET_COUNT) * FIELDS_PER_BUCKET + 3] = percentile95(site.times);
   }
 
   return {
-    look,
+    look: readLog,
     of: (app) => {
-      const last = spanNow();
-      const all = Array.from({ length: SPANS }, (_, index) => last - SPANS + 1 + index);
+      const last = currentBucket();
+      const all = Array.from({ length: BUCKET_COUNT }, (_, index) => last - BUCKET_COUNT + 1 + index);
       const line = ({ numbers }: Site, field: number) =>
-        all.map((span) => {
-          const at = (span % SPANS) * FIELDS;
-          if (numbers[at] === span) return Math.round(numbers[at + field] ?? 0);
-          // Of a span that has just begun the first look is still to come.
-          return counted.has(span) || (span === last && counted.has(span - 1)) ? 0 : -1;
+        all.map((bucket) => {
+          const offset = (bucket % BUCKET_COUNT) * FIELDS_PER_BUCKET;
+          if (numbers[offset] === bucket) return Math.round(numbers[offset + field] ?? 0);
+          // A bucket that has just started is not a gap: its first poll is still to come.
+          return counted.has(bucket) || (bucket === last && counted.has(bucket - 1)) ? 0 : -1;
         });
       const own = [...sites.values()].filter((site) => site.app === app);
       return {
-        since: last * SPAN,
+        since: last * BUCKET_MS,
         sites: own.map((site) => ({
           host: site.host,
           requests: line(site, 1),
@@ -156,11 +157,11 @@ export function createTraffic(
       };
     },
     run: async (signal) => {
-      await sleep(PAUSE, signal);
+      await sleep(POLL_INTERVAL_MS, signal);
       await poll(
-        () => look(signal),
+        () => readLog(signal),
         {
-          intervalMs: PAUSE,
+          intervalMs: POLL_INTERVAL_MS,
           onError: ({ message }) => logger.warn(`Cannot count the requests to sites: ${message}`),
         },
         signal,
@@ -169,8 +170,8 @@ export function createTraffic(
   };
 }
 
-/** A line of the access log of an app; undefined for all else that Caddy writes. */
-function requestIn({
+/** Parses a line of an app's access log. Returns undefined for any other output of Caddy. */
+function parseAccessLine({
   line,
 }: LogLine): { app: string; host: string; ms: number | undefined; isError: boolean } | undefined {
   const text = line.toString('utf8');
@@ -179,14 +180,14 @@ function requestIn({
   try {
     parsed = JSON.parse(text);
   } catch {
-    return undefined; // a line that Docker has cut: its head alone is longer than 16 KB
+    return undefined; // Docker has split the line, because it is longer than 16 KB.
   }
-  const { data } = asked.safeParse(parsed);
+  const { data } = accessLogSchema.safeParse(parsed);
   if (data === undefined) return undefined;
   const { logger, request, duration, status, resp_headers: headers } = data;
-  // An app's further logs have a slash behind its name.
+  // An app's additional logs are named `APP/NAME`.
   const [app = ''] = logger.slice('http.log.access.'.length).split('/');
-  // These last as long as the visitor likes.
+  // A stream lasts as long as the client wants, so its duration is not a response time.
   const isStream = status === 101 || headers?.['Content-Type']?.[0]?.startsWith('text/event-stream');
   return {
     app,
@@ -196,13 +197,13 @@ function requestIn({
   };
 }
 
-/** How long the slowest took of the quickest 95 of 100, in milliseconds. */
-function slowIn(times: Float32Array): number {
+/** Returns the 95th percentile of a histogram, in milliseconds. */
+function percentile95(times: Float32Array): number {
   const all = times.reduce((sum, each) => sum + each, 0);
   let sum = 0;
   const step = times.findIndex((each) => {
     sum += each;
     return sum >= all * 0.95;
   });
-  return all === 0 ? 0 : lengthOf(step);
+  return all === 0 ? 0 : durationOf(step);
 }

@@ -7,17 +7,20 @@ import type { CaddyRequests } from '../../proxy/caddy/caddy.ts';
 import type { HeldRequestLimits } from '../../proxy/cutover/asides.ts';
 import { holdId } from '../../render/haproxy/hold.ts';
 
-/** In milliseconds: between two looks, and until it is told whatever the app does. */
-const [LOOK, LONGEST] = [20, 500];
+/** After the timeout, the last count is returned even if it is still above the limit. */
+const [POLL_INTERVAL_MS, TIMEOUT_MS] = [20, 500];
 
-/** Tells how many requests Caddy has sent on to an app and not answered yet. */
+/**
+ * Returns a function that waits until an app has at most `limit` requests in flight in Caddy, and
+ * returns their number. The result is undefined if Caddy cannot be queried.
+ */
 export function underWayBy({
   apps,
   containers,
   requests,
   signal,
 }: {
-  /** Names of all that there are. */
+  /** Returns the names of all apps. */
   apps: () => readonly string[];
   containers: () => readonly Container[];
   requests: CaddyRequests['requests'];
@@ -30,13 +33,13 @@ export function underWayBy({
     const hosts = containers()
       .filter((each) => each.project === project)
       .flatMap((each) => namesOf(each, CLUSTER_NETWORK));
-    const bounded = AbortSignal.any([signal, AbortSignal.timeout(LONGEST)]);
+    const deadline = AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]);
     let count: number | undefined;
-    while (!bounded.aborted) {
-      await sleep(LOOK, bounded);
-      count = await requests(bounded).then(
+    while (!deadline.aborted) {
+      await sleep(POLL_INTERVAL_MS, deadline);
+      count = await requests(deadline).then(
         (all) => requestsFor(hosts, all),
-        () => (bounded.aborted ? count : undefined), // a Caddy that does not tell: then time decides
+        () => (deadline.aborted ? count : undefined), // Without a count from Caddy, the timeout ends the wait.
       );
       if (count !== undefined && count <= limit) break;
     }

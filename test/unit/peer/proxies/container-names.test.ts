@@ -10,24 +10,24 @@ import { tendNames } from '../../../../src/peer/proxies/container-names.ts';
 const NAME = 'shop_master.ddb14';
 const project = projectOf(NAME);
 
-/** Shows node n1 an app of that master with a container; what is renamed, and what is logged. */
-async function renamed({ master = 'n1', ct = `${project}-web-1`, locked = false, fails = false } = {}) {
-  const did: string[] = [];
+/** Runs node n1 with one app and one container. Returns the renames and the log. */
+async function reconcile({ master = 'n1', ct = `${project}-web-1`, locked = false, fails = false } = {}) {
+  const renames: string[] = [];
   const logged: string[] = [];
-  const found = { id: 'c', name: `${project}-web-2`, number: 2, service: 'web', project } as Container;
+  const container = { id: 'c', name: `${project}-web-2`, number: 2, service: 'web', project } as Container;
   const value = JSON.stringify({ repo_url: 'u', branch: 'm', master, ct: { web: ct } });
   const deps: Parameters<typeof tendNames>[0] = {
     node: 'n1',
     containers: {
       async *changes() {
-        yield [found];
+        yield [container];
       },
     },
     engine: {
-      containers: async () => [found],
+      containers: async () => [container],
       renameContainer: async (id, name) => {
         if (fails) throw new CoveyError('unavailable', 'Docker does not answer');
-        did.push(`${id} is ${name}`);
+        renames.push(`${id} is ${name}`);
       },
     },
     locks: { holder: async () => (locked ? ({ node: 'n2' } as LockHolder) : undefined) },
@@ -42,24 +42,24 @@ async function renamed({ master = 'n1', ct = `${project}-web-1`, locked = false,
     logger: createLogger({ level: 'warn' }, { write: (line) => logged.push(line) }),
   };
   await tendNames(deps, new AbortController().signal);
-  return { did, logged };
+  return { did: renames, logged };
 }
 
-it('a container that compose has numbered gets the name that routes know', async () => {
-  expect(await renamed()).toEqual({ did: [`c is ${project}-web-1`], logged: [] });
+it('renames a container with another Compose number to the name that the routes use', async () => {
+  expect(await reconcile()).toEqual({ did: [`c is ${project}-web-1`], logged: [] });
 });
 
 it.each([
-  ['the app is another node’s', { master: 'n2' }],
-  ['an operation works on the app', { locked: true }],
-  ['routes know it by another name', { ct: 'my-web' }],
-])('it keeps its name where %s', async (_, about) => {
-  expect(await renamed(about)).toEqual({ did: [], logged: [] });
+  ['the app has another master', { master: 'n2' }],
+  ['an operation holds the lock', { locked: true }],
+  ['the routes use a custom name', { ct: 'my-web' }],
+])('does not rename a container if %s', async (_, options) => {
+  expect(await reconcile(options)).toEqual({ did: [], logged: [] });
 });
 
-it('what fails is told', async () => {
-  const { did, logged } = await renamed({ fails: true });
-  expect(did).toEqual([]);
+it('logs a failed rename', async () => {
+  const { did: renames, logged } = await reconcile({ fails: true });
+  expect(renames).toEqual([]);
   expect(logged.join()).toContain(
     'Cannot rename a container to the name that the routes use: Docker does not answer',
   );

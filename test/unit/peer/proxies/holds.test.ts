@@ -9,9 +9,7 @@ const move = { node: 'n2', from: 'n1', operation: 'r' };
 let stop = new AbortController();
 afterEach(() => stop.abort());
 
-/**
- * A peer that looks again and again at one hold; gives each state that it is in, `gone` at the end.
- */
+/** Starts a peer that polls one hold. `states` lists each state that it writes, or `gone`. */
 function peer(value: string, { journal = false, locked = false, fails = 0, after = 0 } = {}) {
   stop = new AbortController();
   let entry: { key: string; value: string; modifyIndex: number; createIndex: number } | undefined = {
@@ -22,8 +20,8 @@ function peer(value: string, { journal = false, locked = false, fails = 0, after
   };
   let failures = fails;
   const states: string[] = [];
-  let looks = 0;
-  let looked = () => {};
+  let polls = 0;
+  let onPoll = () => {};
   const write = (next: typeof entry, index: number | undefined) => {
     if (entry === undefined || index !== entry.modifyIndex) return false;
     entry = next;
@@ -32,8 +30,8 @@ function peer(value: string, { journal = false, locked = false, fails = 0, after
   };
   const kv = {
     list: async () => {
-      looks += 1;
-      looked();
+      polls += 1;
+      onPoll();
       return entry === undefined ? [] : [entry];
     },
     get: async () => {
@@ -41,8 +39,8 @@ function peer(value: string, { journal = false, locked = false, fails = 0, after
       return journal ? { key: '', value: '', modifyIndex: 1, createIndex: 1 } : undefined;
     },
     cas: async (key: string, next: string, index: number) => {
-      const made = { key, value: next, modifyIndex: index + 1, createIndex: 3 };
-      return write(made, index) ? made.modifyIndex : undefined;
+      const updated = { key, value: next, modifyIndex: index + 1, createIndex: 3 };
+      return write(updated, index) ? updated.modifyIndex : undefined;
     },
     remove: async (_: string, index?: number) => write(undefined, index),
   };
@@ -50,12 +48,12 @@ function peer(value: string, { journal = false, locked = false, fails = 0, after
   void tendHolds({ kv, locks, logger: createLogger({ level: 'silent' }), every: 1, after }, stop.signal);
   return {
     states,
-    /** Until it has looked that often more. */
-    looks: async (count: number) => {
-      const wanted = looks + count;
-      while (looks < wanted) await new Promise<void>((resolve) => (looked = resolve));
+    /** Waits for `count` more polls. */
+    waitForPolls: async (count: number) => {
+      const target = polls + count;
+      while (polls < target) await new Promise<void>((resolve) => (onPoll = resolve));
     },
-    /** Somebody writes it, as it is. */
+    /** Rewrites the hold without changing its value. */
     touch: () => {
       if (entry) entry = { ...entry, modifyIndex: entry.modifyIndex + 1 };
     },
@@ -65,42 +63,42 @@ function peer(value: string, { journal = false, locked = false, fails = 0, after
 const hold = (more: Partial<Hold>) => formatHold({ ...move, state: 'held', ...more });
 
 it.each<[string, string, string[]]>([
-  ['a move', hold({}), ['returning', 'returned', 'gone']],
-  ['a move that was only prepared', hold({ state: 'preparing' }), ['returned', 'gone']],
-  ['a move on its way back', hold({ state: 'returning' }), ['returned', 'gone']],
-  ['a redeploy', hold({ node: 'n1' }), ['returned', 'gone']],
-  ['one that has ended', hold({ state: 'open' }), ['gone']],
-  ['what cannot be read', '{', ['gone']],
-])('of %s that nobody is at work on nothing is left', async (_, value, expected) => {
-  const { states, looks } = peer(value);
-  await looks(expected.length + 2);
+  ['an abandoned move', hold({}), ['returning', 'returned', 'gone']],
+  ['an abandoned move that was only being prepared', hold({ state: 'preparing' }), ['returned', 'gone']],
+  ['an abandoned move that was being undone', hold({ state: 'returning' }), ['returned', 'gone']],
+  ['an abandoned redeploy', hold({ node: 'n1' }), ['returned', 'gone']],
+  ['a finished operation', hold({ state: 'open' }), ['gone']],
+  ['an operation, if it is unreadable', '{', ['gone']],
+])('removes the hold of %s', async (_, value, expected) => {
+  const { states, waitForPolls } = peer(value);
+  await waitForPolls(expected.length + 2);
   expect(states).toEqual(expected);
 });
 
 it.each([
   ['the operation has a journal', { journal: true }],
-  ['somebody has the lock', { locked: true }],
-])('a hold stays where %s', async (_, more) => {
-  const { states, looks } = peer(hold({}), more);
-  await looks(5);
+  ['the app is locked', { locked: true }],
+])('leaves a hold unchanged if %s', async (_, more) => {
+  const { states, waitForPolls } = peer(hold({}), more);
+  await waitForPolls(5);
   expect(states).toEqual([]);
 });
 
-it('one that has ended stays for a while, from when it was written last', async () => {
+it('retains a finished hold for a while after its last write', async () => {
   const early = peer(hold({ state: 'returned' }), { after: 60_000 });
-  await early.looks(5);
+  await early.waitForPolls(5);
   expect(early.states).toEqual([]);
   stop.abort();
   const soon = peer(hold({ state: 'returned' }), { after: 50 });
-  await soon.looks(1);
+  await soon.waitForPolls(1);
   const touched = performance.now();
   soon.touch();
-  while (soon.states.length === 0) await soon.looks(1);
+  while (soon.states.length === 0) await soon.waitForPolls(1);
   expect(performance.now() - touched).toBeGreaterThanOrEqual(50);
 });
 
-it('without Consul it tries again', async () => {
-  const { states, looks } = peer(hold({ node: 'n1' }), { fails: 2 });
-  await looks(6);
+it('retries while Consul is unavailable', async () => {
+  const { states, waitForPolls } = peer(hold({ node: 'n1' }), { fails: 2 });
+  await waitForPolls(6);
   expect(states).toEqual(['returned', 'gone']);
 });

@@ -34,14 +34,14 @@ const sources: Sources = {
   members: [{ name: 'n1', address: '192.0.2.7' }],
 };
 
-it('tells once of each record here what a new commit could not have', async () => {
-  const told: unknown[] = [];
-  const warn = ((...said: unknown[]) => void told.push(said)) as Logger['warn'];
-  const tell = olderLines('n1', { warn }, new AbortController().signal);
+it('logs the lines that a new commit could not contain, once per record of this master', async () => {
+  const warnings: unknown[] = [];
+  const warn = ((...args: unknown[]) => void warnings.push(args)) as Logger['warn'];
+  const check = olderLines('n1', { warn }, new AbortController().signal);
   const view = viewOf(sources);
-  await tell(undefined);
-  await Promise.all([tell(view), tell(view)]);
-  expect(told).toEqual([
+  await check(undefined);
+  await Promise.all([check(view), check(view)]);
+  expect(warnings).toEqual([
     [{ app: 'old' }, expect.stringMatching(/is still served.*options\.0: .*127\.0\.0\.1:8500/)],
     [{ app: 'site' }, expect.stringMatching(/is still served.*line 2, column 9: "\{query\.dir\}"/)],
     [{ app: 'node' }, expect.stringMatching(/is still served.*"192\.0\.2\.7:7702"/)],
