@@ -224,14 +224,14 @@ describe('the scheduler', () => {
 
 it("the scheduler lists a kind's jobs again when its `changes` yields", async () => {
   const more = createWatched<void>(undefined);
-  let asked = 0;
+  let listings = 0;
   const jobs = () => {
-    asked += 1;
+    listings += 1;
     return [];
   };
   startSchedule([{ failure: 'Not done', atOnce: 1, jobs, changes: more.changes }], view());
-  await expect.poll(() => asked).toBeGreaterThan(0);
-  const before = asked;
+  await expect.poll(() => listings).toBeGreaterThan(0);
+  const before = listings;
   more.set();
-  await expect.poll(() => asked).toBeGreaterThan(before);
+  await expect.poll(() => listings).toBeGreaterThan(before);
 });
