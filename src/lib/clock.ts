@@ -22,7 +22,9 @@ export const sinceBoot: Clock = { now: () => uptime() * 1000, sleep: sleepInBack
 /** Stops while the machine is suspended, because an observer cannot see renewals in that time. */
 export const whileAwake: Clock = { now: systemClock.now, sleep: sleepInBackground };
 
-/** Identifies the current boot. Readings of `sinceBoot` are comparable only within one boot. */
+/**
+ * Identifies the current boot. Readings of `sinceBootClock` are comparable only within one boot.
+ */
 export const bootId = async (): Promise<string> =>
   (await readFile('/proc/sys/kernel/random/boot_id', 'utf8')).trim();
 

@@ -6,21 +6,24 @@ import { withOutput } from './output-block.ts';
 
 export interface RunOptions {
   cwd?: string;
-  /** Added to the base environment; the peer's own, which may hold tokens, is not passed on. */
+  /**
+   * Added to the base environment. The peer's own environment may contain tokens and is not passed
+   * on.
+   */
   env?: Readonly<Record<string, string>>;
   signal?: AbortSignal | undefined;
-  /** Milliseconds until the command and its children are ended with `timeout`. */
+  /** After this time the command and its children are killed, and the call fails with `timeout`. */
   timeoutMs?: number;
   input?: string | Uint8Array;
-  /** `latin1` keeps every byte: see `Buffer.from(stdout, 'latin1')`. Default: UTF-8. */
+  /** `latin1` preserves every byte, for `Buffer.from(stdout, 'latin1')`. The default is UTF-8. */
   encoding?: 'latin1';
-  /** Gets both outputs line by line as they come; then `stdout` of the outcome is empty. */
+  /** Receives each line of stdout and stderr as it arrives. The result's `stdout` is then empty. */
   onLine?: ((line: string) => void) | undefined;
-  /** Exit codes that are answers rather than failures. */
+  /** Exit codes that are not treated as failures. The default is 0 alone. */
   accept?: readonly number[];
-  /** Applied to every text that reaches an error or `onLine`. */
+  /** Applied to all output before it reaches an error or `onLine`. */
   redact?: (text: string) => string;
-  /** What the command is called in errors, when its first two words do not tell enough. */
+  /** The name of the command in errors. The default is its first two words. */
   label?: string;
 }
 
@@ -30,29 +33,30 @@ export interface RunOutcome {
   stderr: string;
 }
 
-/** What a child process sees: enough to find programs and nothing of the peer's own settings. */
+/** The environment of child processes. It is enough to find programs, and has no peer settings. */
 export const baseEnvironment: Readonly<Record<string, string>> = {
   PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
   HOME: '/root',
   LANG: 'C.UTF-8',
 };
 
-/** A word of a command that a shell is to read: somebody pastes it there, or ssh sends it. */
+/** Quotes one word for a shell, for a command that a user pastes or that ssh sends. */
 export const quoted = (word: string): string =>
   /^[\w./:=@,+-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 
 const TAIL_LINES = 20;
 
-/** Errors are cut at 4,000 characters on their way to the user, and the end matters most. */
+/** Errors are truncated to 4,000 characters on their way to the user, and the end matters most. */
 const TAIL_CHARACTERS = 3_000;
 
 /** A longer line is passed on in pieces, so that output without line breaks cannot fill memory. */
 const MAX_LINE_CHARACTERS = 1024 * 1024;
 
 /**
- * Runs `file` with an argument list, without a shell. On abort or deadline its whole process group
- * ends. Errors: `unavailable` (no such program), `cancelled`, `timeout`, `failed` with what it said
- * last.
+ * Runs `file` with an argument list, without a shell. An abort or a timeout kills its entire
+ * process group.
+ * Errors: `unavailable` (the program is not installed), `cancelled`, `timeout`, and `failed` with
+ * the last lines of the output.
  */
 export async function run(
   file: string,
@@ -87,7 +91,7 @@ export async function run(
 
   if (onLine === undefined) {
     const result: Result<typeof settings> = await execa(file, args, settings);
-    return outcome(result, redact(`${result.stderr}` || `${result.stdout}`));
+    return toResult(result, redact(`${result.stderr}` || `${result.stdout}`));
   }
 
   const subprocess = execa(file, args, { ...settings, all: true, buffer: false });
@@ -100,42 +104,42 @@ export async function run(
     onLine(line);
   });
   const [result] = await Promise.all([subprocess, reading]);
-  return outcome(result, tail.join('\n'));
+  return toResult(result, tail.join('\n'));
 
-  function outcome(result: Ended, said: string): RunOutcome {
+  function toResult(result: ExitInfo, output: string): RunOutcome {
     if (result.timedOut) throw commandTimeout(label, timeoutMs);
     if (result.isCanceled && signal) throw abortError(signal, label);
     if (result.code === 'ENOENT')
       throw cwd === undefined ? notInstalled(file) : commandNotStarted(file, label, cwd);
     const { exitCode } = result;
     if (exitCode === undefined || !accept.includes(exitCode)) {
-      throw commandFailure(result, label, said);
+      throw commandFailure(result, label, output);
     }
     return { exitCode, stdout: text(result.stdout), stderr: text(result.stderr) };
   }
 }
 
-/** Calls `take` with each line of the stream. A carriage return ends a line too. */
-function forEachLine(stream: Readable, take: (line: string) => void): Promise<void> {
+/** Calls `onLine` with each line of the stream. A carriage return also terminates a line. */
+function forEachLine(stream: Readable, onLine: (line: string) => void): Promise<void> {
   let pending = '';
   stream.setEncoding('utf8').on('data', (chunk: string) => {
     const [first = '', ...others] = chunk.split(/[\r\n]/);
     pending += first;
     for (const next of others) {
-      take(pending);
+      onLine(pending);
       pending = next;
     }
     if (pending.length < MAX_LINE_CHARACTERS) return;
-    take(pending);
+    onLine(pending);
     pending = '';
   });
-  // The command's own result reports why its output broke off.
+  // A stream error is ignored, because the command's own result reports the cause.
   return finished(stream)
     .catch(() => undefined)
-    .then(() => take(pending));
+    .then(() => onLine(pending));
 }
 
-interface Ended {
+interface ExitInfo {
   timedOut: boolean;
   isCanceled: boolean;
   code?: string | undefined;
@@ -145,7 +149,9 @@ interface Ended {
   stderr?: unknown;
 }
 
-/** For `execa`, where output or input is a stream; `assertEndedWell` judges the end. */
+/**
+ * `execa` settings for streamed input or output. Check the result with `assertCommandSucceeded`.
+ */
 export const streamSettings = {
   env: baseEnvironment,
   extendEnv: false,
@@ -153,7 +159,10 @@ export const streamSettings = {
   forceKillAfterDelay: 5_000,
 } as const;
 
-/** How a command of `streamSettings` ended. Errors: as of `run`; a timeout is the signal's. */
+/**
+ * Throws unless a command that ran with `streamSettings` exited with 0. The errors are those of
+ * `runCommand`, but a timeout can only come from the signal.
+ */
 export function assertEndedWell(
   result: Pick<Result, 'exitCode' | 'code' | 'signal' | 'stderr' | 'isCanceled'>,
   { file, label, signal }: { file: string; label: string; signal: AbortSignal },
@@ -164,17 +173,17 @@ export function assertEndedWell(
   throw commandFailure(result, label, text(result.stderr));
 }
 
-/** A command of which one side is a stream. */
-interface Piped {
+/** Options for a command whose input or output is a stream. */
+interface PipeOptions {
   signal: AbortSignal;
-  /** What it is called in errors. */
+  /** The name of the command in errors. */
   label: string;
   cwd?: string;
   /** Added to the base environment. */
   env?: Readonly<Record<string, string>>;
 }
 
-const pipedSettings = ({ signal, cwd, env }: Piped) => ({
+const pipedSettings = ({ signal, cwd, env }: PipeOptions) => ({
   ...streamSettings,
   cancelSignal: signal,
   env: { ...baseEnvironment, ...env },
@@ -182,98 +191,97 @@ const pipedSettings = ({ signal, cwd, env }: Piped) => ({
 });
 
 /**
- * What a command writes, as fast as it is taken. It is whole only if the iteration ends without an
- * error. Errors: as of `assertEndedWell`.
+ * Yields a command's stdout, with backpressure. The output is complete only if the iteration
+ * finishes without an error. Errors: those of `assertCommandSucceeded`.
  */
 export async function* outputOf(
   file: string,
   args: readonly string[],
-  { input, ...piped }: Piped & { input?: string },
+  { input, ...piped }: PipeOptions & { input?: string },
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const child = execa(file, args, {
     ...pipedSettings(piped),
     ...(input === undefined ? { stdin: 'ignore' as const } : { input }),
     buffer: { stdout: false, stderr: true },
   });
-  const about = { ...piped, file };
+  const command = { ...piped, file };
   try {
     try {
       for await (const chunk of child.stdout) yield chunk as Uint8Array;
     } catch (thrown) {
-      assertEndedWell(await child, about); // what it says tells more than a broken pipe
+      assertEndedWell(await child, command); // The command's own error is more informative than a broken pipe.
       throw thrown;
     }
-    assertEndedWell(await child, about);
+    assertEndedWell(await child, command);
   } finally {
     child.kill();
     await child;
   }
 }
 
-/** What writing to a pipe fails with whose reader has ended. */
-const CLOSED = ['EPIPE', 'ERR_STREAM_PREMATURE_CLOSE'];
+/** The error codes of a write to a pipe whose reader has exited. */
+const CLOSED_PIPE_CODES = ['EPIPE', 'ERR_STREAM_PREMATURE_CLOSE'];
 
 /**
- * Gives a command its input, as fast as it takes that, and waits for its end. It is started before
- * this returns. Errors: those of `chunks`, and of `assertEndedWell`.
+ * Streams `chunks` to a command's stdin, with backpressure, and waits for the command to exit. The
+ * command is spawned synchronously. Errors: those of `chunks` and of `assertCommandSucceeded`.
  */
 export async function feed(
   file: string,
   args: readonly string[],
   chunks: AsyncIterable<Uint8Array>,
   {
-    knowsEnd = false,
+    knowsEnd: isSelfDelimiting = false,
     ...piped
-  }: Piped & {
-    /** The input says where it ends, and the command may end there before the pipe does. */
+  }: PipeOptions & {
+    /** The input marks its own end, so the command may exit before the pipe is closed. */
     knowsEnd?: boolean;
   },
 ): Promise<void> {
   const { signal, label } = piped;
   const settings = { stdin: 'pipe', stdout: 'ignore', buffer: { stderr: true } } as const;
   const child = execa(file, args, { ...pipedSettings(piped), ...settings });
-  const about = { ...piped, file };
+  const command = { ...piped, file };
   try {
     await pipeline(chunks, child.stdin, { signal });
-    assertEndedWell(await child, about);
+    assertEndedWell(await child, command);
   } catch (thrown) {
-    // Of a pipe that the command has closed, it knows itself why.
-    if (CLOSED.includes(`${(thrown as NodeJS.ErrnoException).code}`)) {
-      assertEndedWell(await child, about);
-      if (knowsEnd) return;
+    // If the command closed the pipe, its own result explains why.
+    if (CLOSED_PIPE_CODES.includes(`${(thrown as NodeJS.ErrnoException).code}`)) {
+      assertEndedWell(await child, command);
+      if (isSelfDelimiting) return;
     }
     if (signal.aborted) throw abortError(signal, label);
     throw thrown;
   } finally {
     child.kill();
-    await child; // or it would write while its folder is removed
+    await child; // Otherwise it could still write while its directory is being removed.
   }
 }
 
 export function commandFailure(
-  { exitCode, signal, code }: Pick<Ended, 'exitCode' | 'signal' | 'code'>,
+  { exitCode, signal, code }: Pick<ExitInfo, 'exitCode' | 'signal' | 'code'>,
   label: string,
-  said: string,
+  output: string,
 ): CoveyError {
-  const end =
+  const exit =
     exitCode === undefined ? `was ended by ${signal ?? code ?? 'a signal'}` : `exited with ${exitCode}`;
-  return new CoveyError('failed', withOutput(`${label} ${end}.`, lastLines(said)));
+  return new CoveyError('failed', withOutput(`${label} ${exit}.`, lastLines(output)));
 }
 
 /**
- * Begins a command whose files are to have the usual modes (644 and 755): a child has the umask of
- * the moment in which it is started.
+ * Calls `start` with umask 022, so that a command that it spawns creates files with the modes 644
+ * and 755. A child process inherits the umask at the moment when it is spawned.
  */
 export function withUsualModes<T>(start: () => T): T {
-  const own = process.umask(0o022);
+  const previous = process.umask(0o022);
   try {
     return start();
   } finally {
-    process.umask(own);
+    process.umask(previous);
   }
 }
 
-/** The error of a call of a program that is not there. */
 function notInstalled(file: string): CoveyError {
   return new CoveyError('unavailable', `${file} is not installed on this node.`);
 }
@@ -287,22 +295,22 @@ export const commandNotStarted = (file: string, label: string, cwd: string): Cov
 export const commandTimeout = (label: string, timeoutMs: number): CoveyError =>
   new CoveyError('timeout', `${label} timed out after ${timeoutMs / 1000} s.`);
 
-/** The error of a call that its caller gave up: the caller's own reason if it is one of ours. */
-export function abortError(signal: AbortSignal, what: string): CoveyError {
+/** Returns the error for an aborted call. That is the signal's reason if it is a CoveyError. */
+export function abortError(signal: AbortSignal, label: string): CoveyError {
   const reason: unknown = signal.reason;
   if (reason instanceof CoveyError) return reason;
   const timedOut = reason instanceof Error && reason.name === 'TimeoutError';
   return timedOut
-    ? new CoveyError('timeout', `${what} timed out.`)
-    : new CoveyError('cancelled', `${what} was cancelled.`);
+    ? new CoveyError('timeout', `${label} timed out.`)
+    : new CoveyError('cancelled', `${label} was cancelled.`);
 }
 
 function text(value: unknown): string {
   return typeof value === 'string' ? value : '';
 }
 
-/** The end of what a command said, which tells why it failed. */
-export function lastLines(said: string, characters = TAIL_CHARACTERS): string {
-  const tail = said.trim().split('\n').slice(-TAIL_LINES).join('\n');
+/** Returns the end of a command's output, which usually explains why it failed. */
+export function lastLines(output: string, characters = TAIL_CHARACTERS): string {
+  const tail = output.trim().split('\n').slice(-TAIL_LINES).join('\n');
   return tail.length > characters ? `…${tail.slice(-characters)}` : tail;
 }

@@ -1,22 +1,22 @@
-/** `rpc/status.ts` makes a gRPC status of each, `cli/exit.ts` an exit status. */
+/** `rpc/status.ts` maps each code to a gRPC status, and `cli/exit.ts` to an exit status. */
 export type ErrorCode =
-  | 'invalid' // the request, a file or a record is malformed
+  | 'invalid' // The request, a file or a record is malformed.
   | 'not-found'
-  | 'conflict' // clashes with another app, or with what is already there
-  | 'locked' // somebody else holds the app's lock
-  | 'refused' // the state of the cluster does not allow it (dead master, no quorum, cut off)
-  | 'denied' // the caller's role does not allow it
-  | 'unavailable' // a peer, Consul, Docker or a proxy does not answer
+  | 'conflict' // The request conflicts with another app or with existing state.
+  | 'locked' // Another operation holds the app's lock.
+  | 'refused' // The cluster's state does not allow it (dead master, no quorum, network partition).
+  | 'denied' // The caller's role does not allow it.
+  | 'unavailable' // A peer, Consul, Docker or a proxy does not respond.
   | 'timeout'
   | 'cancelled'
-  | 'failed' // an external command or a step failed
+  | 'failed' // An external command or a step failed.
   | 'internal';
 
 /** Causes that a caller handles specially, and that the code alone does not identify. */
 export const ERROR_REASONS = ['missing-secret'] as const;
 export type ErrorReason = (typeof ERROR_REASONS)[number];
 
-/** An error a person can act on: what happened, where, and what to do. */
+/** An error for users. The message states what failed and where, and the hint what to do next. */
 export class CoveyError extends Error {
   readonly code: ErrorCode;
   readonly hint: string | undefined;
@@ -36,17 +36,17 @@ export class CoveyError extends Error {
   }
 }
 
-/** Any thrown thing as a CoveyError; an abort is `cancelled` or `timeout`, others `internal`. */
+/**
+ * Converts any thrown value. An abort becomes `cancelled` or `timeout`, anything else `internal`.
+ */
 export function asCoveyError(thrown: unknown): CoveyError {
   if (thrown instanceof CoveyError) return thrown;
   if (thrown instanceof Error) {
-    // What Node or a library says where a deadline passed.
+    // Node.js and libraries use this name when a deadline has passed.
     if (thrown.name === 'TimeoutError') return new CoveyError('timeout', thrown.message, { cause: thrown });
-    // What Node or a library says where something was given up.
+    // Node.js and libraries use this name when a call was aborted.
     if (thrown.name === 'AbortError') return new CoveyError('cancelled', thrown.message, { cause: thrown });
-    // What Node or a library says, and covey did not expect.
     return new CoveyError('internal', thrown.message, { cause: thrown });
   }
-  // Something was thrown that is no error.
   return new CoveyError('internal', String(thrown));
 }

@@ -5,42 +5,43 @@ import { hasCode, readIfThere } from './files.ts';
 import { sleepOrThrow } from './sleep.ts';
 
 /**
- * Points at which a test lets something go wrong: each step of a plan on its coordinator
- * (`begin:stop@node1`, and `end:stop@node1` before its result is written down), and each action on
- * the node that does it (`run:stop`, `ran:stop`, `undo:stop`). A file of that name in the folder
- * `faults` of the peer's state arms one, once. Its text says what happens:
+ * Fault injection for tests. Each step of a plan has two fault points on its coordinator:
+ * `begin:stop@node1`, and `end:stop@node1` before the result is journaled. Each action has three on
+ * the node that runs it: `run:stop`, `ran:stop` and `undo:stop`. A file with the name of a point in
+ * `faults` in the peer's state directory arms that point once. The content selects the fault:
  *
  *   fail   the step fails
- *   kill   the peer dies as by kill -9
- *   wait   it goes on when the file, then called `<point>.reached`, is removed
+ *   kill   the peer kills itself with SIGKILL
+ *   wait   the step waits until the file, now renamed to `<point>.reached`, is removed
  *
- * Whoever can write there could stop the peer anyhow, so there is no setting for it.
+ * No setting disables this, because anyone who can write there could stop the peer anyway.
  */
 export interface Faults {
-  /** Errors: `failed` where the test wants it so, `cancelled` by the signal. */
+  /** Errors: `failed` if the point is armed to fail, `cancelled` if the signal aborts a wait. */
   reach(point: string, signal: AbortSignal): Promise<void>;
 }
 
-/** Between two looks whether the test lets it go on, in milliseconds. */
-const POLL = 50;
+/** How often a waiting fault point checks whether the test has released it. */
+const POLL_MS = 50;
 
-export function faultsIn(state: string): Faults {
-  const folder = join(state, 'faults');
+export function faultsIn(stateDirectory: string): Faults {
+  const directory = join(stateDirectory, 'faults');
   return {
     reach: async (point, signal) => {
-      const armed = join(folder, point);
+      const armed = join(directory, point);
       const reached = `${armed}.reached`;
-      // Renamed first: a peer that is killed here must not die again when it comes back.
+      // Rename the file first, so that a peer that is killed here does not die again after its
+      // restart.
       try {
         await rename(armed, reached);
       } catch (thrown) {
         if (hasCode(thrown, 'ENOENT')) return;
         throw thrown;
       }
-      const what = (await readIfThere(reached))?.trim();
-      if (what === 'kill') process.kill(process.pid, 'SIGKILL');
-      if (what === 'wait') {
-        while ((await readIfThere(reached)) !== undefined) await sleepOrThrow(POLL, signal);
+      const fault = (await readIfThere(reached))?.trim();
+      if (fault === 'kill') process.kill(process.pid, 'SIGKILL');
+      if (fault === 'wait') {
+        while ((await readIfThere(reached)) !== undefined) await sleepOrThrow(POLL_MS, signal);
         return;
       }
       throw new CoveyError('failed', `The fault point ${point} was reached.`);

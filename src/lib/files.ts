@@ -3,10 +3,10 @@ import { access, link, mkdir, open, readFile, realpath, rename, rm, writeFile } 
 import { basename, dirname, join } from 'node:path';
 import { CoveyError } from './errors.ts';
 
-/** What was asked of a path; undefined where nothing is there. */
-export async function ifThere<T>(asked: Promise<T>): Promise<T | undefined> {
+/** Returns the result of a file operation, or undefined if the path does not exist. */
+export async function ifThere<T>(operation: Promise<T>): Promise<T | undefined> {
   try {
-    return await asked;
+    return await operation;
   } catch (thrown) {
     if (hasCode(thrown, 'ENOENT')) return undefined;
     throw thrown;
@@ -23,7 +23,9 @@ export async function exists(target: string): Promise<boolean> {
   }
 }
 
-/** The text of a file; undefined: there is none. Errors: `failed`, naming the file. */
+/**
+ * Returns the text of a file, or undefined if it does not exist. Errors: `failed`, with the path.
+ */
 export async function readIfThere(path: string): Promise<string | undefined> {
   try {
     return await readFile(path, 'utf8');
@@ -34,9 +36,10 @@ export async function readIfThere(path: string): Promise<string | undefined> {
 }
 
 /**
- * Writes a file by temp + rename, making its folder, unless it has that text. True if it was
- * written. After a power cut it is as before or as now, never empty or torn.
- * @param sync it is as now: the rename is on the disk too when this ends
+ * Writes a file through a temporary file and a rename, unless it already contains `text`. Creates
+ * the directory if needed. Returns true if the file was written. After a power failure the file has
+ * either its old or its new content, and is never empty or partly written.
+ * @param sync also flushes the rename, so that the new content is durable when the call resolves
  */
 export async function writeIfChanged(
   path: string,
@@ -47,20 +50,21 @@ export async function writeIfChanged(
   const temporary = join(dirname(path), `.${basename(path)}.${randomUUID()}`);
   try {
     await mkdir(dirname(path), { recursive: true });
-    // A filesystem may write out the rename long before the text.
+    // Without `flush`, a file system may persist the rename long before the content.
     await writeFile(temporary, text, { flush: true });
     await rename(temporary, path);
     if (sync) await syncFolder(dirname(path));
   } catch (cause) {
-    await rm(temporary, { force: true }).catch(() => undefined); // that it could not be written tells more
+    // A failed cleanup is ignored, because the write error is more informative.
+    await rm(temporary, { force: true }).catch(() => undefined);
     throw new CoveyError('failed', `Cannot write ${path}: ${String(cause)}.`, { cause });
   }
   return true;
 }
 
 /**
- * Writes a file whole or not at all. Errors: `conflict` for one that exists, unless `overwrite` is
- * set; two writers at once can't both succeed.
+ * Writes a file atomically. Errors: `conflict` if the file exists, unless `overwrite` is set.
+ * Without `overwrite`, only one of two concurrent writers succeeds.
  */
 export async function writeNew(
   path: string,
@@ -71,7 +75,7 @@ export async function writeNew(
   const temporary = join(dirname(path), `.${basename(path)}.${randomUUID()}`);
   try {
     await writeFile(temporary, text, { flag: 'wx', mode, flush: true });
-    // A link fails where the name is taken, a rename would silently replace it.
+    // A link fails if the name exists, whereas a rename would silently replace the file.
     if (overwrite) await rename(temporary, path);
     else await link(temporary, path);
   } catch (cause) {
@@ -83,21 +87,22 @@ export async function writeNew(
     }
     throw new CoveyError('failed', `Cannot write ${path}: ${String(cause)}.`, { cause });
   } finally {
-    await rm(temporary, { force: true }).catch(() => undefined); // in nobody's way, and may not hide what else went wrong
+    // A leftover temporary file is harmless, and a failed cleanup must not hide another error.
+    await rm(temporary, { force: true }).catch(() => undefined);
   }
 }
 
-/** Brings the names in a folder to the disk: a rename is in the folder, not in the file. */
+/** Flushes a directory's entries to disk. Flushing a file does not make its rename durable. */
 export async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path);
+  const directory = await open(path);
   try {
-    await folder.sync();
+    await directory.sync();
   } finally {
-    await folder.close();
+    await directory.close();
   }
 }
 
-/** Full paths of what is mounted at a path or below it, as this process sees it. */
+/** Returns the full paths of this process's mount points at or below `target`. */
 export async function mountPoints(target: string): Promise<string[]> {
   const real = await realpath(target).catch((thrown) => {
     if (!hasCode(thrown, 'ENOENT')) throw thrown;
@@ -107,10 +112,14 @@ export async function mountPoints(target: string): Promise<string[]> {
   return mounts.map(({ point }) => point).filter((point) => point === real || point.startsWith(`${real}/`));
 }
 
-/** All that is mounted: where, and which folder of its filesystem; the later covers the earlier. */
+/**
+ * Returns all mounts, each with its mount point and the mounted directory of its file system
+ * (`root`). A later entry covers an earlier one.
+ */
 export async function readMounts(): Promise<{ point: string; root: string }[]> {
-  const listed = await readIfThere('/proc/self/mountinfo'); // only Linux has it, and only there a peer runs
-  return (listed ?? '').split('\n').flatMap((line) => {
+  // The file exists only on Linux, but a peer runs nowhere else.
+  const mountInfo = await readIfThere('/proc/self/mountinfo');
+  return (mountInfo ?? '').split('\n').flatMap((line) => {
     const [, , , root, point] = line.split(' ').map(unescapeMount);
     return root === undefined || point === undefined ? [] : [{ point, root }];
   });
@@ -120,7 +129,7 @@ function unescapeMount(field: string): string {
   return field.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)));
 }
 
-/** Whether it is an error of the system with that code, such as `ENOENT`. */
+/** Returns whether `thrown` is a system error with this code, such as `ENOENT`. */
 export function hasCode(thrown: unknown, code: string): boolean {
   return thrown instanceof Error && 'code' in thrown && thrown.code === code;
 }

@@ -1,10 +1,12 @@
 import type { z } from 'zod';
 
-/** What a text says in JSON; undefined where it is not of that form, and so says nothing. */
+/**
+ * Parses and validates JSON. Returns undefined if the text is not JSON or does not fit the schema.
+ */
 export function readJson<T>(text: string, schema: z.ZodType<T>): T | undefined {
   try {
     return schema.parse(JSON.parse(text));
   } catch {
-    return undefined; // as it says above
+    return undefined; // Callers treat an invalid value like a missing one.
   }
 }

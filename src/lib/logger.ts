@@ -7,18 +7,18 @@ import {
 } from 'pino';
 import { REDACTED, redactText } from './redact.ts';
 
-/** The levels of the log, from nothing to everything. */
+/** The log levels, from least to most verbose. */
 export const logLevels = ['silent', 'fatal', 'error', 'warn', 'info', 'debug', 'trace'] as const;
 export type LogLevel = (typeof logLevels)[number];
 export type Logger = PinoLogger;
 
 const secretKeys = ['token', 'password', 'secret', 'authorization', 'X-Consul-Token'];
-// pino's wildcards stand for one level each.
+// Each pino wildcard matches exactly one level of nesting.
 const secretPaths = ['', '*.', '*.*.', '*.*.*.'].flatMap((prefix) =>
   secretKeys.map((key) => (/^\w+$/.test(key) ? `${prefix}${key}` : `${prefix.replace(/\.$/, '')}["${key}"]`)),
 );
 
-/** One JSON object a line on standard output (or `destination`), without secrets. */
+/** Returns a logger that writes one JSON object per line, with secrets redacted. */
 export function createLogger(
   options: { level: LogLevel; name?: string },
   destination: DestinationStream = pino.destination(1),
@@ -31,7 +31,7 @@ export function createLogger(
       formatters: { level: (label) => ({ level: label }) },
       serializers: { err: stdSerializers.err, error: stdSerializers.err },
       redact: { paths: secretPaths, censor: REDACTED },
-      // On the finished line, so that no field, message or child's binding gets past it.
+      // Redact the serialized line, so that no field, message or child binding can bypass it.
       hooks: { streamWrite: redactText },
     },
     destination,

@@ -1,7 +1,9 @@
 /** Consul's port for gRPC over TLS. It listens on 127.0.0.1 only. */
 export const CONSUL_GRPC_PORT = 8503;
 
-/** Ports of a node as it is installed, which no app may listen on, with whose they are. */
+/**
+ * The ports that a default node installation uses, with their owners. No app may listen on them.
+ */
 export const nodePorts: ReadonlyMap<number, string> = new Map([
   [80, 'http-in'],
   [443, 'https-in'],
@@ -20,42 +22,45 @@ export const nodePorts: ReadonlyMap<number, string> = new Map([
   [8600, 'Consul'],
 ]);
 
-/** Where visitors come. */
-const OPEN = [80, 443];
+/** The ports that clients connect to. */
+const PUBLIC_PORTS = [80, 443];
 
-/** Consul's API by TLS and by gRPC, which it opens by its version and its settings. */
-const FURTHER = [8501, 8502];
+/** Consul's HTTPS and gRPC API ports, which it opens depending on its version and settings. */
+const OPTIONAL_CONSUL_PORTS = [8501, 8502];
 
-const doors: readonly (readonly [port: number, owner: string])[] = [
-  ...[...nodePorts].filter(([port]) => !OPEN.includes(port)),
-  ...FURTHER.map((port) => [port, 'Consul'] as const),
+const reservedPorts: readonly (readonly [port: number, owner: string])[] = [
+  ...[...nodePorts].filter(([port]) => !PUBLIC_PORTS.includes(port)),
+  ...OPTIONAL_CONSUL_PORTS.map((port) => [port, 'Consul'] as const),
 ];
 
 /**
- * Whose port it is, or one of those up to `last`, if whoever reaches it is believed because he is
- * on a node: neither a proxy nor a check of Consul may be led there for an app.
+ * Returns the owner of a reserved port in the range from `port` to `last`, or undefined if there is
+ * none. Services on these ports trust any connection that comes from a node, so an app must not
+ * point a proxy or a Consul check at them.
  */
 export function doorOf(port: number, last = port): string | undefined {
-  return doors.find(([door]) => door >= port && door <= last)?.[1];
+  return reservedPorts.find(([reserved]) => reserved >= port && reserved <= last)?.[1];
 }
 
-const HTTP = /^http(s?):\/\/(?:[^\s/?#@\\]*@)?(?:\[[^\]\s]+\]|[^\s/?#@\\:[\]]+)(?::(\d*))?(?:[/?#]|$)/i;
-const ADDRESS = /^(?:\[[^\]\s]+\]|[^\s/@:[\]]+):(\d+)(?:\/.*)?$/;
+const HTTP_URL = /^http(s?):\/\/(?:[^\s/?#@\\]*@)?(?:\[[^\]\s]+\]|[^\s/?#@\\:[\]]+)(?::(\d*))?(?:[/?#]|$)/i;
+const HOST_AND_PORT = /^(?:\[[^\]\s]+\]|[^\s/@:[\]]+):(\d+)(?:\/.*)?$/;
 
-/** The port of a URL of HTTP, or of `host:port`; undefined for what Go could read otherwise. */
-function portAsked(target: string): number | undefined {
-  const url = HTTP.exec(target);
+/**
+ * Returns the port of an HTTP URL or of `host:port`, or undefined if Go could parse it differently.
+ */
+function portOfTarget(target: string): number | undefined {
+  const url = HTTP_URL.exec(target);
   if (url) return Number(url[2] || (url[1] ? 443 : 80));
-  const port = ADDRESS.exec(target)?.[1];
+  const port = HOST_AND_PORT.exec(target)?.[1];
   return port === undefined ? undefined : Number(port);
 }
 
 /**
- * Why Consul's agent, which is on the node, may not ask there for an app; undefined: it may. It
- * goes by the port alone, since any name, and any way to write an address, may lead to the node.
+ * Returns why the node's Consul agent may not run an app's check against `target`, or undefined if
+ * it may. Only the port is checked, because any host name or form of address may lead to the node.
  */
 export function faultOfAsked(target: string): string | undefined {
-  const port = portAsked(target);
+  const port = portOfTarget(target);
   if (port === undefined) return 'the address must be http://HOST/…, https://HOST/… or HOST:PORT';
   const owner = doorOf(port);
   return owner === undefined

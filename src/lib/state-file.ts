@@ -3,29 +3,37 @@ import { asCoveyError, CoveyError } from './errors.ts';
 import { readIfThere, writeIfChanged } from './files.ts';
 import type { Logger } from './logger.ts';
 
-/** A small JSON file of the peer's state: in memory, and on disk so that a restart knows it too. */
+/**
+ * A small JSON file of peer state. It is cached in memory, and stored on disk to survive a restart.
+ */
 export interface StateFile<T> {
   value(): T;
   /**
-   * Holds in memory at once. Several come to the disk in their order, also after one that failed.
-   * Errors: `failed` says that it is not on disk.
+   * Updates the value in memory immediately, then writes it. Writes run in order, and continue
+   * after a failed one. Errors: `failed` if the value did not reach the disk.
    */
   set(value: T): Promise<void>;
 }
 
-/** Hears of a file that can't be read. The peer begins anew: that never keeps a node down. */
+/**
+ * Is notified of an unreadable state file. The peer then starts with empty state, so that a damaged
+ * file never keeps a node down.
+ */
 export interface Loss {
   unreadable(error: CoveyError): void;
 }
 
-/** Says what was lost. @param consequence what comes of it, as half a sentence */
+/**
+ * Returns a handler that logs the loss of a state file.
+ * @param consequence completes the sentence "As a result, …"
+ */
 export const mayBeLost = (logger: Pick<Logger, 'error'>, consequence: string): Loss => ({
   unreadable: (error) => logger.error(`${error.message} As a result, ${consequence}`),
 });
 
 /**
- * Reads a file of the peer's state; one that is not there is `empty`.
- * @param sync a power cut takes nothing back that `set` has ended for
+ * Opens a state file. The value is `empty` if the file is missing or unreadable.
+ * @param sync makes a value survive a power failure once `set` has resolved
  */
 export async function openStateFile<T>(
   path: string,
@@ -37,7 +45,8 @@ export async function openStateFile<T>(
     value: () => value,
     set: (next) => {
       value = next;
-      // With all that is known by then; a file is not compared with one that is about to change.
+      // Each write stores the latest value. Writes are serialized, so that the new content is never
+      // compared with a file that is about to change.
       const write = async () => {
         await writeIfChanged(path, `${JSON.stringify(value, null, 2)}\n`, options);
       };
@@ -47,7 +56,7 @@ export async function openStateFile<T>(
   };
 }
 
-/** The content of a state file; undefined without one, and for one that can't be read. */
+/** Returns the content of a state file, or undefined if it is missing or unreadable. */
 export async function loadState<T>(
   path: string,
   { schema, loss }: { schema: z.ZodType<T>; loss: Loss },
@@ -69,7 +78,10 @@ function parse<T>(path: string, text: string, schema: z.ZodType<T>): T {
   }
 }
 
-/** Waits for a write. What failed is known in memory; only a restart would forget it. */
+/**
+ * Waits for a write and logs its failure. The value is still in memory, and only a restart loses
+ * it.
+ */
 export async function written(logger: Pick<Logger, 'error'>, writing: Promise<void>): Promise<void> {
   await writing.catch((thrown) => logger.error(asCoveyError(thrown).message));
 }

@@ -1,8 +1,8 @@
 import { asCoveyError } from './errors.ts';
 
 /**
- * What `work` gives, unless the signal comes first: then its reason is thrown, as a CoveyError.
- * `work` goes on.
+ * Returns the result of `work`, or throws the signal's reason as a CoveyError if the signal aborts
+ * first. `work` itself is not cancelled.
  */
 export async function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   const { promise: aborted, reject } = Promise.withResolvers<never>();

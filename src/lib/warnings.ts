@@ -122,7 +122,7 @@ export const warningOnNode = (node: string, warning: Problem): Problem => ({
   message: `${node}: ${warning.message}`,
 });
 
-/** A list of warnings in the API and in step results. Older versions know only the strings. */
+/** A list of warnings in the API and in step results. Older versions read only the strings. */
 export interface WarningFields {
   warnings: string[];
   warningDetails: Problem[];
@@ -137,7 +137,7 @@ export function warningProgress(app: string, warning: Problem): { warning: strin
   return { warning: problemText(warning), warningDetail: { app, ...warning } };
 }
 
-/** A warning as it arrives: gRPC gives the severity as any string. */
+/** A received warning. gRPC types its severity as an arbitrary string. */
 type ReceivedWarning = Omit<Problem, 'severity'>;
 
 /** Returns the warnings of a plan or a step result. An older peer's strings are `unclassified`. */

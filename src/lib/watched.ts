@@ -1,53 +1,55 @@
-/** A value that others follow: what none of them misses is the newest. */
+/** An observable value. A subscriber may skip intermediate values, but never misses the latest. */
 export interface Watched<T> {
   get(): T;
-  /** A change, also where the value is the same. */
+  /** Notifies subscribers, even if the value is the same as before. */
   set(value: T): void;
   /**
-   * The value at once, then after each change; of those that come while somebody works on the last
-   * one the newest alone. Ends with the signal.
+   * Yields the current value, and then the value after each change. If several changes happen while
+   * the consumer is busy, it receives only the latest. Returns when the signal aborts.
    */
   changes(signal: AbortSignal): AsyncGenerator<T, void, undefined>;
   /**
-   * Resolves with what `look` finds in the value, now or as soon as it finds something.
+   * Calls `select` with the current value and after each change, and resolves with its first result
+   * that is not undefined.
    * @throws the signal's reason
    */
-  until<Found>(look: (value: T) => Found | undefined, signal: AbortSignal): Promise<Found>;
+  until<Found>(select: (value: T) => Found | undefined, signal: AbortSignal): Promise<Found>;
 }
 
-export function createWatched<T>(first: T): Watched<T> {
-  let value = first;
-  let count = 0;
+export function createWatched<T>(initial: T): Watched<T> {
+  let value = initial;
+  let version = 0;
   const waiting = new Set<() => void>();
 
-  const until: Watched<T>['until'] = (look, signal) =>
+  const until: Watched<T>['until'] = (select, signal) =>
     new Promise((resolve, reject) => {
-      const see = () => {
-        const found = signal.aborted ? undefined : look(value);
+      const check = () => {
+        const found = signal.aborted ? undefined : select(value);
         if (signal.aborted) reject(signal.reason);
         else if (found !== undefined) resolve(found);
         else return;
-        waiting.delete(see);
-        signal.removeEventListener('abort', see);
+        waiting.delete(check);
+        signal.removeEventListener('abort', check);
       };
-      waiting.add(see);
-      signal.addEventListener('abort', see);
-      see();
+      waiting.add(check);
+      signal.addEventListener('abort', check);
+      check();
     });
 
   return {
     get: () => value,
     set: (next) => {
       value = next;
-      count += 1;
-      for (const see of [...waiting]) see();
+      version += 1;
+      for (const check of [...waiting]) check();
     },
     changes: async function* (signal) {
       for (let seen = -1; !signal.aborted; ) {
-        if (seen === count)
-          await until(() => seen !== count || undefined, signal).catch(() => undefined); // an abort ends the loop
+        if (seen === version)
+          // The rejection is ignored, because an abort also stops the loop.
+          await until(() => seen !== version || undefined, signal).catch(() => undefined);
         else {
-          seen = count;
+          seen = version;
           yield value;
         }
       }

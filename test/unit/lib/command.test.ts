@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { quoted } from '../../../src/lib/command.ts';
 
-test('a quoted word is one word for a shell, and just this one', () => {
+test('a shell reads any quoted string as exactly that one word', () => {
   const characters = fc.constantFrom(...'ab \'"$`\\;&|<>*?~#!()[]{}\n\t=-äö');
   fc.assert(
     fc.property(fc.string({ unit: characters, maxLength: 12 }), (word) => {

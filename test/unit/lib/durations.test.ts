@@ -21,12 +21,12 @@ describe('parseInterval', () => {
     [' 90S ', 90 * SECOND],
     ['off', 0],
     ['OFF', 0],
-  ])('reads %j', (text, interval) => {
+  ])('parses %j', (text, interval) => {
     expect(parseInterval(text)).toBe(interval);
   });
 
   it.each(['', '0s', '30', 's', '1.5h', '-1m', '1w', '5 m', '1h30m', 'never', '1000000s'])(
-    'refuses %j',
+    'rejects %j',
     (text) => {
       expect(() => parseInterval(text)).toThrow(
         expect.objectContaining({ code: 'invalid', message: expect.stringContaining('"30s", "5m"') }),
@@ -49,12 +49,12 @@ describe('formatDuration', () => {
     [DAY, '1 d'],
     [36 * HOUR, '36 h'],
     [2.5 * DAY, '2 d'],
-  ])('%d ms is %j', (span, text) => {
+  ])('formats %d ms as %j', (span, text) => {
     expect(formatDuration(span)).toBe(text);
   });
 });
 
-it('an age is none where the date has not come', () => {
+it('formatAge reports a wrong clock for a date in the future, but tolerates a small skew', () => {
   expect(formatAge(2 * HOUR)).toBe('2 h old');
   expect(formatAge(-SECOND)).toBe('0 s old');
   expect(formatAge(-3 * HOUR)).toBe('of unknown age, because a wrong clock dated it 3 h in the future');
@@ -67,12 +67,12 @@ describe('parseRetention', () => {
     ['1d:30m', [30 * MINUTE, DAY]],
     [' 2H : 3D ', [2 * HOUR, 3 * DAY]],
     ['off', []],
-  ])('%j', (text, ages) => {
+  ])('parses %j', (text, ages) => {
     expect(parseRetention(text)).toEqual(ages);
   });
 
   it.each(['', '1h', '1h:', '1h:1s', '0h:1d', '1h:1.5d', '1h,1d', '-1h:1d', '1h:off', '1:2'])(
-    'refuses %j',
+    'rejects %j',
     (text) => {
       expect(() => parseRetention(text)).toThrow(/is not a valid retention pattern\. Use at least two ages/);
     },
@@ -85,6 +85,6 @@ it.each([
   [4 * MINUTE, '4 min'],
   [2 * HOUR + 5 * MINUTE + 1, '2 h 5 min'],
   [HOUR, '1 h'],
-])('what took %s ms took %s', (span, text) => {
+])('formats an elapsed time of %s ms as %s', (span, text) => {
   expect(formatTook(span)).toBe(text);
 });

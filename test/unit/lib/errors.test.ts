@@ -1,20 +1,20 @@
 import { describe, expect, it } from 'vitest';
 import { asCoveyError, CoveyError, type ErrorCode } from '../../../src/lib/errors.ts';
 
-describe('what was thrown', () => {
+describe('asCoveyError', () => {
   it.each<[string, unknown, ErrorCode, string]>([
-    ['a passed deadline', AbortSignal.timeout(0), 'timeout', 'The operation was aborted due to timeout'],
-    ['what was given up', AbortSignal.abort(), 'cancelled', 'This operation was aborted'],
-    ['an error of a library', new TypeError('x is not a function'), 'internal', 'x is not a function'],
-    ['no error at all', 'just text', 'internal', 'just text'],
-  ])('becomes ours: %s', async (_, from, code, message) => {
+    ['an expired deadline', AbortSignal.timeout(0), 'timeout', 'The operation was aborted due to timeout'],
+    ['an abort', AbortSignal.abort(), 'cancelled', 'This operation was aborted'],
+    ['a library error', new TypeError('x is not a function'), 'internal', 'x is not a function'],
+    ['a value that is not an Error', 'just text', 'internal', 'just text'],
+  ])('converts %s', async (_, from, code, message) => {
     if (from instanceof AbortSignal && !from.aborted)
       await new Promise((resolve) => from.addEventListener('abort', resolve));
     const thrown = from instanceof AbortSignal ? from.reason : from;
     expect(asCoveyError(thrown)).toMatchObject({ code, message });
   });
 
-  it('stays what it is if it is ours', () => {
+  it('returns a CoveyError unchanged', () => {
     const error = new CoveyError('locked', 'somebody has it');
     expect(asCoveyError(error)).toBe(error);
   });

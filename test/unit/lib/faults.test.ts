@@ -8,22 +8,22 @@ import { faultsIn } from '../../../src/lib/faults.ts';
 
 let state: string;
 const signal = new AbortController().signal;
-const folder = () => join(state, 'faults');
+const directory = () => join(state, 'faults');
 
 beforeEach(async () => {
   state = await mkdtemp(join(tmpdir(), 'covey-faults-'));
-  await mkdir(folder());
+  await mkdir(directory());
 });
 afterEach(() => rm(state, { recursive: true }));
 
 describe('a fault point', () => {
-  it('that nobody armed is passed, also where there is no folder', async () => {
+  it('does nothing if it is not armed, even if the directory is missing', async () => {
     await faultsIn(state).reach('run:stop', signal);
     await faultsIn(join(state, 'none')).reach('run:stop', signal);
   });
 
-  it('fails once', async () => {
-    await writeFile(join(folder(), 'run:stop'), 'fail\n');
+  it('fails once if it is armed with "fail"', async () => {
+    await writeFile(join(directory(), 'run:stop'), 'fail\n');
     const faults = faultsIn(state);
     await faults.reach('run:start', signal);
     await expect(faults.reach('run:stop', signal)).rejects.toMatchObject({
@@ -33,30 +33,30 @@ describe('a fault point', () => {
     await faults.reach('run:stop', signal);
   });
 
-  it('waits until it is released, or its caller gives up', async () => {
+  it('blocks until it is released or aborted if it is armed with "wait"', async () => {
     const faults = faultsIn(state);
     const reached = () =>
-      vi.waitFor(async () => expect(await readdir(folder())).toEqual(['run:stop.reached']));
-    await writeFile(join(folder(), 'run:stop'), 'wait');
+      vi.waitFor(async () => expect(await readdir(directory())).toEqual(['run:stop.reached']));
+    await writeFile(join(directory(), 'run:stop'), 'wait');
     let passed = false;
     const waiting = faults.reach('run:stop', signal).then(() => {
       passed = true;
     });
     await reached();
     expect(passed).toBe(false);
-    await rm(join(folder(), 'run:stop.reached'));
+    await rm(join(directory(), 'run:stop.reached'));
     await waiting;
 
-    await writeFile(join(folder(), 'run:stop'), 'wait');
+    await writeFile(join(directory(), 'run:stop'), 'wait');
     const controller = new AbortController();
-    const given = faults.reach('run:stop', controller.signal);
+    const aborted = faults.reach('run:stop', controller.signal);
     await reached();
     controller.abort(new CoveyError('cancelled', 'enough'));
-    await expect(given).rejects.toThrow();
+    await expect(aborted).rejects.toThrow();
   });
 
-  it('kills the process, which passes it when it is back', async () => {
-    await writeFile(join(folder(), 'run:stop'), 'kill');
+  it('kills the process if it is armed with "kill", and does nothing after the restart', async () => {
+    await writeFile(join(directory(), 'run:stop'), 'kill');
     const module = JSON.stringify(new URL('../../../src/lib/faults.ts', import.meta.url).href);
     const program = `import { faultsIn } from ${module}; await faultsIn(process.argv[1]).reach('run:stop', new AbortController().signal);`;
     const run = () =>

@@ -4,47 +4,47 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { readIfThere, writeIfChanged, writeNew } from '../../../src/lib/files.ts';
 
-let folder: string;
+let directory: string;
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'covey-files-'));
+  directory = await mkdtemp(join(tmpdir(), 'covey-files-'));
 });
-afterEach(() => rm(folder, { recursive: true }));
+afterEach(() => rm(directory, { recursive: true }));
 
-const at = (name: string) => join(folder, name);
+const pathOf = (name: string) => join(directory, name);
 
-it('names the file that cannot be read', async () => {
-  await expect(readIfThere(folder)).rejects.toMatchObject({
+it('a failed read names the file', async () => {
+  await expect(readIfThere(directory)).rejects.toMatchObject({
     code: 'failed',
-    message: expect.stringContaining(`Cannot read ${folder}: Error: EISDIR`),
+    message: expect.stringContaining(`Cannot read ${directory}: Error: EISDIR`),
   });
 });
 
-it('names the file that cannot be written', async () => {
-  // Short enough itself, but not with what a temporary file's name has besides.
-  const path = at('x'.repeat(250));
+it('a failed write names the file and leaves nothing behind', async () => {
+  // The name is valid, but the longer name of its temporary file is not.
+  const path = pathOf('x'.repeat(250));
   await expect(writeIfChanged(path, 'text')).rejects.toMatchObject({
     code: 'failed',
     message: expect.stringContaining(`Cannot write ${path}: Error: ENAMETOOLONG`),
   });
-  expect(await readdir(folder)).toEqual([]);
+  expect(await readdir(directory)).toEqual([]);
 });
 
-it('leaves nothing beside what cannot be replaced', async () => {
-  await mkdir(at('folder'));
-  await expect(writeNew(at('folder'), 'text', { mode: 0o600, overwrite: true })).rejects.toMatchObject({
+it('writeNewFile leaves no temporary file if the target cannot be replaced', async () => {
+  await mkdir(pathOf('folder'));
+  await expect(writeNew(pathOf('folder'), 'text', { mode: 0o600, overwrite: true })).rejects.toMatchObject({
     code: 'failed',
-    message: expect.stringContaining(`Cannot write ${at('folder')}`),
+    message: expect.stringContaining(`Cannot write ${pathOf('folder')}`),
   });
-  expect(await readdir(folder)).toEqual(['folder']);
+  expect(await readdir(directory)).toEqual(['folder']);
 });
 
-it('replaces nothing unless it is told to', async () => {
-  await writeFile(at('file'), 'old');
-  await expect(writeNew(at('file'), 'new', { mode: 0o600, overwrite: false })).rejects.toMatchObject({
+it('writeNewFile replaces an existing file only if overwrite is set', async () => {
+  await writeFile(pathOf('file'), 'old');
+  await expect(writeNew(pathOf('file'), 'new', { mode: 0o600, overwrite: false })).rejects.toMatchObject({
     code: 'conflict',
-    message: `${at('file')} already exists.`,
+    message: `${pathOf('file')} already exists.`,
     hint: 'Use `--force` to overwrite it.',
   });
-  await writeNew(at('file'), 'new', { mode: 0o600, overwrite: true });
-  expect(await readIfThere(at('file'))).toBe('new');
+  await writeNew(pathOf('file'), 'new', { mode: 0o600, overwrite: true });
+  expect(await readIfThere(pathOf('file'))).toBe('new');
 });

@@ -21,7 +21,7 @@ describe('redactText', () => {
     [`COVEY_TOKEN=${token} covey apps`, `COVEY_TOKEN=covey_${id}_[redacted] covey apps`],
     [`"${token.slice(0, 40)}" is no app`, `"covey_${id}_[redacted]" is no app`],
     ['covey_default and covey_0123456789ab', 'covey_default and covey_0123456789ab'],
-  ])('%s', (text, clean) => {
+  ])('redacts only the secrets in %s', (text, clean) => {
     expect(redactText(text)).toBe(clean);
   });
 });
@@ -33,7 +33,7 @@ describe('createLogger', () => {
     return lines.map((line) => JSON.parse(line));
   }
 
-  test('writes one JSON object a line, from its level on', () => {
+  test('writes one JSON object per line, and omits messages below its level', () => {
     const lines = logged((logger) => {
       logger.debug('unseen');
       logger.info({ app: 'shop' }, 'deployed');
@@ -49,7 +49,7 @@ describe('createLogger', () => {
     ]);
   });
 
-  test('shows no secret, wherever it is', () => {
+  test('redacts secrets in messages, fields, child bindings and errors', () => {
     const text = JSON.stringify(
       logged((logger) => {
         logger.info('cloning https://u:s3cret@h/a');

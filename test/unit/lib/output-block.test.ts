@@ -69,8 +69,8 @@ it('singleLine keeps the sentences and the end of the output', () => {
 
 it('shortenOutput meets every limit that the sentences allow', () => {
   fc.assert(
-    fc.property(outputs, fc.nat(100), (output, room) => {
-      const limit = `${CAUSE}\n${UNDONE}`.length + room;
+    fc.property(outputs, fc.nat(100), (output, extra) => {
+      const limit = `${CAUSE}\n${UNDONE}`.length + extra;
       expect(shortenOutput(failure(output), limit).length).toBeLessThanOrEqual(limit);
     }),
   );

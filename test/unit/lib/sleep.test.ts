@@ -3,14 +3,14 @@ import { sleep, sleepOrThrow } from '../../../src/lib/sleep.ts';
 
 it('sleep resolves after the delay, or as soon as the signal aborts', async () => {
   const { signal } = new AbortController();
-  const begun = performance.now();
+  const startedAt = performance.now();
   await sleep(30, signal);
-  expect(performance.now() - begun).toBeGreaterThan(25);
-  const over = new AbortController();
-  const sleeping = sleep(60_000, over.signal);
-  over.abort();
+  expect(performance.now() - startedAt).toBeGreaterThan(25);
+  const controller = new AbortController();
+  const sleeping = sleep(60_000, controller.signal);
+  controller.abort();
   await sleeping;
-  await sleep(60_000, over.signal);
+  await sleep(60_000, controller.signal);
 });
 
 it('sleepOrThrow resolves after the delay, and rejects with an AbortError on abort', async () => {

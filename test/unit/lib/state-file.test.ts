@@ -7,38 +7,39 @@ import { mayBeLost, openStateFile } from '../../../src/lib/state-file.ts';
 
 const schema = z.record(z.string(), z.number());
 
-let folder: string;
+let directory: string;
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'covey-state-'));
+  directory = await mkdtemp(join(tmpdir(), 'covey-state-'));
 });
-afterEach(() => rm(folder, { recursive: true }));
+afterEach(() => rm(directory, { recursive: true }));
 
-/** What was said of files that cannot be read. */
-let told: string[];
+/** The errors that were logged for unreadable files. */
+let logged: string[];
 beforeEach(() => {
-  told = [];
+  logged = [];
 });
-const tells = mayBeLost({ error: (message: string) => told.push(message) }, 'all is done once more');
-const open = (path: string, sync = false) => openStateFile(path, { schema, empty: {}, loss: tells, sync });
+const lossHandler = mayBeLost({ error: (message: string) => logged.push(message) }, 'all is done once more');
+const open = (path: string, sync = false) =>
+  openStateFile(path, { schema, empty: {}, loss: lossHandler, sync });
 
-describe.each([false, true])('a state file, sync %s', (sync) => {
-  it('is empty where there is none, and known after a restart', async () => {
-    const path = join(folder, 'sub', 'file.json');
+describe.each([false, true])('a state file with sync set to %s', (sync) => {
+  it('is empty if the file is missing, and retains its value across a restart', async () => {
+    const path = join(directory, 'sub', 'file.json');
     const file = await open(path, sync);
     expect(file.value()).toEqual({});
     await file.set({ a: 1 });
     expect((await open(path)).value()).toEqual({ a: 1 });
   });
 
-  it('has on disk the newest of those that come at once', async () => {
-    const path = join(folder, 'file.json');
+  it('stores the last of several concurrent values', async () => {
+    const path = join(directory, 'file.json');
     const file = await open(path, sync);
     await Promise.all([1, 2, 3].map((a) => file.set({ a })));
     expect(JSON.parse(await readFile(path, 'utf8'))).toEqual({ a: 3 });
   });
 
-  it('holds in memory what cannot be written, and writes it with the next', async () => {
-    const state = join(folder, 'state');
+  it('retains a value in memory if the write fails, and stores it with the next write', async () => {
+    const state = join(directory, 'state');
     const file = await open(join(state, 'file.json'), sync);
     await writeFile(state, 'a file where the folder should be');
     await expect(file.set({ a: 1 })).rejects.toMatchObject({ code: 'failed' });
@@ -49,25 +50,25 @@ describe.each([false, true])('a state file, sync %s', (sync) => {
   });
 });
 
-describe('a state file that nobody can read', () => {
+describe('an unreadable state file', () => {
   const texts = ['', '{', '[1]', '{"a": "1"}'];
 
-  it.each(texts)('begins anew, and says so: %j', async (text) => {
-    const path = join(folder, 'file.json');
+  it.each(texts)('starts empty and logs the loss if its content is %j', async (text) => {
+    const path = join(directory, 'file.json');
     await writeFile(path, text);
     const file = await open(path);
     expect(file.value()).toEqual({});
-    expect(told).toEqual([
+    expect(logged).toEqual([
       `${path} is corrupt or has an unexpected format. As a result, all is done once more`,
     ]);
     await file.set({ a: 1 });
     expect((await open(path)).value()).toEqual({ a: 1 });
   });
 
-  it('keeps the reason where the disk does not give it', async () => {
-    const path = join(folder, 'folder');
+  it('starts empty and logs the cause if the read itself fails', async () => {
+    const path = join(directory, 'folder');
     await mkdir(path);
     expect((await open(path)).value()).toEqual({});
-    expect(told).toEqual([expect.stringContaining(`Cannot read ${path}: Error: EISDIR`)]);
+    expect(logged).toEqual([expect.stringContaining(`Cannot read ${path}: Error: EISDIR`)]);
   });
 });

@@ -3,19 +3,19 @@ import { unlessAborted } from '../../../src/lib/unless-aborted.ts';
 
 const never = new Promise<never>(() => {});
 
-it('gives what the work gives, or throws what it throws', async () => {
+it('passes on the result or the error of the work', async () => {
   const { signal } = new AbortController();
   expect(await unlessAborted(Promise.resolve(1), signal)).toBe(1);
   await expect(unlessAborted(Promise.reject(new Error('broken')), signal)).rejects.toThrow('broken');
 });
 
 it.each([
-  ['before', true],
-  ['while it waits', false],
-])('throws the reason of the signal that comes %s', async (_, before) => {
-  const over = new AbortController();
-  if (before) over.abort();
-  const waiting = unlessAborted(never, over.signal);
-  over.abort();
+  ['before the call', true],
+  ['during the wait', false],
+])('throws a cancelled error if the signal aborts %s', async (_, before) => {
+  const controller = new AbortController();
+  if (before) controller.abort();
+  const waiting = unlessAborted(never, controller.signal);
+  controller.abort();
   await expect(waiting).rejects.toMatchObject({ name: 'CoveyError', code: 'cancelled' });
 });
