@@ -3,42 +3,45 @@ import { backoffDelay } from '../lib/retry.ts';
 import { sleep } from '../lib/sleep.ts';
 import type { CallOptions, ConsulClient } from './client.ts';
 
-/** What a watch tells besides its values. */
+/** Reports the health of a watch. */
 export interface WatchCallbacks {
-  /** An attempt failed; the watch keeps its last value and goes on trying. */
+  /** Called when an attempt fails. The watch retains its last value and retries. */
   onError?: ((error: CoveyError) => void) | undefined;
   onRecover?: (() => void) | undefined;
 }
 
-/** The query string of one round of a blocking query. */
+/** The parameters of one request of a blocking query. */
 export interface BlockingOptions extends CallOptions {
   index?: string;
   wait: string;
-  /** Any server may answer from what it knows, the node's own too. */
+  /** Lets any server respond from its own copy, including the one on this node. */
   stale?: boolean;
-  /** The leader answers, once it knows all that was written. */
+  /** Requires a response from the leader, after it has applied all earlier writes. */
   consistent?: boolean;
 }
 
-// So long a connection that has gone dumb costs; to ask again costs nothing.
+// A silently dead connection goes unnoticed for this long, and repeating a request is cheap.
 const WAIT_S = 30;
-// Consul adds up to wait/16 of its own, and holds a request for 7 s while it has no leader.
+// Consul adds a jitter of up to wait/16, and holds a request for 7 s while it has no leader.
 const DEADLINE_MS = (WAIT_S + WAIT_S / 16 + 10) * 1000;
 const RETRY_BACKOFF = { first: 50, longest: 1000 };
-// Blocking queries may return at once, without a change: never ask in a hot loop.
+// A blocking query may return immediately without a change, so requests are rate limited.
 const BURST = 50;
 const REFILL_PER_S = 50;
 
 /**
- * Every answer of a blocking query, the first at once; ends by the signal alone, without an error.
- * An answer is no proof of a change: the caller compares. One that `read` can't read counts as an
- * error.
- * It follows Consul's rules for clients: the index starts over when it goes backwards (`ordered`;
- * events have indexes without an order), an index below 1 counts as none, an error drops the index,
- * and the rounds are limited in rate.
- * The first round, and the one after an error, asks the leader for what is certain: a server that
- * has just started may know little, and a new leader nothing at first. Later ones wait at the own
- * server of the node: a wait at a leader that is cut off shows it after 20 s only.
+ * Yields every response of a blocking query, the first one immediately. It returns only when the
+ * signal aborts, and never throws. A response does not imply a change, so the caller must compare.
+ * A response that `read` rejects is treated as a failed attempt.
+ *
+ * It follows Consul's rules for clients: reset the index if it goes backwards (only if `ordered`,
+ * because event indexes have no order), ignore an index below 1, drop the index after an error, and
+ * limit the request rate.
+ *
+ * The first request, and the first after an error, is a consistent read from the leader. A server
+ * that has just started may have incomplete data, and a new leader may have none at first. Later
+ * requests block on this node's own server, because a request that blocks on a partitioned leader
+ * reveals the partition only after 20 s.
  */
 export async function* blockingQuery<T>(
   consul: ConsulClient,
@@ -49,10 +52,10 @@ export async function* blockingQuery<T>(
 ): AsyncGenerator<{ index: string; value: T }> {
   let index: string | undefined;
   let failures = 0;
-  const pace = pacer(signal);
+  const throttle = createRateLimiter(signal);
   while (!signal.aborted) {
     try {
-      const answer = await consul.call(
+      const response = await consul.call(
         (options) =>
           run({
             ...options,
@@ -61,19 +64,19 @@ export async function* blockingQuery<T>(
           }),
         { signal, timeoutMs: DEADLINE_MS, waits: true },
       );
-      const value = read(answer.body);
+      const value = read(response.body);
       if (failures > 0) onRecover?.();
       failures = 0;
-      const next = String(answer.headers['x-consul-index'] ?? '');
-      const before = index;
-      index = nextIndex(before, next, ordered);
-      // A server that lags behind, or a store that was restored: the leader knows which.
-      if (ordered && before !== undefined && index === undefined) {
-        await pace();
+      const next = String(response.headers['x-consul-index'] ?? '');
+      const previous = index;
+      index = nextIndex(previous, next, ordered);
+      // Either the server lags behind or the store was restored. Query the leader to find out.
+      if (ordered && previous !== undefined && index === undefined) {
+        await throttle();
         continue;
       }
       yield { index: next, value };
-      await pace();
+      await throttle();
     } catch (error) {
       if (signal.aborted) return;
       onError?.(asCoveyError(error));
@@ -83,15 +86,15 @@ export async function* blockingQuery<T>(
   }
 }
 
-/** The index to ask with next, undefined to start over. Exported for its test. */
+/** Returns the index for the next request, or undefined to start over. Exported for its test. */
 export function nextIndex(previous: string | undefined, next: string, ordered: boolean): string | undefined {
   if (!/^[1-9]\d*$/.test(next)) return undefined;
   if (ordered && previous !== undefined && BigInt(next) < BigInt(previous)) return undefined;
   return next;
 }
 
-/** A token bucket: waits only when rounds come faster than anything but a loop would make them. */
-function pacer(signal: AbortSignal): () => Promise<void> {
+/** A token bucket. It delays requests only at a rate that indicates a busy loop. */
+function createRateLimiter(signal: AbortSignal): () => Promise<void> {
   let tokens = BURST;
   let last = performance.now();
   return async () => {

@@ -12,65 +12,77 @@ type Outcome = 'done' | 'failed';
 
 export interface ClaimRecord {
   id: string;
-  /** `abandoned`: who ran it has died or lost touch with Consul. `queued`: nobody has begun. */
+  /** `queued`: no node has started it. `abandoned`: the node that ran it died or lost Consul. */
   state: 'queued' | 'running' | 'abandoned' | Outcome;
-  /** Who runs, or ran, it; for a queued one who put it down. */
+  /** The node that runs or ran the event. For a queued event, the node that enqueued it. */
   node: string;
-  /** ISO 8601, UTC: of the last change of state. */
+  /** The time of the last state change, in ISO 8601 and UTC. */
   since: string;
-  /** The event itself, where it was put down by `enqueue`. */
+  /** The event itself, if it was stored by `enqueue` or `markHistoryDone`. */
   event?: ConsulEvent;
-  /** Why it failed, where who ran it has said so. */
+  /** The cause of a failure, if the node that ran the event reported one. */
   error?: ClaimError;
 }
 
-/** A CoveyError's code, and its message or the beginning of it. */
+/** The code and the possibly truncated message of a CoveyError. */
 interface ClaimError {
   code: string;
   message: string;
 }
 
-/** `taken`: somebody runs it. `done`: well or not. `mine`: run it, and stop when `lost` aborts. */
+/**
+ * The result of an attempt to claim an event.
+ * - `mine`: run the event, and stop if `lost` aborts.
+ * - `taken`: another node is running it.
+ * - `done`: it has finished, successfully or not.
+ */
 type Claim = { state: 'mine'; lost: AbortSignal } | { state: 'taken' } | { state: 'done' };
 
 /**
- * Exactly once: of all the peers that see an event, one acts on it.
- * A claim is a lock on `covey/event/<id>`, which its session lets go when the holder dies. Who
- * takes over an abandoned one works under the event's ID as request ID, which journal and record
- * know, so that nothing is done again.
- * A peer first puts each event down (`enqueue`), so that it outlives all that saw it, and then, on
- * each `watch`, claims the first unsettled one of each app (`inOrder`).
- * `enqueue`, `settleHistory`, `claim` and `finish` wait out a Consul that is away: give them a
- * signal. Else the errors are those of ConsulClient.call.
+ * Ensures that exactly one of the peers that see a Consul event acts on it.
+ *
+ * A claim is a lock on `covey/event/<id>`, which its session releases if the holder dies. A peer
+ * that takes over an abandoned claim uses the event's ID as the request ID. The journal and the
+ * record contain that ID, so no work is repeated.
+ *
+ * A peer first stores each event (`enqueue`), so that the event outlives all peers that saw it.
+ * Then, on each update from `watch`, it claims the first unfinished event of each app
+ * (`compareClaims`).
+ *
+ * `enqueue`, `markHistoryDone`, `claim` and `finish` retry for as long as Consul is unavailable, so
+ * pass them a signal. Other errors are those of `ConsulClient.call`.
  */
 export interface Claims {
-  /** Puts an event down as queued, unless it is known already. */
+  /** Stores an event as queued, unless it is already stored. */
   enqueue(event: ConsulEvent, signal?: AbortSignal): Promise<void>;
   /**
-   * Puts down as done what lay in the agent's memory before covey first ran on this node, unless
-   * the cluster knows it. Once for each node.
+   * Stores as done the events that the agent received before covey first ran on this node, except
+   * those that are already stored. It has an effect only once per node.
    */
   settleHistory(events: readonly ConsulEvent[], signal?: AbortSignal): Promise<void>;
-  /** Tries to become the one who acts. Claiming one's own running event is `mine` again. */
+  /** Tries to claim an event. Claiming an event that this peer is running returns `mine` again. */
   claim(eventId: string, signal?: AbortSignal): Promise<Claim>;
-  /** Ends a claim for good. Throws `conflict` if another has taken it over meanwhile. */
+  /** Records the final outcome. Throws `conflict` if another node has taken over the claim. */
   finish(eventId: string, outcome: Outcome, signal?: AbortSignal, error?: ClaimError): Promise<void>;
   list(signal?: AbortSignal): Promise<ClaimRecord[]>;
   watch(signal: AbortSignal, callbacks?: WatchCallbacks): AsyncIterable<ClaimRecord[]>;
-  /** Forgets settled records older than a day and not among the newest 1,000; how many. */
+  /**
+   * Deletes finished records that are older than a day and not among the newest 1,000. Returns how
+   * many were deleted.
+   */
   prune(now: Date, signal?: AbortSignal): Promise<number>;
-  /** Lets go of what is claimed and not finished: others take it over at once. */
+  /** Releases all unfinished claims, so that other peers can take them over immediately. */
   close(): Promise<void>;
 }
 
 const PREFIX = 'covey/event/';
-const HISTORY = 'covey/event-history/';
-// An agent shows the last 256 events again to a peer that restarts: a record outlasts them.
-const KEEP_RECORDS = 1000;
-const KEEP_MS = 24 * 3600 * 1000;
+const HISTORY_PREFIX = 'covey/event-history/';
+// An agent replays its last 256 events to a restarted peer, so their records must still exist.
+const MIN_RETAINED_RECORDS = 1000;
+const MIN_RETENTION_MS = 24 * 3600 * 1000;
 const RETRY_MS = 500;
-// Of an error's message, in characters; the log of who ran it has all of it.
-const MOST_OF_MESSAGE = 500;
+// The log of the node that ran the event has the complete message.
+const MAX_MESSAGE_CHARACTERS = 500;
 
 export const claimSessionName = (node: string) => `covey events ${node}`;
 
@@ -82,41 +94,41 @@ const recordSchema = z.object({
   event: eventSchema.optional(),
   error: z.object({ code: z.string(), message: z.string() }).optional(),
 });
-type Stored = z.infer<typeof recordSchema>;
+type StoredClaim = z.infer<typeof recordSchema>;
 
-/** The claims of the peer of `node`; see `destroySessions` for what it calls at its start. */
+/** Returns the claims of the peer on `node`. At startup, the peer calls `destroySessions`. */
 export function createClaims(consul: ConsulClient, node: string): Claims {
   const kv = createKv(consul);
-  const stamp = () => new Date().toISOString();
+  const timestamp = () => new Date().toISOString();
   const session = sharedSession(consul, claimSessionName(node));
 
-  const settleHistory: Claims['settleHistory'] = async (events, signal) => {
-    if (await kv.get(HISTORY + node, { signal, consistent: true })) return;
+  const markHistoryDone: Claims['settleHistory'] = async (events, signal) => {
+    if (await kv.get(HISTORY_PREFIX + node, { signal, consistent: true })) return;
     for (const event of events)
-      await put(kv, event.id, { node, since: stamp(), state: 'done', event }, signal);
-    await kv.put(HISTORY + node, stamp(), signal);
+      await storeIfAbsent(kv, event.id, { node, since: timestamp(), state: 'done', event }, signal);
+    await kv.put(HISTORY_PREFIX + node, timestamp(), signal);
   };
 
   const claim: Claims['claim'] = async (eventId, signal) => {
     for (;;) {
-      const mine = await session.get();
+      const ownSession = await session.get();
       const entry = await kv.get(PREFIX + eventId, { signal, consistent: true });
       const stored = entry && readStored(entry);
-      if (isSettled(stored)) return { state: 'done' };
-      if (entry?.session === mine.id) return { state: 'mine', lost: mine.lost };
+      if (isFinished(stored)) return { state: 'done' };
+      if (entry?.session === ownSession.id) return { state: 'mine', lost: ownSession.lost };
       if (entry?.session !== undefined) return { state: 'taken' };
       const event = stored?.event && { event: stored.event };
-      const value: Stored = { ...event, node, since: stamp(), state: 'running' };
+      const value: StoredClaim = { ...event, node, since: timestamp(), state: 'running' };
       const key = PREFIX + eventId;
       const result = await kv.transaction(
         [
           entry ? { op: 'check-index', key, index: entry.modifyIndex } : { op: 'check-not-exists', key },
-          { op: 'lock', key, value: JSON.stringify(value), session: mine.id },
+          { op: 'lock', key, value: JSON.stringify(value), session: ownSession.id },
         ],
         signal,
       );
-      if (result.ok) return { state: 'mine', lost: mine.lost };
-      if (result.failures.some((failure) => /invalid session/i.test(failure.why))) session.forget(mine);
+      if (result.ok) return { state: 'mine', lost: ownSession.lost };
+      if (result.failures.some((failure) => /invalid session/i.test(failure.why))) session.forget(ownSession);
     }
   };
 
@@ -125,58 +137,75 @@ export function createClaims(consul: ConsulClient, node: string): Claims {
       const entry = await kv.get(PREFIX + eventId, { signal, consistent: true });
       const stored = entry && readStored(entry);
       if (!entry || !stored || stored.node !== node || stored.state === 'queued') {
-        const whose = stored ? `its state is ${stored.state} on ${stored.node}` : 'no node has claimed it';
-        throw new CoveyError('conflict', `${node} cannot finish Consul event ${eventId}: ${whose}.`);
+        const detail = stored ? `its state is ${stored.state} on ${stored.node}` : 'no node has claimed it';
+        throw new CoveyError('conflict', `${node} cannot finish Consul event ${eventId}: ${detail}.`);
       }
       if (stored.state !== 'running') return;
-      const why = error && { code: error.code, message: error.message.slice(0, MOST_OF_MESSAGE) };
-      const ended = { ...stored, ...(why && { error: why }), state: outcome, since: stamp() };
-      const { key, modifyIndex: index, session: held } = entry;
-      const value = JSON.stringify(ended);
+      const storedError = error && {
+        code: error.code,
+        message: error.message.slice(0, MAX_MESSAGE_CHARACTERS),
+      };
+      const finished = {
+        ...stored,
+        ...(storedError && { error: storedError }),
+        state: outcome,
+        since: timestamp(),
+      };
+      const { key, modifyIndex: index, session: holderSession } = entry;
+      const value = JSON.stringify(finished);
       const ops: KvOp[] = [
         { op: 'check-index', key, index },
-        held ? { op: 'unlock', key, value, session: held } : { op: 'set', key, value },
+        holderSession ? { op: 'unlock', key, value, session: holderSession } : { op: 'set', key, value },
       ];
       if ((await kv.transaction(ops, signal)).ok) return;
     }
   };
 
   const prune: Claims['prune'] = async (now, signal) => {
-    const settled = (await kv.list(PREFIX, { signal }))
+    const expired = (await kv.list(PREFIX, { signal }))
       .map((entry) => ({ entry, stored: readStored(entry) }))
       .toSorted((a, b) => b.entry.createIndex - a.entry.createIndex)
-      .slice(KEEP_RECORDS)
-      .filter(({ stored }) => isSettled(stored))
-      .filter(({ stored }) => now.getTime() - Date.parse(stored?.since ?? '') > KEEP_MS);
-    let gone = 0;
-    for (const { entry } of settled) if (await kv.remove(entry.key, entry.modifyIndex, signal)) gone += 1;
-    return gone;
+      .slice(MIN_RETAINED_RECORDS)
+      .filter(({ stored }) => isFinished(stored))
+      .filter(({ stored }) => now.getTime() - Date.parse(stored?.since ?? '') > MIN_RETENTION_MS);
+    let deleted = 0;
+    for (const { entry } of expired) if (await kv.remove(entry.key, entry.modifyIndex, signal)) deleted += 1;
+    return deleted;
   };
 
   return {
     enqueue: (event, signal) =>
-      waitOut(() => put(kv, event.id, { node, since: stamp(), state: 'queued', event }, signal), signal),
-    settleHistory: (events, signal) => waitOut(() => settleHistory(events, signal), signal),
-    claim: (eventId, signal) => waitOut(() => claim(eventId, signal), signal),
+      retryWhileUnavailable(
+        () => storeIfAbsent(kv, event.id, { node, since: timestamp(), state: 'queued', event }, signal),
+        signal,
+      ),
+    settleHistory: (events, signal) => retryWhileUnavailable(() => markHistoryDone(events, signal), signal),
+    claim: (eventId, signal) => retryWhileUnavailable(() => claim(eventId, signal), signal),
     finish: (eventId, outcome, signal, error) =>
-      waitOut(() => finish(eventId, outcome, signal, error), signal),
-    list: async (signal) => read(await kv.list(PREFIX, { signal, consistent: true })),
+      retryWhileUnavailable(() => finish(eventId, outcome, signal, error), signal),
+    list: async (signal) => toRecords(await kv.list(PREFIX, { signal, consistent: true })),
     watch: async function* (signal, callbacks) {
-      for await (const { entries } of kv.watch(PREFIX, signal, callbacks)) yield read(entries);
+      for await (const { entries } of kv.watch(PREFIX, signal, callbacks)) yield toRecords(entries);
     },
     prune,
     close: session.close,
   };
 }
 
-/** By gossip's time, those of the same time by ID, which is the same everywhere. */
+/** Orders claims by Lamport time and then by ID, which gives the same order on every node. */
 export function inOrder(a: ClaimRecord, b: ClaimRecord): number {
   const time = (a.event?.ltime ?? 0) - (b.event?.ltime ?? 0);
   return time !== 0 ? time : a.id < b.id ? -1 : a.id > b.id ? 1 : 0;
 }
 
-/** Each attempt reads what is there first, so one of unknown outcome can be made again. */
-async function waitOut<T>(attempt: () => Promise<T>, signal = new AbortController().signal): Promise<T> {
+/**
+ * Retries while Consul is unavailable. Each attempt checks the stored state first, so an attempt
+ * with an unknown outcome is safe to repeat.
+ */
+async function retryWhileUnavailable<T>(
+  attempt: () => Promise<T>,
+  signal = new AbortController().signal,
+): Promise<T> {
   for (;;) {
     try {
       return await attempt();
@@ -187,11 +216,11 @@ async function waitOut<T>(attempt: () => Promise<T>, signal = new AbortControlle
   }
 }
 
-async function put(kv: Kv, id: string, stored: Stored, signal?: AbortSignal): Promise<void> {
+async function storeIfAbsent(kv: Kv, id: string, stored: StoredClaim, signal?: AbortSignal): Promise<void> {
   await kv.cas(PREFIX + id, JSON.stringify(stored), 0, signal);
 }
 
-function read(entries: readonly KvEntry[]): ClaimRecord[] {
+function toRecords(entries: readonly KvEntry[]): ClaimRecord[] {
   return entries.flatMap((entry) => {
     const stored = readStored(entry);
     if (!stored) return [];
@@ -202,7 +231,8 @@ function read(entries: readonly KvEntry[]): ClaimRecord[] {
   });
 }
 
-/** Undefined for what somebody wrote there by hand: as if nobody had claimed the event. */
-const readStored = ({ value }: KvEntry): Stored | undefined => readJson(value, recordSchema);
+/** Returns undefined for an invalid, manually written value. The event is then unclaimed. */
+const readStored = ({ value }: KvEntry): StoredClaim | undefined => readJson(value, recordSchema);
 
-const isSettled = (stored: Stored | undefined) => stored?.state === 'done' || stored?.state === 'failed';
+const isFinished = (stored: StoredClaim | undefined) =>
+  stored?.state === 'done' || stored?.state === 'failed';

@@ -7,25 +7,25 @@ import { hasCode } from '../lib/files.ts';
 import { joinSentences } from '../lib/output-block.ts';
 import { requestConsul } from './http.ts';
 
-/** The local agent's HTTP API. */
+/** The address and credentials of the local agent's HTTP API. */
 export interface ConsulOptions {
   host: string;
   port: number;
-  /** Goes in a header, and never into a message. */
+  /** The ACL token. It is sent in a header and never appears in a message. */
   token?: string | undefined;
-  /** Has the token where none is given. It need not be there. */
+  /** The file to read the token from if `token` is not set. It may be missing. */
   tokenFile?: string | undefined;
 }
 
-/** For the options of the library's call, so that it can be aborted and has a deadline. */
+/** Spread these into the options of a library call, to make it abortable and give it a timeout. */
 export interface CallOptions {
   ctx: EventEmitter;
   timeout: number;
   token?: string;
 }
 
-/** An answer with its headers; `body` is undefined where Consul answered 404 to a read. */
-interface Answer {
+/** A response. `body` is undefined if Consul responded to a read with 404. */
+interface ConsulResponse {
   body: unknown;
   headers: IncomingHttpHeaders;
 }
@@ -34,58 +34,67 @@ export interface ConsulClient {
   readonly raw: Consul;
   /** `host:port`, for messages. */
   readonly address: string;
-  /** What it is let in by now; undefined: nobody asks. */
+  /** Returns the current ACL token, or undefined if none is configured. */
   token(): string | undefined;
   /**
-   * One call. Errors: `unavailable` (agent not reachable, no leader, no answer in `timeoutMs`),
-   * `denied`, `cancelled`, `invalid` (Consul rejects the request), `not-found`. After an
-   * `unavailable` of a write its outcome is unknown: read again. Many calls at once wait for each
-   * other, before their deadline begins. `waits`: it is answered when something changes, and holds
-   * up no other. `urgent`: it goes before those that are not.
+   * Makes one call. The number of concurrent calls is limited, and the timeout starts when a call
+   * leaves the queue.
+   *
+   * Errors: `unavailable` (agent unreachable, no leader, no response within `timeoutMs`), `denied`,
+   * `cancelled`, `invalid` (Consul rejects the request), `not-found`. If a write fails with
+   * `unavailable`, its outcome is unknown, so read the key again.
+   * @param options.isBlocking marks a blocking query, which is exempt from the concurrency limit
+   * @param options.urgent puts the call ahead of all queued calls that are not urgent
    */
   call(
     run: (options: CallOptions) => Promise<unknown>,
     options?: { signal?: AbortSignal | undefined; timeoutMs?: number; waits?: boolean; urgent?: boolean },
-  ): Promise<Answer>;
+  ): Promise<ConsulResponse>;
   /** A PUT whose path, query or body fields the library does not support. */
   putJson(
     path: string,
     body: unknown,
     options?: { query?: Record<string, string>; signal?: AbortSignal | undefined; timeoutMs?: number },
-  ): Promise<Answer>;
+  ): Promise<ConsulResponse>;
   /** A GET of a path that the library does not support. */
   getJson(
     path: string,
     options?: { query?: Record<string, string>; signal?: AbortSignal | undefined },
   ): Promise<unknown>;
   /** A DELETE of a path that the library does not support. */
-  deletePath(path: string, options: { query: Record<string, string>; signal: AbortSignal }): Promise<Answer>;
+  deletePath(
+    path: string,
+    options: { query: Record<string, string>; signal: AbortSignal },
+  ): Promise<ConsulResponse>;
   close(): void;
 }
 
-// A server without a leader holds a request for 7 s: the deadline lies beyond, for its reason.
+// A server without a leader holds a request for 7 s. Wait longer, to receive its error message.
 const DEADLINE_MS = 10_000;
-/** Consul resets connections beyond 200 of one address, which all programs of this node are. */
-const AT_ONCE = 128;
+/**
+ * Consul resets connections beyond 200 per address, and all programs of a node share one address.
+ */
+const MAX_CONCURRENT_CALLS = 128;
 
 export function createConsulClient(options: ConsulOptions): ConsulClient {
   const { host, port } = options;
   const agent = new Agent({ keepAlive: true });
   const raw = new Consul({ host, port, agent });
   const address = `${host}:${port}`;
-  const slots = createSlots(AT_ONCE);
+  const slots = createSlots(MAX_CONCURRENT_CALLS);
 
-  // Read for each call: a cluster is closed while its peers run, and without the token a list is
-  // empty, not refused. Not by the pool of threads, in which a slow disk would hold up a lease.
+  // The token is read for each call: ACLs can be enabled while the peer runs, and without the token
+  // Consul returns empty lists instead of an error. The read is synchronous, because in the thread
+  // pool a slow disk would delay lease renewals.
   const token = () => tokenOf(options);
 
   const call: ConsulClient['call'] = async (
     run,
-    { signal, timeoutMs = DEADLINE_MS, waits = false, urgent = false } = {},
+    { signal, timeoutMs = DEADLINE_MS, waits: isBlocking = false, urgent = false } = {},
   ) => {
-    if (signal?.aborted) throw aborted(address, signal);
-    const giveBack = waits ? undefined : await turn(signal, urgent);
-    let own: string | undefined;
+    if (signal?.aborted) throw cancelledError(address, signal);
+    const releaseSlot = isBlocking ? undefined : await acquireSlot(signal, urgent);
+    let currentToken: string | undefined;
     const ctx = Object.assign(new EventEmitter(), { includeResponse: true, canceled: false });
     const cancel = () => {
       ctx.canceled = true;
@@ -93,24 +102,28 @@ export function createConsulClient(options: ConsulOptions): ConsulClient {
     };
     signal?.addEventListener('abort', cancel, { once: true });
     try {
-      own = token();
-      const given = { ctx, timeout: timeoutMs, ...(own !== undefined && { token: own }) };
-      const [response, body] = (await run(given)) as [Answer, unknown];
+      currentToken = token();
+      const callOptions = {
+        ctx,
+        timeout: timeoutMs,
+        ...(currentToken !== undefined && { token: currentToken }),
+      };
+      const [response, body] = (await run(callOptions)) as [ConsulResponse, unknown];
       return { headers: response.headers, body };
     } catch (error) {
-      if (signal?.aborted) throw aborted(address, signal);
-      throw translate(error, address, timeoutMs, own !== undefined);
+      if (signal?.aborted) throw cancelledError(address, signal);
+      throw translate(error, address, timeoutMs, currentToken !== undefined);
     } finally {
       signal?.removeEventListener('abort', cancel);
-      giveBack?.();
+      releaseSlot?.();
     }
   };
 
-  async function turn(signal: AbortSignal | undefined, urgent: boolean): Promise<() => void> {
+  async function acquireSlot(signal: AbortSignal | undefined, urgent: boolean): Promise<() => void> {
     try {
       return await slots.take(signal, urgent);
     } catch (thrown) {
-      throw signal ? aborted(address, signal) : thrown;
+      throw signal ? cancelledError(address, signal) : thrown;
     }
   }
 
@@ -121,13 +134,13 @@ export function createConsulClient(options: ConsulOptions): ConsulClient {
     { query, ...limits }: Parameters<ConsulClient['putJson']>[2] = {},
   ) =>
     call(
-      (given) =>
+      (callOptions) =>
         requestConsul(`http://${address}/v1${path}?${new URLSearchParams(query)}`, {
           method,
           body,
           agent,
-          token: given.token,
-          timeoutMs: given.timeout,
+          token: callOptions.token,
+          timeoutMs: callOptions.timeout,
           signal: limits.signal,
         }),
       limits,
@@ -145,7 +158,7 @@ export function createConsulClient(options: ConsulOptions): ConsulClient {
   };
 }
 
-/** Undefined: Consul asks for none. */
+/** Returns the configured ACL token, or undefined if there is none because Consul requires none. */
 export function tokenOf({
   token,
   tokenFile,
@@ -165,19 +178,19 @@ function readToken(file: string): string | undefined {
       hint,
     });
   }
-  // Who comes without one is shown less, not refused.
+  // Without a token, Consul would return incomplete results instead of an error.
   if (token === '') throw new CoveyError('failed', `The Consul token file ${file} is empty.`, { hint });
   return token;
 }
 
-function aborted(address: string, signal: AbortSignal): CoveyError {
+function cancelledError(address: string, signal: AbortSignal): CoveyError {
   if (signal.reason instanceof CoveyError) return signal.reason;
   return new CoveyError('cancelled', `The request to Consul at ${address} was cancelled.`, {
     cause: signal.reason,
   });
 }
 
-/** What is kept of an error of the library: that itself holds the request, and so the token. */
+/** The safe parts of a library error. The original contains the request, including the token. */
 export interface ConsulFault extends Error {
   code?: string | undefined;
   status?: number | undefined;
@@ -185,11 +198,12 @@ export interface ConsulFault extends Error {
 }
 
 /**
- * The library's errors as ours, with a ConsulFault as the cause. Exported for its test.
- * @param isKnown whether the call had a token: even who has none gets one, by the first leader that
- * looks at them
+ * Converts a library error to a CoveyError whose cause is a ConsulErrorCause. Exported for its
+ * test.
+ * @param hasToken whether the call had a token. A call without one uses the anonymous token, which
+ * does not exist until the first leader with ACLs enabled creates it.
  */
-export function translate(thrown: unknown, address: string, timeoutMs: number, isKnown = true): CoveyError {
+export function translate(thrown: unknown, address: string, timeoutMs: number, hasToken = true): CoveyError {
   if (thrown instanceof CoveyError) return thrown;
   const error = thrown as Error & {
     code?: string;
@@ -220,20 +234,20 @@ export function translate(thrown: unknown, address: string, timeoutMs: number, i
       hint: 'Check that the Consul agent is running on the node.',
     });
   }
-  const said = String(body ?? error.message).trim();
-  const withReason = (what: string) => joinSentences([`${where} ${what}: ${said}`]);
-  if (/acl not found/i.test(said) && !isKnown) {
+  const reason = String(body ?? error.message).trim();
+  const withReason = (what: string) => joinSentences([`${where} ${what}: ${reason}`]);
+  if (/acl not found/i.test(reason) && !hasToken) {
     const hint = 'Try again in a minute. This is temporary while ACLs are being enabled on the cluster.';
     return new CoveyError('unavailable', `${where} has not initialized its ACLs yet.`, { cause, hint });
   }
-  if (status === 403 || /permission denied|acl not found/i.test(said)) {
-    // A server looks in its own copy, and begins with what of it was kept on its disk.
-    const hint = /acl not found/i.test(said)
+  if (status === 403 || /permission denied|acl not found/i.test(reason)) {
+    // A server checks tokens against its own copy, which after a start is what it had on disk.
+    const hint = /acl not found/i.test(reason)
       ? 'If the Consul server has just started, try again in a few seconds. Otherwise, check the ACL token in the peer settings.'
       : 'Check the ACL token in the peer settings.';
     return new CoveyError('denied', withReason('denied the request'), { cause, hint });
   }
-  if (/no cluster leader|no known consul servers|not the leader|leadership lost/i.test(said)) {
+  if (/no cluster leader|no known consul servers|not the leader|leadership lost/i.test(reason)) {
     const hint =
       'Changes require a majority of the Consul servers. Run `docker exec covey-consul consul members` to see which are down.';
     return new CoveyError('unavailable', withReason('has no leader (no quorum)'), { cause, hint });
@@ -248,40 +262,42 @@ export function translate(thrown: unknown, address: string, timeoutMs: number, i
   });
 }
 
-/** So many things at once; who comes then waits in line, behind all that is urgent. */
+/** A semaphore with `count` slots. Waiters are served in order, urgent ones first. */
 export function createSlots(count: number) {
   let free = count;
-  const urgentLine = new Set<() => void>();
-  const otherLine = new Set<() => void>();
+  const urgentQueue = new Set<() => void>();
+  const normalQueue = new Set<() => void>();
 
-  function give(): void {
-    const [next] = urgentLine.size > 0 ? urgentLine : otherLine;
+  function release(): void {
+    const [next] = urgentQueue.size > 0 ? urgentQueue : normalQueue;
     if (next === undefined) free += 1;
     else next();
   }
 
   return {
-    /** Gives what gives the slot back. Rejects with the reason of the signal. */
+    /**
+     * Acquires a slot and returns the function that releases it. Rejects with the signal's reason.
+     */
     take: async (signal?: AbortSignal, urgent = false): Promise<() => void> => {
       if (free > 0) {
         free -= 1;
-        return give;
+        return release;
       }
-      const line = urgent ? urgentLine : otherLine;
+      const queue = urgent ? urgentQueue : normalQueue;
       const { promise, resolve, reject } = Promise.withResolvers<void>();
       const next = () => {
-        line.delete(next);
+        queue.delete(next);
         resolve();
       };
       const leave = () => {
-        // Whose turn has come is not in line any more, and has to give it back.
-        if (line.delete(next)) reject(signal?.reason);
+        // A waiter that was already granted a slot has left the queue, and must release the slot.
+        if (queue.delete(next)) reject(signal?.reason);
       };
-      line.add(next);
+      queue.add(next);
       signal?.addEventListener('abort', leave, { once: true });
       try {
         await promise;
-        return give;
+        return release;
       } finally {
         signal?.removeEventListener('abort', leave);
       }

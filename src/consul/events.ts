@@ -3,31 +3,34 @@ import { CoveyError } from '../lib/errors.ts';
 import { type BlockingOptions, blockingQuery, type WatchCallbacks } from './blocking.ts';
 import type { ConsulClient } from './client.ts';
 
-/** A user event. `ltime` is gossip's Lamport time: one fired after another was seen has more. */
+/**
+ * A Consul user event. `ltime` is gossip's Lamport time: an event that is fired after another one
+ * was seen has a higher value.
+ */
 export interface ConsulEvent {
   id: string;
   name: string;
-  /** As it was sent, read as UTF-8; empty if there was none. */
+  /** The payload decoded as UTF-8, or '' if there was none. */
   payload: string;
   ltime: number;
 }
 
-/** User events, as the local agent has seen them. Errors: those of ConsulClient.call. */
+/** The user events that the local agent has received. Errors: those of `ConsulClient.call`. */
 export interface Events {
-  /** The last 256 events, in the order of their arrival; none from before the agent restarted. */
+  /** Returns the last 256 events since the agent started, in the order of their arrival. */
   list(signal?: AbortSignal): Promise<ConsulEvent[]>;
   /**
-   * Each event once: first those that the agent remembers, then each new one. Works without a
-   * leader. Ends only by `signal`, without an error. `onGap`: so many events came at once that the
-   * agent may have dropped some before they were read.
+   * Yields each event once: first those in the agent's buffer, then each new one. It works without
+   * a leader, returns only when `signal` aborts, and never throws. `onGap` is called if so many
+   * events arrived at once that the agent may have dropped some before they were read.
    */
   watch(signal: AbortSignal, callbacks?: WatchCallbacks & { onGap?: () => void }): AsyncIterable<ConsulEvent>;
-  /** Sends an event; its ID. Consul takes about 400 bytes of payload (`invalid`). */
+  /** Fires an event and returns its ID. Errors: `invalid` for a payload over about 400 bytes. */
   fire(name: string, payload: string, signal?: AbortSignal): Promise<string>;
 }
 
-// The size of the agent's ring buffer.
-const REMEMBERED = 256;
+// The size of the agent's ring buffer of events.
+const AGENT_BUFFER_SIZE = 256;
 
 const eventsSchema = z.array(
   z.object({ ID: z.string(), Name: z.string(), Payload: z.string().nullable(), LTime: z.number() }),
@@ -37,22 +40,23 @@ export function createEvents(consul: ConsulClient): Events {
   const { event } = consul.raw;
 
   const list: Events['list'] = async (signal) =>
-    read((await consul.call((o) => event.list(o as never), { signal })).body);
+    parseEvents((await consul.call((o) => event.list(o as never), { signal })).body);
 
   async function* watch(
     signal: AbortSignal,
     { onGap, ...callbacks }: WatchCallbacks & { onGap?: () => void } = {},
   ) {
-    let known = new Set<string>();
-    // The index is made of the newest event's ID, 64 bits without an order: it does not say where
-    // we stopped. That we find out by the IDs.
+    let seenIds = new Set<string>();
+    // The index is an unordered 64-bit value derived from the newest event's ID, so it does not
+    // mark a position. New events are recognized by their IDs instead.
     const run = (o: BlockingOptions) => event.list(o as never);
-    const rounds = blockingQuery(consul, run, read, signal, { ...callbacks, ordered: false });
-    for await (const { value: events } of rounds) {
-      const fresh = events.filter((one) => !known.has(one.id));
-      if (known.size > 0 && fresh.length >= REMEMBERED) onGap?.();
-      // An agent that has restarted may hear of some again.
-      known = new Set([...known, ...fresh.map((one) => one.id)].slice(-4 * REMEMBERED));
+    const responses = blockingQuery(consul, run, parseEvents, signal, { ...callbacks, ordered: false });
+    for await (const { value: events } of responses) {
+      const fresh = events.filter((one) => !seenIds.has(one.id));
+      if (seenIds.size > 0 && fresh.length >= AGENT_BUFFER_SIZE) onGap?.();
+      // Retain more IDs than the buffer has, because a restarted agent may receive old events
+      // again.
+      seenIds = new Set([...seenIds, ...fresh.map((one) => one.id)].slice(-4 * AGENT_BUFFER_SIZE));
       yield* fresh;
     }
   }
@@ -65,7 +69,7 @@ export function createEvents(consul: ConsulClient): Events {
     const sent = await consul
       .call((o) => event.fire({ ...o, name, payload }), { signal })
       .catch((error: unknown) => {
-        throw tooLong(error, name, payload);
+        throw explainSizeError(error, name, payload);
       });
     return z.object({ ID: z.string() }).parse(sent.body).ID;
   };
@@ -73,7 +77,7 @@ export function createEvents(consul: ConsulClient): Events {
   return { list, watch, fire };
 }
 
-function tooLong(error: unknown, name: string, payload: string): unknown {
+function explainSizeError(error: unknown, name: string, payload: string): unknown {
   if (!(error instanceof CoveyError) || !/exceeds.*limit/i.test(error.message)) return error;
   const bytes = Buffer.byteLength(payload);
   const message = `The payload of event "${name}" is too large (${bytes} bytes). Consul allows 512 bytes per event, which leaves about 400 for the payload.`;
@@ -83,8 +87,8 @@ function tooLong(error: unknown, name: string, payload: string): unknown {
   });
 }
 
-/** Payloads come in base64. */
-function read(body: unknown): ConsulEvent[] {
+/** Consul returns payloads in base64. */
+function parseEvents(body: unknown): ConsulEvent[] {
   return eventsSchema.parse(body ?? []).map(({ ID, Name, Payload, LTime }) => ({
     id: ID,
     name: Name,

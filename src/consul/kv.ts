@@ -4,7 +4,7 @@ import { joinSentences } from '../lib/output-block.ts';
 import { type BlockingOptions, blockingQuery, type WatchCallbacks } from './blocking.ts';
 import type { ConsulClient, ConsulFault } from './client.ts';
 
-/** One key. `value` is UTF-8; the indexes grow with every write to the cluster. */
+/** A key and its UTF-8 value. The indexes increase with every write to the cluster. */
 export interface KvEntry {
   key: string;
   value: string;
@@ -16,31 +16,35 @@ export interface KvEntry {
 
 interface ReadOptions {
   signal?: AbortSignal | undefined;
-  /** The leader makes sure that it still leads: no stale answer, one round trip more. */
+  /** Makes the leader confirm its leadership. This costs a round trip and prevents stale reads. */
   consistent?: boolean;
 }
 
 /**
- * Consul's key-value store, which takes any key. All calls throw CoveyError: `unavailable` (agent
- * not reachable, no leader), `denied`, `cancelled`. After an `unavailable` of a write its outcome
- * is unknown: read again.
+ * Consul's key-value store, without the restrictions on the characters in keys. All calls throw
+ * CoveyError: `unavailable` (agent unreachable, no leader), `denied`, `cancelled`. If a write fails
+ * with `unavailable`, its outcome is unknown, so read the key again.
  */
 export interface Kv {
   get(key: string, options?: ReadOptions): Promise<KvEntry | undefined>;
-  /** All keys that begin with `prefix`, in the order of the keys; empty when there are none. */
+  /** Returns the entries whose keys start with `prefix`, sorted by key. */
   list(prefix: string, options?: ReadOptions): Promise<KvEntry[]>;
-  /** Writes if modifyIndex is `index` (0: no such key). The new one, undefined if it was not. */
+  /**
+   * Writes only if the key's modifyIndex is `index`, where 0 means that the key must not exist.
+   * Returns the new modifyIndex, or undefined if the condition failed.
+   */
   cas(key: string, value: string, index: number, signal?: AbortSignal): Promise<number | undefined>;
-  /** Writes whatever is there. The new modifyIndex. */
+  /** Writes unconditionally, and returns the new modifyIndex. */
   put(key: string, value: string, signal?: AbortSignal): Promise<number>;
-  /** Removes the key, with `index` only if its modifyIndex is that. Whether it is gone. */
+  /** Removes the key. With `index`, returns false instead if the modifyIndex differs. */
   remove(key: string, index?: number, signal?: AbortSignal): Promise<boolean>;
-  /** All or nothing, at most 64 operations. A condition that does not hold is `{ ok: false }`. */
+  /** Applies up to 64 operations atomically. A failed condition returns `{ ok: false }`. */
   transaction(ops: readonly KvOp[], signal?: AbortSignal): Promise<TransactionResult>;
   /**
-   * The entries under `prefix`, at once and after each change. Changes that come faster than the
-   * consumer reads are folded into one; the same content never comes twice. It survives the loss of
-   * agent and leader (see `onError`), and ends, without an error, only by `signal`.
+   * Yields the entries under `prefix`, immediately and after each change. Changes that arrive
+   * faster than the consumer reads are merged, and the same content is never yielded twice in a
+   * row. The watch survives the loss of the agent or the leader (see `onError`), returns only when
+   * `signal` aborts, and never throws.
    */
   watch(
     prefix: string,
@@ -53,44 +57,47 @@ export function createKv(consul: ConsulClient): Kv {
   const { kv } = consul.raw;
 
   const get: Kv['get'] = async (key, { signal, consistent } = {}) => {
-    if (inPath(checked(key)) !== key) {
-      const found = await readByTransaction(consul, key, { signal, ...mode(consistent) });
-      return found && entry({ ...found, Value: Buffer.from(found.Value ?? '', 'base64').toString() });
+    if (pathSafePrefix(validKey(key)) !== key) {
+      const found = await readByTransaction(consul, key, { signal, ...consistencyOptions(consistent) });
+      return found && toEntry({ ...found, Value: Buffer.from(found.Value ?? '', 'base64').toString() });
     }
-    const { body } = await consul.call((o) => kv.get({ ...o, ...mode(consistent), key }), { signal });
-    return body === undefined ? undefined : entry(itemSchema.parse(body));
+    const { body } = await consul.call((o) => kv.get({ ...o, ...consistencyOptions(consistent), key }), {
+      signal,
+    });
+    return body === undefined ? undefined : toEntry(itemSchema.parse(body));
   };
 
   const list: Kv['list'] = async (prefix, { signal, consistent } = {}) => {
     const { body } = await consul.call(
-      (o) => kv.get({ ...o, ...mode(consistent), key: inPath(prefix), recurse: true }),
+      (o) => kv.get({ ...o, ...consistencyOptions(consistent), key: pathSafePrefix(prefix), recurse: true }),
       { signal },
     );
-    return entries(body, prefix);
+    return parseEntries(body, prefix);
   };
 
-  // By transaction, because only that tells the index of what was written.
+  // Writes use transactions, because only those return the index of the write.
   const cas: Kv['cas'] = async (key, value, index, signal) => {
-    const result = await transact(consul, [{ op: 'cas', key: checked(key), value, index }], signal);
+    const result = await transact(consul, [{ op: 'cas', key: validKey(key), value, index }], signal);
     return result.ok ? result.indexes.get(key) : undefined;
   };
 
   const put: Kv['put'] = async (key, value, signal) => {
-    const result = await transact(consul, [{ op: 'set', key: checked(key), value }], signal);
+    const result = await transact(consul, [{ op: 'set', key: validKey(key), value }], signal);
     const index = result.ok ? result.indexes.get(key) : undefined;
     if (index !== undefined) return index;
-    throw notWritten(key, result);
+    throw notWrittenError(key, result);
   };
 
   const remove: Kv['remove'] = async (key, index, signal) => {
-    const what = { key: checked(key) };
-    const op: KvOp = index === undefined ? { op: 'delete', ...what } : { op: 'delete-cas', ...what, index };
+    const target = { key: validKey(key) };
+    const op: KvOp =
+      index === undefined ? { op: 'delete', ...target } : { op: 'delete-cas', ...target, index };
     const result = await transact(consul, [op], signal);
     if (result.ok || index !== undefined) return result.ok;
-    throw notWritten(key, result);
+    throw notWrittenError(key, result);
   };
 
-  const notWritten = (key: string, result: TransactionResult) => {
+  const notWrittenError = (key: string, result: TransactionResult) => {
     const why = result.ok
       ? 'the response contains no index'
       : result.failures.map((failure) => failure.why).join('; ');
@@ -102,43 +109,43 @@ export function createKv(consul: ConsulClient): Kv {
 
   async function* watch(prefix: string, signal: AbortSignal, callbacks?: WatchCallbacks) {
     let last: KvEntry[] | undefined;
-    const run = (o: BlockingOptions) => kv.get({ ...o, key: inPath(prefix), recurse: true });
-    const read = (body: unknown) => entries(body, prefix);
-    const rounds = blockingQuery(consul, run, read, signal, callbacks);
-    for await (const { value: now, index } of rounds) {
-      if (last && sameEntries(last, now)) continue;
-      last = now;
-      yield { index: Number(index), entries: now };
+    const run = (o: BlockingOptions) => kv.get({ ...o, key: pathSafePrefix(prefix), recurse: true });
+    const read = (body: unknown) => parseEntries(body, prefix);
+    const responses = blockingQuery(consul, run, read, signal, callbacks);
+    for await (const { value: current, index } of responses) {
+      if (last && sameEntries(last, current)) continue;
+      last = current;
+      yield { index: Number(index), entries: current };
     }
   }
 
   return { get, list, cas, put, remove, transaction: (ops, signal) => transact(consul, ops, signal), watch };
 }
 
-function mode(consistent: boolean | undefined) {
+function consistencyOptions(consistent: boolean | undefined) {
   return consistent ? { consistent: true } : {};
 }
 
-function checked(key: string): string {
+function validKey(key: string): string {
   if (key === '' || key.startsWith('/'))
     throw new CoveyError('invalid', `"${key}" is not a valid Consul key: it is empty or starts with "/".`);
   return key;
 }
 
 /**
- * As much of a key, from its beginning, as every Consul takes in the path of a request: 1.21.5
- * refuses other characters there, later ones refuse or shorten `..`, `//` and `/./`. In the body of
- * a transaction none is refused.
+ * Returns the longest prefix of a key that every Consul version accepts in a request path. Version
+ * 1.21.5 rejects other characters there, and later versions reject or normalize `..`, `//` and
+ * `/./`. The body of a transaction accepts any key.
  */
-function inPath(key: string): string {
+function pathSafePrefix(key: string): string {
   return /^(?:(?![.][.]|[/]{2}|[/][.](?:[/]|$))[A-Za-z0-9,_./-])*/.exec(key)?.[0] ?? '';
 }
 
-/** The index is part of the content: who writes by check-and-set needs the one that is valid. */
-export function sameEntries(before: readonly KvEntry[], now: readonly KvEntry[]): boolean {
+/** Compares the indexes too, because a check-and-set writer needs the current index. */
+export function sameEntries(before: readonly KvEntry[], current: readonly KvEntry[]): boolean {
   return (
-    before.length === now.length &&
-    now.every(({ key, value, modifyIndex, createIndex, session }, index) => {
+    before.length === current.length &&
+    current.every(({ key, value, modifyIndex, createIndex, session }, index) => {
       const one = before[index];
       return (
         one?.modifyIndex === modifyIndex &&
@@ -151,13 +158,13 @@ export function sameEntries(before: readonly KvEntry[], now: readonly KvEntry[])
   );
 }
 
-function entries(body: unknown, prefix: string): KvEntry[] {
+function parseEntries(body: unknown, prefix: string): KvEntry[] {
   if (body === undefined) return [];
   const items = z.array(itemSchema).parse(body);
-  return items.filter(({ Key }) => Key.startsWith(prefix)).map(entry);
+  return items.filter(({ Key }) => Key.startsWith(prefix)).map(toEntry);
 }
 
-function entry(item: z.infer<typeof itemSchema>): KvEntry {
+function toEntry(item: z.infer<typeof itemSchema>): KvEntry {
   return {
     key: item.Key,
     value: item.Value ?? '',
@@ -168,12 +175,12 @@ function entry(item: z.infer<typeof itemSchema>): KvEntry {
 }
 
 /**
- * One operation of a transaction. The rest depends on the `check-*` ones, which write nothing:
- * `check-session` holds while that session has the key locked.
+ * One operation of a transaction. The `check-*` operations write nothing, but fail the transaction
+ * unless their condition holds. `check-session` requires that the session holds the key's lock.
  */
 export type KvOp =
   | { op: 'set'; key: string; value: string }
-  | { op: 'cas'; key: string; value: string; index: number } // 0: the key must not exist
+  | { op: 'cas'; key: string; value: string; index: number } // Index 0 requires a new key.
   | { op: 'delete'; key: string }
   | { op: 'delete-cas'; key: string; index: number }
   | { op: 'check-index'; key: string; index: number }
@@ -182,12 +189,14 @@ export type KvOp =
   | { op: 'lock'; key: string; value: string; session: string }
   | { op: 'unlock'; key: string; value: string; session: string };
 
-/** `indexes`: new modifyIndex of each key written. `failures`: what did not hold, and why. */
+/**
+ * `indexes` has the new modifyIndex of each written key. `failures` lists the failed operations.
+ */
 type TransactionResult =
   | { ok: true; indexes: Map<string, number> }
   | { ok: false; failures: { op: number; key: string; why: string }[] };
 
-const LIMIT = 64; // Consul's own
+const MAX_TRANSACTION_OPS = 64; // Consul's limit.
 
 const itemSchema = z.object({
   Key: z.string(),
@@ -197,24 +206,24 @@ const itemSchema = z.object({
   Session: z.string().optional(),
 });
 
-const answerSchema = z.object({
+const responseSchema = z.object({
   Results: z.array(z.object({ KV: itemSchema.optional() })).nullish(),
   Errors: z.array(z.object({ OpIndex: z.number(), What: z.string() })).nullish(),
 });
 
-/** All of `ops` or none; the meaning of the errors is that of ConsulClient.call. */
+/** Applies `ops` atomically. Errors: those of `ConsulClient.call`. */
 async function transact(
   consul: ConsulClient,
   ops: readonly KvOp[],
   signal?: AbortSignal,
 ): Promise<TransactionResult> {
-  if (ops.length === 0 || ops.length > LIMIT) {
+  if (ops.length === 0 || ops.length > MAX_TRANSACTION_OPS) {
     throw new CoveyError(
       'invalid',
-      `A Consul transaction must have 1 to ${LIMIT} operations, not ${ops.length}.`,
+      `A Consul transaction must have 1 to ${MAX_TRANSACTION_OPS} operations, not ${ops.length}.`,
     );
   }
-  const { Results, Errors } = await send(consul, ops.map(wire), { signal });
+  const { Results, Errors } = await send(consul, ops.map(toWireOp), { signal });
   if (Errors?.length) {
     const failures = Errors.map((e) => ({ op: e.OpIndex, key: ops[e.OpIndex]?.key ?? '', why: e.What }));
     const denied = failures.find((failure) => /permission denied/i.test(failure.why));
@@ -231,7 +240,7 @@ async function transact(
   return { ok: true, indexes };
 }
 
-/** Reads one key, which goes in the request's body. Undefined when it is not there. */
+/** Reads a key that is not valid in a request path. Returns undefined if it does not exist. */
 async function readByTransaction(
   consul: ConsulClient,
   key: string,
@@ -242,7 +251,7 @@ async function readByTransaction(
   if (/doesn't exist/.test(why)) return undefined;
   const found = Results?.[0]?.KV;
   if (found) return found;
-  // What the token may not read is left out of the results, without a word.
+  // Consul silently omits the keys that the token may not read.
   const message = `Consul at ${consul.address} denied read access to ${key}${why && `: ${why}`}`;
   throw new CoveyError('denied', joinSentences([message]), {
     hint: 'Check the ACL token in the peer settings.',
@@ -253,15 +262,15 @@ async function send(
   consul: ConsulClient,
   ops: readonly Record<string, unknown>[],
   { signal, query }: { signal: AbortSignal | undefined; query?: Omit<ReadOptions, 'signal'> },
-): Promise<z.output<typeof answerSchema>> {
+): Promise<z.output<typeof responseSchema>> {
   const body = ops.map((op) => ({ KV: op }));
-  const answer = await consul
+  const response = await consul
     .call((o) => consul.raw.transaction.create(body as never, { ...o, ...query } as never), { signal })
-    .catch((error: unknown) => conflict(error));
-  return answerSchema.parse(answer.body);
+    .catch((error: unknown) => conflictResponse(error));
+  return responseSchema.parse(response.body);
 }
 
-function wire(op: KvOp): Record<string, unknown> {
+function toWireOp(op: KvOp): Record<string, unknown> {
   return {
     Verb: op.op,
     Key: op.key,
@@ -271,9 +280,9 @@ function wire(op: KvOp): Record<string, unknown> {
   };
 }
 
-/** Consul answers 409 where a condition does not hold: that is an answer, not an error. */
-function conflict(error: unknown): { body: unknown } {
-  const fault = (error as CoveyError).cause as ConsulFault | undefined;
-  if (fault?.status !== 409) throw error;
-  return { body: fault.body };
+/** Consul responds with 409 if a condition fails. That is a result, not an error. */
+function conflictResponse(error: unknown): { body: unknown } {
+  const cause = (error as CoveyError).cause as ConsulFault | undefined;
+  if (cause?.status !== 409) throw error;
+  return { body: cause.body };
 }

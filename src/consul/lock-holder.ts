@@ -1,18 +1,20 @@
 import { z } from 'zod';
 import { readJson } from '../lib/json.ts';
 
-/** Who holds a lock, and for what: stands in the lock's value for those who find it taken. */
+/** The holder and purpose of a lock. It is stored as the lock's value, for others to report. */
 export interface LockHolder {
   node: string;
   operation: string;
   requestId: string;
   /** ISO 8601, UTC. */
   since: string;
-  /** Who asked for it; not there where an older version holds it. */
+  /** The user who requested the operation. It is absent if an older version holds the lock. */
   by?: string | undefined;
-  /** A node's own work, done again later: it ends as soon as somebody asks for the lock. */
+  /**
+   * Marks background work that can be redone later. It stops when an operation requests the lock.
+   */
   givesWay?: boolean | undefined;
-  /** A node's own work, over soon: who asks for the lock waits for it, also without `wait`. */
+  /** Marks short background work. An operation waits for it even without `wait`. */
   endsSoon?: boolean | undefined;
 }
 
@@ -26,20 +28,23 @@ const holderSchema = z.object({
   endsSoon: z.boolean().optional(),
 });
 
-const doing: Record<string, string> = {
+const ACTIVITIES: Record<string, string> = {
   deploy: 'being deployed',
   destroy: 'being destroyed',
   migrate: 'being migrated',
   prove: 'being run',
 };
 
-/** By the lock's value; undefined for one by hand, which holds it as well without a name. */
+/**
+ * Parses a lock's value. Returns undefined for another format, as in a lock that was acquired
+ * manually. Such a lock is still valid.
+ */
 export const readHolder = (value: string): LockHolder | undefined => readJson(value, holderSchema);
 
-/** `being deployed by node2 for alice since …, request …`. */
+/** Returns a phrase such as `being deployed by node2 for alice since …, request …`. */
 export function describeHolder(holder: LockHolder | undefined): string {
   if (!holder) return 'locked by an unknown holder (see its key under lock/ in Consul)';
-  const what = doing[holder.operation] ?? `locked for ${holder.operation}`;
+  const activity = ACTIVITIES[holder.operation] ?? `locked for ${holder.operation}`;
   const by = holder.by === undefined || holder.by === holder.node ? '' : ` for ${holder.by}`;
-  return `${what} by ${holder.node}${by} since ${holder.since}, request ${holder.requestId}`;
+  return `${activity} by ${holder.node}${by} since ${holder.since}, request ${holder.requestId}`;
 }

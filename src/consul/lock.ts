@@ -9,72 +9,89 @@ import { openSession, type Session } from './session.ts';
 
 export interface Lock {
   readonly key: string;
-  /** Higher than that of every holder before. Steps carry it; peers refuse a lower one. */
+  /**
+   * The fencing number, higher than that of every earlier holder. Steps carry it, and peers reject
+   * a lower one.
+   */
   readonly fence: number;
   /**
-   * Aborted with a CoveyError when the lock is lost (session ended, key removed or taken away),
-   * and, as `cancelled`, where its holder gives way to somebody who asks for it.
+   * Aborts with a CoveyError if the lock is lost (session expired, key deleted or acquired by
+   * another session). For a `givesWay` holder, it also aborts with `cancelled` when another
+   * operation requests the lock.
    */
   readonly signal: AbortSignal;
-  /** For a transaction that must only be made by who still holds the lock. */
+  /** Add this to a transaction that must succeed only while the lock is still held. */
   readonly guard: KvOp;
-  /** Gives the lock back. Throws `unavailable`: then the session's TTL frees it at the latest. */
+  /**
+   * Releases the lock. If this throws `unavailable`, the session's TTL frees the lock at the
+   * latest.
+   */
   release(): Promise<void>;
 }
 
 interface AcquireOptions {
-  /** Queue up behind the holder; else throw `locked`, unless that one gives way. */
+  /**
+   * Queues behind the holder. Otherwise `acquire` throws `locked`, unless the holder is background
+   * work (`givesWay` or `endsSoon`) and the caller is not.
+   */
   wait: boolean;
-  /** Ends the waiting (the lock itself lives on until `release`). */
+  /** Cancels the wait. It does not affect an acquired lock, which lasts until `release`. */
   signal: AbortSignal;
-  /** Called for each holder that is waited for; undefined where that is not readable. */
+  /**
+   * Called for each holder that the caller waits for, with undefined if the holder is unreadable.
+   */
   onWaiting?: ((holder: LockHolder | undefined) => void) | undefined;
 }
 
-/** Locks on keys. Errors: `locked`, `cancelled`, and those of ConsulClient.call. */
+/**
+ * Distributed locks on Consul keys. Errors: `locked`, `cancelled`, and those of
+ * `ConsulClient.call`.
+ */
 export interface Locks {
-  /** Takes `key` (`lock/app/<name>`). Those who wait are served in the order in which they came. */
+  /** Acquires `key` (`lock/app/<name>`). Waiters are served in the order of their arrival. */
   acquire(key: string, holder: LockHolder, options: AcquireOptions): Promise<Lock>;
-  /** Who holds `key` now; undefined if nobody does. */
+  /** Returns the current holder of `key`, or undefined if the lock is free. */
   holder(key: string, signal?: AbortSignal): Promise<LockHolder | 'unknown' | undefined>;
   /**
-   * For work that no lock is worth: a fence above that of every holder so far, and below that of
-   * the next one, to whom it gives way. Undefined while somebody holds `key`.
+   * Returns a fencing number for work that runs without the lock. It is higher than that of every
+   * earlier holder and lower than that of the next one, which therefore takes precedence. Returns
+   * undefined while `key` is locked.
    */
   fenceOfNobody(key: string, signal: AbortSignal): Promise<number | undefined>;
 }
 
 export type AcquireLock = Locks['acquire'];
 
-/** The session of every lock that the peer of `node` takes is called like this. */
+/** The name of the sessions for all locks that the peer on `node` acquires. */
 export const lockSessionName = (node: string) => `covey lock ${node}`;
 
 const RETRY_MS = 500;
 
 export function createLocks(consul: ConsulClient): Locks {
   const direct = createKv(consul);
-  // Each lock is looked after for as long as it is held or waited for, and there may be hundreds.
+  // Each held or awaited lock needs a watch, and there may be hundreds, so they share requests.
   const kv = { ...direct, watch: shareWatches(direct.watch) };
 
   const acquire: Locks['acquire'] = async (key, holder, { wait, signal, onWaiting }) => {
     const name = lockSessionName(holder.node);
     const session = await openSession(consul, { name, behavior: 'release', signal });
     try {
-      const either = AbortSignal.any([signal, session.lost]);
-      const take = () => tryTake(kv, key, holder, session, either);
-      const isOwn = holder.givesWay || holder.endsSoon;
+      const waitSignal = AbortSignal.any([signal, session.lost]);
+      const attempt = () => tryAcquire(kv, key, holder, session, waitSignal);
+      const isBackground = holder.givesWay || holder.endsSoon;
       const canWaitFor = (other: LockHolder | undefined) =>
-        wait || (!isOwn && (other?.givesWay || other?.endsSoon));
-      const tell = (other: LockHolder | undefined) => {
+        wait || (!isBackground && (other?.givesWay || other?.endsSoon));
+      const reportHolder = (other: LockHolder | undefined) => {
         if (!canWaitFor(other)) throw lockedError(key, other);
         onWaiting?.(other);
       };
       const fence =
-        (wait ? undefined : await takeOr(kv, key, take, either, canWaitFor)) ??
-        (await takeInTurn({ consul, kv }, { key, name, take }, either, tell));
-      return held(kv, key, fence, session, holder.givesWay ?? false);
+        (wait ? undefined : await acquireWithoutQueue(kv, key, attempt, waitSignal, canWaitFor)) ??
+        (await acquireInTurn({ consul, kv }, { key, name, take: attempt }, waitSignal, reportHolder));
+      return monitorLock(kv, key, fence, session, holder.givesWay ?? false);
     } catch (error) {
-      await session.close().catch(() => undefined); // the TTL ends it as well; the first error says more
+      // If closing fails, the TTL ends the session. The first error is more informative.
+      await session.close().catch(() => undefined);
       throw error;
     }
   };
@@ -87,20 +104,20 @@ export function createLocks(consul: ConsulClient): Locks {
     },
     fenceOfNobody: async (key, signal) => {
       const entry = await kv.get(key, { signal, consistent: true });
-      // Giving a lock back changes its key too. One that was deleted says nothing of its holders.
+      // A release also raises the key's modifyIndex. A deleted key has no index, so create it.
       if (entry === undefined) return kv.cas(key, '', 0, signal);
       return entry.session === undefined ? entry.modifyIndex : undefined;
     },
   };
 }
 
-/** The fence, or undefined while another holds the key. */
-async function tryTake(kv: Kv, key: string, holder: LockHolder, session: Session, signal: AbortSignal) {
+/** Returns the fencing number, or undefined if another session holds the key. */
+async function tryAcquire(kv: Kv, key: string, holder: LockHolder, session: Session, signal: AbortSignal) {
   const result = await kv.transaction(
     [{ op: 'lock', key, value: JSON.stringify(holder), session: session.id }],
     signal,
   );
-  // Not Consul's LockIndex: that one starts over when somebody deletes the key.
+  // Use the modifyIndex as the fence. Consul's LockIndex restarts if the key is deleted.
   if (result.ok) return result.indexes.get(key);
   const why = result.failures[0]?.why ?? '';
   if (/invalid session/i.test(why)) {
@@ -115,21 +132,24 @@ async function tryTake(kv: Kv, key: string, holder: LockHolder, session: Session
   return undefined;
 }
 
-type Take = () => Promise<number | undefined>;
+type AcquireAttempt = () => Promise<number | undefined>;
 
-/** The fence, or undefined while one holds it who can be waited for. */
-async function takeOr(
+/**
+ * Returns the fencing number, or undefined if the caller may wait for the current holder. Throws
+ * `locked` for any other holder.
+ */
+async function acquireWithoutQueue(
   kv: Kv,
   key: string,
-  take: Take,
+  attempt: AcquireAttempt,
   signal: AbortSignal,
   canWaitFor: (holder: LockHolder | undefined) => boolean | undefined,
 ): Promise<number | undefined> {
   for (;;) {
-    const fence = await take();
+    const fence = await attempt();
     if (fence !== undefined) return fence;
     const entry = await kv.get(key, { signal, consistent: true });
-    // Given back between the two calls: once more.
+    // The lock was released between the two calls, so try again.
     if (entry?.session === undefined) continue;
     const other = readHolder(entry.value);
     if (!canWaitFor(other)) throw lockedError(key, other);
@@ -137,35 +157,35 @@ async function takeOr(
   }
 }
 
-/** Calls `onWaiting` for each holder that it waits for. */
-async function takeInTurn(
+/** Queues for the lock and returns the fencing number. Calls `onWaiting` once for each holder. */
+async function acquireInTurn(
   { consul, kv }: { consul: ConsulClient; kv: Kv },
-  { key, name, take }: { key: string; name: string; take: Take },
+  { key, name, take: attempt }: { key: string; name: string; take: AcquireAttempt },
   signal: AbortSignal,
   onWaiting: (holder: LockHolder | undefined) => void,
 ): Promise<number> {
-  let told: string | undefined;
-  const tell = (entry: KvEntry | undefined) => {
+  let reportedSession: string | undefined;
+  const reportHolder = (entry: KvEntry | undefined) => {
     if (entry?.session === undefined) return;
-    if (told !== entry.session) onWaiting(readHolder(entry.value));
-    told = entry.session;
+    if (reportedSession !== entry.session) onWaiting(readHolder(entry.value));
+    reportedSession = entry.session;
   };
-  tell(await kv.get(key, { signal }));
+  reportHolder(await kv.get(key, { signal }));
   return waitForTurn(consul, kv, key, name, signal, async () => {
     for await (const { entries } of kv.watch(key, signal)) {
       const entry = entries.find((one) => one.key === key);
-      tell(entry);
-      const fence = entry?.session === undefined ? await take() : undefined;
+      reportHolder(entry);
+      const fence = entry?.session === undefined ? await attempt() : undefined;
       if (fence !== undefined) return fence;
     }
-    throw stopped(key, signal);
+    throw waitCancelledError(key, signal);
   });
 }
 
 /**
- * Stands in line for `key`, runs `take` when nobody is in front, and then leaves the line. A ticket
- * goes with the session that drew it, so who dies in line is gone from it. Without a line Consul
- * would wake all who wait at once, and the luckiest would win.
+ * Joins the queue for `key`, runs `acquire` on reaching the front, and then leaves the queue. A
+ * ticket is deleted with its session, so a dead waiter does not block the queue. Without a queue,
+ * Consul would wake all waiters at once and a random one would win.
  */
 export async function waitForTurn<T>(
   consul: ConsulClient,
@@ -173,68 +193,74 @@ export async function waitForTurn<T>(
   key: string,
   name: string,
   signal: AbortSignal,
-  take: () => Promise<T>,
+  acquire: () => Promise<T>,
 ): Promise<T> {
   const session = await openSession(consul, { name, behavior: 'delete', signal });
-  const ticket = `${line(key)}${session.id}`;
+  const ticket = `${queuePrefix(key)}${session.id}`;
   try {
-    const drawn = await kv.transaction([{ op: 'lock', key: ticket, value: '', session: session.id }], signal);
-    if (!drawn.ok)
-      throw new CoveyError('failed', `Cannot queue for the lock ${key}: ${drawn.failures[0]?.why}.`);
-    await untilFirst(kv, key, ticket, AbortSignal.any([signal, session.lost]));
-    return await take();
+    const result = await kv.transaction(
+      [{ op: 'lock', key: ticket, value: '', session: session.id }],
+      signal,
+    );
+    if (!result.ok)
+      throw new CoveyError('failed', `Cannot queue for the lock ${key}: ${result.failures[0]?.why}.`);
+    await waitUntilFirst(kv, key, ticket, AbortSignal.any([signal, session.lost]));
+    return await acquire();
   } finally {
-    await session.close().catch(() => undefined); // the ticket goes with its TTL as well; `take` has its own outcome to report
+    // If closing fails, the TTL removes the ticket. The caller needs the outcome of `acquire`.
+    await session.close().catch(() => undefined);
   }
 }
 
-/** Where those who wait for `key` stand in line, by Consul's index of their tickets' creation. */
-const line = (key: string) => `queue/${key}/`;
+/** The prefix of the queue tickets for `key`. Their createIndex determines the order. */
+const queuePrefix = (key: string) => `queue/${key}/`;
 
-async function untilFirst(kv: Kv, key: string, ticket: string, signal: AbortSignal): Promise<void> {
-  for await (const { entries } of kv.watch(line(key), signal)) {
+async function waitUntilFirst(kv: Kv, key: string, ticket: string, signal: AbortSignal): Promise<void> {
+  for await (const { entries } of kv.watch(queuePrefix(key), signal)) {
     const [first] = entries.toSorted((a, b) => a.createIndex - b.createIndex);
     if (first?.key === ticket) return;
   }
-  throw stopped(key, signal);
+  throw waitCancelledError(key, signal);
 }
 
-/** The lock, looked after: what takes it away aborts the signal within milliseconds. */
-function held(kv: Kv, key: string, fence: number, session: Session, givesWay: boolean): Lock {
-  const gone = new AbortController();
+/**
+ * Returns an acquired lock and watches it, so that its signal aborts within milliseconds of a loss.
+ */
+function monitorLock(kv: Kv, key: string, fence: number, session: Session, givesWay: boolean): Lock {
+  const lost = new AbortController();
   const released = new AbortController();
-  const quiet = AbortSignal.any([released.signal, session.lost]);
+  const stopWatching = AbortSignal.any([released.signal, session.lost]);
   const guard: KvOp = { op: 'check-session', key, session: session.id };
 
-  const look = async () => {
-    for await (const { entries } of kv.watch(key, quiet)) {
+  const watchForLoss = async () => {
+    for await (const { entries } of kv.watch(key, stopWatching)) {
       if (entries.find((one) => one.key === key)?.session === session.id) continue;
-      const entry = await present(kv, key, quiet);
-      if (quiet.aborted || entry?.session === session.id) continue;
+      const entry = await readFromLeader(kv, key, stopWatching);
+      if (stopWatching.aborted || entry?.session === session.id) continue;
       const why =
         entry?.session === undefined
           ? 'it was released or deleted in Consul'
           : `${nameOf(key)} is now ${describeHolder(readHolder(entry.value))}`;
-      return gone.abort(
+      return lost.abort(
         new CoveyError('locked', `This operation lost the lock ${key}: ${why}.`, {
           hint: 'Check the state of the app with `covey status`, then try again.',
         }),
       );
     }
   };
-  void look();
+  void watchForLoss();
 
-  const giveWay = async () => {
-    for await (const { entries } of kv.watch(line(key), quiet))
+  const watchForWaiters = async () => {
+    for await (const { entries } of kv.watch(queuePrefix(key), stopWatching))
       if (entries.length > 0)
-        return gone.abort(
+        return lost.abort(
           new CoveyError(
             'cancelled',
             `Cancelled: another operation is waiting for the lock on ${nameOf(key)}.`,
           ),
         );
   };
-  if (givesWay) void giveWay();
+  if (givesWay) void watchForWaiters();
 
   let releasing: Promise<void> | undefined;
   const release = () => {
@@ -242,20 +268,21 @@ function held(kv: Kv, key: string, fence: number, session: Session, givesWay: bo
     releasing ??= session.close();
     return releasing;
   };
-  return { key, fence, guard, signal: AbortSignal.any([session.lost, gone.signal]), release };
+  return { key, fence, guard, signal: AbortSignal.any([session.lost, lost.signal]), release };
 }
 
 /**
- * The key as the present leader knows it: an old one may answer from before our acquisition. Asks
- * until there is an answer; the session's deadline ends `signal`.
+ * Reads the key from the current leader, because a former leader may return the state from before
+ * the lock was acquired. Retries until it gets a response, or until the session's expiry aborts
+ * `signal`.
  */
-async function present(kv: Kv, key: string, signal: AbortSignal): Promise<KvEntry | undefined> {
+async function readFromLeader(kv: Kv, key: string, signal: AbortSignal): Promise<KvEntry | undefined> {
   while (!signal.aborted) {
-    const answer = await kv.get(key, { signal, consistent: true }).then(
+    const response = await kv.get(key, { signal, consistent: true }).then(
       (entry) => ({ entry }),
       () => undefined,
     );
-    if (answer) return answer.entry;
+    if (response) return response.entry;
     await sleep(RETRY_MS, signal);
   }
   return undefined;
@@ -269,7 +296,7 @@ function lockedError(key: string, holder: LockHolder | undefined): CoveyError {
   });
 }
 
-function stopped(key: string, signal: AbortSignal): CoveyError {
+function waitCancelledError(key: string, signal: AbortSignal): CoveyError {
   if (signal.reason instanceof CoveyError) return signal.reason;
   return new CoveyError('cancelled', `Stopped waiting for the lock ${key}.`, { cause: signal.reason });
 }
@@ -277,9 +304,9 @@ function stopped(key: string, signal: AbortSignal): CoveyError {
 type Watch = (prefix: string, signal: AbortSignal) => ReturnType<Kv['watch']>;
 
 /**
- * `watch` for many who look at one key each, by a single request for all keys that begin with the
- * same word (`lock/`): Consul has 200 connections for all programs of a node. The first state may
- * be some milliseconds old.
+ * Returns a `watch` that uses one request for all keys with the same first segment, such as
+ * `lock/`, because Consul allows only 200 connections for all programs of a node. The first state
+ * may be a few milliseconds old.
  */
 function shareWatches(watch: Kv['watch']): Watch {
   const roots = new Map<string, Watch>();
@@ -291,10 +318,10 @@ function shareWatches(watch: Kv['watch']): Watch {
   };
 }
 
-/** It runs while somebody looks. */
+/** Shares one watch of `root`. It runs only while it has subscribers. */
 function shareOne(watch: Kv['watch'], root: string): Watch {
   const latest = createWatched<{ index: number; entries: readonly KvEntry[] } | undefined>(undefined);
-  let lookers = 0;
+  let subscribers = 0;
   let running = new AbortController();
 
   async function follow(signal: AbortSignal): Promise<void> {
@@ -302,8 +329,8 @@ function shareOne(watch: Kv['watch'], root: string): Watch {
   }
 
   return async function* (prefix, signal) {
-    lookers += 1;
-    if (lookers === 1) {
+    subscribers += 1;
+    if (subscribers === 1) {
       latest.set(undefined);
       running = new AbortController();
       void follow(running.signal);
@@ -318,8 +345,8 @@ function shareOne(watch: Kv['watch'], root: string): Watch {
         yield { index: state.index, entries };
       }
     } finally {
-      lookers -= 1;
-      if (lookers === 0) running.abort();
+      subscribers -= 1;
+      if (subscribers === 0) running.abort();
     }
   };
 }

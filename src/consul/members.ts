@@ -8,9 +8,11 @@ import { hasLeader, hostOfRaftAddress, raftAddress, raftPeers, serverNames } fro
 export interface Member {
   name: string;
   address: string;
-  /** A node that is about to leave counts as `left`; one that went without a word is `failed`. */
+  /**
+   * A node that is leaving is already `left`. A node that disappeared without leaving is `failed`.
+   */
   state: 'alive' | 'failed' | 'left';
-  /** Whether it is a Consul server, and counts for the quorum. */
+  /** Whether the node is a Consul server, and so part of the quorum. */
   server: boolean;
 }
 
@@ -20,8 +22,8 @@ interface MemberCallbacks extends WatchCallbacks {
 }
 
 /**
- * Who is in the cluster, by the local agent's gossip (`/v1/agent/members`) and not the catalog:
- * that needs a leader. Errors: those of ConsulClient.call.
+ * The cluster's members according to the local agent's gossip (`/v1/agent/members`). The catalog is
+ * not used for this, because it needs a leader. Errors: those of `ConsulClient.call`.
  */
 export interface Members {
   /**
@@ -32,26 +34,30 @@ export interface Members {
   list(signal?: AbortSignal): Promise<Member[]>;
   self(signal?: AbortSignal): Promise<Member>;
   /**
-   * The list at once, then after each change, up to a second late: gossip has no blocking query.
-   * Keeps its last value while the agent is away; ends only by `signal`, without an error.
+   * Yields the list immediately and then after each change. It polls every second, because gossip
+   * has no blocking query. It retains its last value while the agent is unreachable, returns only
+   * when `signal` aborts, and never throws.
    */
   watch(signal: AbortSignal, callbacks?: MemberCallbacks): AsyncIterable<Member[]>;
   /**
-   * The local agent leaves the cluster, counts no more for the quorum, and ends. Resolves also
-   * where it was gone before it could answer. Errors: `denied`, and Consul's reason not to.
+   * Makes the local agent leave the cluster and the quorum, and exit. It also resolves if the agent
+   * exited before it could respond. Errors: `denied`, or Consul's reason for not leaving.
    */
   leave(): Promise<void>;
-  /** A failed member counts as `left`, and not for the quorum. `forget`: it is listed no more. */
+  /**
+   * Marks a failed member as `left`, which removes it from the quorum. With `forget`, the member is
+   * also removed from the list.
+   */
   expel(node: string, options: { forget: boolean; signal: AbortSignal }): Promise<void>;
 }
 
 const POLL_MS = 1000;
 
-/** For an agent that leaves, in milliseconds: it waits to be out of the quorum. */
-const LEAVE_MS = 30_000;
+/** A leaving agent responds only after it has been removed from the quorum. */
+const LEAVE_TIMEOUT_MS = 30_000;
 
 // serf's member states: 0 none, 1 alive, 2 leaving, 3 left, 4 failed.
-const states: Record<number, Member['state']> = { 1: 'alive', 2: 'left', 3: 'left', 4: 'failed' };
+const SERF_STATES: Record<number, Member['state']> = { 1: 'alive', 2: 'left', 3: 'left', 4: 'failed' };
 const memberSchema = z.object({
   Name: z.string(),
   Addr: z.string(),
@@ -70,7 +76,7 @@ export function createMembers(consul: ConsulClient): Members {
   async function gossipMembers(signal: AbortSignal | undefined): Promise<GossipMember[]> {
     const { body } = await consul.call((o) => agent.members({ ...o, wan: false }), { signal });
     const members = z.array(memberSchema).parse(body);
-    // The agent is one itself, and leaves out what its caller may not see.
+    // The list always contains the agent itself, unless ACLs hide the nodes from the caller.
     if (members.length === 0) {
       throw new CoveyError(
         'denied',
@@ -96,20 +102,20 @@ export function createMembers(consul: ConsulClient): Members {
       const address = hostOfRaftAddress(raft);
       return [raft, { name: names.get(raft) ?? address, address, state: 'failed', server: true }];
     });
-    // A node that has changed its address is in Raft by the old one for a moment.
+    // After a node changes its address, Raft briefly lists it under the old one.
     return forgotten.filter(([, { name }]) => !listed.some(({ Name }) => Name === name));
   }
 
   const list: Members['list'] = async (signal) => {
     const listed = await gossipMembers(signal);
     const forgotten = (await forgottenServers(listed, signal)).map(([, server]) => server);
-    return [...listed.map(member), ...forgotten].toSorted((a, b) => (a.name < b.name ? -1 : 1));
+    return [...listed.map(toMember), ...forgotten].toSorted((a, b) => (a.name < b.name ? -1 : 1));
   };
 
   const self: Members['self'] = async (signal) => {
-    // The library's type of these options has no field in common with ours.
+    // The library's type for these options has no field in common with ours, hence the cast.
     const { body } = await consul.call((o) => agent.self(o as never), { signal });
-    return member(selfSchema.parse(body).Member);
+    return toMember(selfSchema.parse(body).Member);
   };
 
   async function* watch(signal: AbortSignal, { onError, onRecover, onLeader }: MemberCallbacks = {}) {
@@ -117,7 +123,7 @@ export function createMembers(consul: ConsulClient): Members {
     let failing = false;
     while (!signal.aborted) {
       try {
-        // First, because an agent with ACLs and without a leader may refuse to list the members.
+        // Check this first, because an agent with ACLs and no leader may reject the member query.
         onLeader?.(await hasLeader(consul, signal));
         const members = await list(signal);
         if (failing) onRecover?.();
@@ -138,20 +144,20 @@ export function createMembers(consul: ConsulClient): Members {
 
   const leave: Members['leave'] = async () => {
     try {
-      await consul.putJson('/agent/leave', undefined, { timeoutMs: LEAVE_MS });
+      await consul.putJson('/agent/leave', undefined, { timeoutMs: LEAVE_TIMEOUT_MS });
     } catch (thrown) {
-      // The agent ends with its answer, which may be lost with it.
-      if (await answers()) throw thrown;
+      // The agent exits as it responds, so the response may be lost.
+      if (await isAgentRunning()) throw thrown;
     }
   };
 
-  const answers = () =>
+  const isAgentRunning = () =>
     self(AbortSignal.timeout(POLL_MS)).then(
       () => true,
-      () => false, // whatever the reason is, it cannot be asked any more
+      () => false, // Any error means that the agent can no longer be queried.
     );
 
-  const expel: Members['expel'] = async (node, { forget, signal }) => {
+  const forceLeave: Members['expel'] = async (node, { forget, signal }) => {
     const forgotten = await forgottenServers(await gossipMembers(signal), signal);
     const [address] = forgotten.find(([, { name }]) => name === node) ?? [];
     // The agent rejects force-leave for a node that it does not list.
@@ -164,14 +170,19 @@ export function createMembers(consul: ConsulClient): Members {
     await consul.putJson(path, undefined, { query: forget ? { prune: 'true' } : {}, signal });
   };
 
-  return { list, self, watch, leave, expel };
+  return { list, self, watch, leave, expel: forceLeave };
 }
 
-function member({ Name, Addr, Status, Tags }: GossipMember): Member {
-  return { name: Name, address: Addr, state: states[Status] ?? 'failed', server: Tags?.role === 'consul' };
+function toMember({ Name, Addr, Status, Tags }: GossipMember): Member {
+  return {
+    name: Name,
+    address: Addr,
+    state: SERF_STATES[Status] ?? 'failed',
+    server: Tags?.role === 'consul',
+  };
 }
 
-/** Address of the leader, `10.0.0.1:8300`; undefined while there is none. */
+/** Returns the leader's address, such as `10.0.0.1:8300`, or undefined while there is no leader. */
 export async function leaderOf(consul: ConsulClient, signal: AbortSignal): Promise<string | undefined> {
   const { body } = await consul.call((o) => consul.raw.status.leader(o as never), { signal });
   return z.string().parse(body) || undefined;

@@ -3,18 +3,21 @@ import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { ConsulClient, ConsulFault } from './client.ts';
 
-/** Where Consul keeps what programs of apps agree on, such as which member of a database leads. */
-const placeOf = (name: string): string => `service/${name}/`;
+/**
+ * The key prefix under which an app's programs coordinate, for example to elect a database leader.
+ */
+const keyPrefixOf = (name: string): string => `service/${name}/`;
 
-const listed = z.array(z.looseObject({ ID: z.string(), Name: z.string() }));
-const madePolicy = z.looseObject({ ID: z.string() });
-const tokens = z.array(z.looseObject({ AccessorID: z.string() }));
-const token = z.looseObject({ SecretID: z.string() });
+const policyListSchema = z.array(z.looseObject({ ID: z.string(), Name: z.string() }));
+const createdPolicySchema = z.looseObject({ ID: z.string() });
+const tokenListSchema = z.array(z.looseObject({ AccessorID: z.string() }));
+const tokenSchema = z.looseObject({ SecretID: z.string() });
 
 /**
- * Opens a place in Consul to a program: the same token each time, which writes nowhere else. It can
- * have sessions, and ask the node's agent who that is. Undefined: Consul asks for no token.
- * Errors: `denied` where covey itself may not make tokens; those of the client.
+ * Returns an ACL token that can write only the keys under `service/<name>/`. It can also create
+ * sessions and read agent information. The token is created on first use, and later calls return
+ * the same one. Returns undefined if ACLs are disabled.
+ * Errors: `denied` if covey's own token may not create tokens, and those of the client.
  */
 export async function openPlace(
   consul: Pick<ConsulClient, 'getJson' | 'putJson'>,
@@ -23,22 +26,23 @@ export async function openPlace(
 ): Promise<string | undefined> {
   const policyName = `covey-place-${name}`;
   try {
-    const policies = listed.parse(await consul.getJson('/acl/policies', { signal }));
+    const policies = policyListSchema.parse(await consul.getJson('/acl/policies', { signal }));
     const policy =
       policies.find((each) => each.Name === policyName) ??
-      madePolicy.parse(
+      createdPolicySchema.parse(
         (await consul.putJson('/acl/policy', { Name: policyName, Rules: rulesOf(name) }, { signal })).body,
       );
     const query = { policy: policy.ID };
-    const [known] = tokens.parse(await consul.getJson('/acl/tokens', { query, signal }));
-    if (known)
-      return token.parse(await consul.getJson(`/acl/token/${known.AccessorID}`, { signal })).SecretID;
-    const made = { AccessorID: randomUUID(), SecretID: randomUUID(), Policies: [{ ID: policy.ID }] };
-    const about = {
-      Description: `Created by covey for a program that stores its keys under ${placeOf(name)}`,
+    const [existing] = tokenListSchema.parse(await consul.getJson('/acl/tokens', { query, signal }));
+    if (existing)
+      return tokenSchema.parse(await consul.getJson(`/acl/token/${existing.AccessorID}`, { signal }))
+        .SecretID;
+    const created = { AccessorID: randomUUID(), SecretID: randomUUID(), Policies: [{ ID: policy.ID }] };
+    const description = {
+      Description: `Created by covey for a program that stores its keys under ${keyPrefixOf(name)}`,
     };
-    await consul.putJson('/acl/token', { ...made, ...about }, { signal });
-    return made.SecretID;
+    await consul.putJson('/acl/token', { ...created, ...description }, { signal });
+    return created.SecretID;
   } catch (thrown) {
     const { code, message, cause } = asCoveyError(thrown);
     if (/ACL support disabled/i.test(String((cause as ConsulFault | undefined)?.body))) return undefined;
@@ -51,7 +55,7 @@ export async function openPlace(
 }
 
 const rulesOf = (name: string): string => `
-key_prefix "${placeOf(name)}" { policy = "write" }
+key_prefix "${keyPrefixOf(name)}" { policy = "write" }
 session_prefix "" { policy = "write" }
 agent_prefix "" { policy = "read" }
 `;

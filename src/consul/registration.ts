@@ -7,49 +7,51 @@ import type { ConsulClient } from './client.ts';
 interface HttpCheck {
   url: string;
   intervalSeconds: number;
-  /** For sites of an internal CA, which the agent does not know. */
+  /** Needed for certificates from an internal CA, which the agent does not trust. */
   tlsSkipVerify?: boolean;
 }
 
-/** A service as covey describes it; of the checks all must pass. */
+/** A service that covey generates. It is healthy only if all of its checks pass. */
 interface ServiceSpec {
   id: string;
   name: string;
   checks: readonly HttpCheck[];
 }
 
-/** A service as Consul's agent API takes it, from an app's own `service.json`. */
+/** A service from an app's own `service.json`, in the format of Consul's agent API. */
 export interface ServiceDefinition {
   id: string;
   name: string;
-  /** Consul's fields, named in lower case without `_` (Consul does not look at the case). */
+  /** Consul's fields, in lower case and without `_`. Consul ignores the case of field names. */
   body: Record<string, unknown>;
 }
 
-/** A service of the local agent. `app`: the one that registered it through covey. */
+/** A service of the local agent. `app` is set if covey registered the service for an app. */
 interface RegisteredService {
   id: string;
   name: string;
   app?: string;
   /**
-   * Whether it was registered by the token of now: by that the agent tells the others of its state,
-   * and they refuse another one.
+   * Whether the service was registered with the current token. The agent syncs a service's state
+   * with the token that registered it, and the servers reject any other token than the current one.
    */
   isCurrent: boolean;
 }
 
-/** The services of the local agent. Errors: also `invalid`, where it refuses a definition. */
+/**
+ * Manages the local agent's services. Errors include `invalid` if the agent rejects a definition.
+ */
 export interface Registration {
-  /** Registers, or replaces what has that ID. `app` marks it, to be found again by. */
+  /** Registers a service, or replaces the one with the same ID. It is labeled with `app`. */
   register(service: ServiceSpec | ServiceDefinition, app: string, signal?: AbortSignal): Promise<void>;
-  /** Takes it from the agent, with its checks; an ID that is not there is fine. */
+  /** Removes a service and its checks. An unknown ID is not an error. */
   deregister(id: string, signal?: AbortSignal): Promise<void>;
   registered(signal?: AbortSignal): Promise<RegisteredService[]>;
 }
 
-// Only letters, digits, `-` and `_` are allowed in the keys of a service's meta data.
-const APP = 'covey_app';
-const TOKEN = 'covey_token';
+// The keys of service metadata may contain only letters, digits, `-` and `_`.
+const APP_META_KEY = 'covey_app';
+const TOKEN_META_KEY = 'covey_token';
 const CHECK_TIMEOUT_S = 10;
 
 const servicesSchema = z.record(
@@ -60,24 +62,28 @@ const servicesSchema = z.record(
 export function createRegistration(consul: ConsulClient): Registration {
   const { service: agent } = consul.raw.agent;
 
-  /** Tells tokens apart, and tells nobody the token. */
-  function mark(): string {
+  /** Identifies the current token without revealing it. */
+  function tokenFingerprint(): string {
     const token = consul.token();
     return token === undefined ? '' : createHash('sha256').update(token).digest('hex').slice(0, 12);
   }
 
   const register: Registration['register'] = async (service, app, signal) => {
-    const body = 'body' in service ? service.body : describe(service);
-    const by = mark();
-    const meta = { ...asObject(body.meta), [APP]: app, ...(by && { [TOKEN]: by }) };
-    const marked = { ...body, meta };
-    // The library drops fields that it does not know (weights, a check's id, …). Without that
-    // parameter the checks of an earlier registration would stay.
+    const body = 'body' in service ? service.body : toAgentDefinition(service);
+    const fingerprint = tokenFingerprint();
+    const meta = {
+      ...asObject(body.meta),
+      [APP_META_KEY]: app,
+      ...(fingerprint && { [TOKEN_META_KEY]: fingerprint }),
+    };
+    const labeled = { ...body, meta };
+    // The library is bypassed because it drops fields that it does not support, such as weights and
+    // check IDs. Without this parameter, the checks of an earlier registration would remain.
     const query = { 'replace-existing-checks': 'true' };
     try {
-      await consul.putJson('/agent/service/register', marked, { query, signal });
+      await consul.putJson('/agent/service/register', labeled, { query, signal });
     } catch (thrown) {
-      throw 'body' in service ? asRefusal(thrown) : thrown;
+      throw 'body' in service ? asInvalidDefinition(thrown) : thrown;
     }
   };
 
@@ -85,7 +91,7 @@ export function createRegistration(consul: ConsulClient): Registration {
     try {
       await consul.call((o) => agent.deregister({ ...o, id }), { signal });
     } catch (error) {
-      // Consul 1.8 answers 500 "Unknown service", later ones 404.
+      // Consul 1.8 responds with 500 "Unknown service", and later versions with 404.
       if (error instanceof CoveyError && /unknown service/i.test(error.message)) return;
       throw error;
     }
@@ -93,10 +99,10 @@ export function createRegistration(consul: ConsulClient): Registration {
 
   const registered: Registration['registered'] = async (signal) => {
     const { body } = await consul.call((o) => agent.list(o as never), { signal });
-    const by = mark();
+    const fingerprint = tokenFingerprint();
     return Object.values(servicesSchema.parse(body)).map(({ ID, Service, Meta }) => {
-      const app = Meta?.[APP];
-      const isCurrent = (Meta?.[TOKEN] ?? '') === by;
+      const app = Meta?.[APP_META_KEY];
+      const isCurrent = (Meta?.[TOKEN_META_KEY] ?? '') === fingerprint;
       return { id: ID, name: Service, isCurrent, ...(app === undefined ? {} : { app }) };
     });
   };
@@ -104,8 +110,11 @@ export function createRegistration(consul: ConsulClient): Registration {
   return { register, deregister, registered };
 }
 
-/** What its settings forbid, scripts for one, the agent answers with 500, as if it could not. */
-function asRefusal(thrown: unknown): unknown {
+/**
+ * The agent responds with 500 if its settings forbid a definition, for example a script check. This
+ * turns the resulting `unavailable` into `invalid`.
+ */
+function asInvalidDefinition(thrown: unknown): unknown {
   const { message, cause } = asCoveyError(thrown);
   if (!/\bdisabled on this agent\b/.test(message)) return thrown;
   return new CoveyError(
@@ -118,7 +127,7 @@ function asRefusal(thrown: unknown): unknown {
   );
 }
 
-function describe({ id, name, checks }: ServiceSpec): Record<string, unknown> {
+function toAgentDefinition({ id, name, checks }: ServiceSpec): Record<string, unknown> {
   return {
     id,
     name,
@@ -135,12 +144,12 @@ function describe({ id, name, checks }: ServiceSpec): Record<string, unknown> {
 
 const checkSchema = z
   .record(z.string(), z.unknown())
-  .transform(plainKeys)
-  // A configuration file calls it `id`, the API does not.
+  .transform(normalizeFields)
+  // The field is `id` in a configuration file, but `checkid` in the API.
   .transform(({ id, ...rest }) => (id === undefined ? rest : { checkid: id, ...rest }));
 const definitionSchema = z
   .record(z.string(), z.unknown())
-  .transform(plainKeys)
+  .transform(normalizeFields)
   .pipe(
     z.looseObject({
       name: z.string().min(1),
@@ -150,13 +159,13 @@ const definitionSchema = z
     }),
   );
 
-/** Names everything that is wrong. */
+/** Returns an error that lists all validation issues. */
 export function malformed(error: z.ZodError): CoveyError {
   const issues = error.issues.map(({ path, message }) => `${path.join('.') || 'top level'}: ${message}`);
-  return noDefinition(issues.join('; '), error);
+  return invalidDefinitionError(issues.join('; '), error);
 }
 
-function noDefinition(why: string, cause?: unknown): CoveyError {
+function invalidDefinitionError(why: string, cause?: unknown): CoveyError {
   const message = joinSentences([`service.json is not a valid Consul service definition: ${why}`]);
   return new CoveyError('invalid', message, {
     cause,
@@ -165,35 +174,39 @@ function noDefinition(why: string, cause?: unknown): CoveyError {
 }
 
 /**
- * An app's `service.json`, plain or as in a configuration file, `{"service": {…}}`. What the agent
- * would refuse of it `assertServiceJson` says. Throws `invalid`, naming what is wrong.
+ * Parses an app's `service.json`, which is either a plain definition or wrapped as in a
+ * configuration file: `{"service": {…}}`. Use `assertServiceJson` to check whether the agent would
+ * accept it. Errors: `invalid`, with the cause.
  */
 export function fromServiceJson(text: string): ServiceDefinition {
   let parsed: unknown;
   try {
     parsed = JSON.parse(text);
   } catch (error) {
-    throw noDefinition(`invalid JSON (${(error as Error).message})`, error);
+    throw invalidDefinitionError(`invalid JSON (${(error as Error).message})`, error);
   }
   const outer = asObject(parsed);
   if ('services' in outer)
-    throw noDefinition('"services" is not supported because an app registers only one service');
+    throw invalidDefinitionError('"services" is not supported because an app registers only one service');
   const result = definitionSchema.safeParse(outer.service ?? parsed);
   if (!result.success) throw malformed(result.error);
   const { name, id = name, ...rest } = result.data;
   return { id, name, body: { ...rest, id, name } };
 }
 
-const KINDS = ['http', 'tcp', 'udp', 'grpc', 'args', 'ttl', 'aliasservice', 'aliasnode'];
+const CHECK_KINDS = ['http', 'tcp', 'udp', 'grpc', 'args', 'ttl', 'aliasservice', 'aliasnode'];
 
-/** What each check asks: `http http://…`; its name where it is of no kind that we know. */
+/**
+ * Describes each check by its kind and target (`http http://…`), or by its name if the kind is not
+ * recognized.
+ */
 export function checkTitles({ body }: ServiceDefinition): string[] {
   const checks = [body.check, ...(Array.isArray(body.checks) ? body.checks : [])];
   return checks
     .filter((check) => check !== undefined)
     .map((each) => {
       const check = asObject(each);
-      const kind = KINDS.find((one) => one in check);
+      const kind = CHECK_KINDS.find((one) => one in check);
       return kind === undefined
         ? String(check.name ?? 'a check')
         : `${kind} ${[check[kind]].flat().join(' ')}`;
@@ -201,11 +214,11 @@ export function checkTitles({ body }: ServiceDefinition): string[] {
 }
 
 /**
- * The definition as one of this app's alone, by its ID and those of its checks: two branches of one
- * repository bring the same service.json, and on one agent the second would replace the first.
+ * Scopes the IDs of the service and its checks to `app`. Two branches of a repository have the same
+ * service.json, so on one agent the second would otherwise replace the first.
  */
 export function ownedBy(definition: ServiceDefinition, app: string): ServiceDefinition {
-  const own = (check: unknown) => {
+  const scopeCheck = (check: unknown) => {
     const { checkid, ...rest } = asObject(check);
     return checkid === undefined ? rest : { ...rest, checkid: `${app}:${checkid}` };
   };
@@ -213,17 +226,17 @@ export function ownedBy(definition: ServiceDefinition, app: string): ServiceDefi
   const body = {
     ...definition.body,
     id: app,
-    ...(check === undefined ? {} : { check: own(check) }),
-    ...(Array.isArray(checks) ? { checks: checks.map(own) } : {}),
+    ...(check === undefined ? {} : { check: scopeCheck(check) }),
+    ...(Array.isArray(checks) ? { checks: checks.map(scopeCheck) } : {}),
   };
   return { id: app, name: definition.name, body };
 }
 
-/** One spelling for `tls_skip_verify` and `TLSSkipVerify`. */
+/** Normalizes a field name, so that `tls_skip_verify` equals `TLSSkipVerify`. */
 export const plainKey = (key: string): string => key.replaceAll('_', '').toLowerCase();
 
-/** An object by these. A value of null is none. */
-function plainKeys(fields: Record<string, unknown>): Record<string, unknown> {
+/** Normalizes the keys of an object, and drops fields whose value is null. */
+function normalizeFields(fields: Record<string, unknown>): Record<string, unknown> {
   return Object.fromEntries(
     Object.entries(fields)
       .filter(([, value]) => value !== null)

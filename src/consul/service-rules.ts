@@ -7,10 +7,10 @@ import { fromServiceJson, malformed, plainKey } from './registration.ts';
 const text = z.string().optional();
 const texts = z.array(z.string()).optional();
 const flag = z.boolean().optional();
-const whole = z.int().optional();
+const integer = z.int().optional();
 const object = z.record(z.string(), z.unknown()).optional();
 
-/** As Go reads it; Consul takes numbers too, of nanoseconds. */
+/** Go's duration syntax. Consul also accepts a number of nanoseconds. */
 const DURATION = /^[+-]?(0|((\d+\.?\d*|\.\d+)(ns|us|µs|ms|s|m|h))+)$/;
 const isDuration = (value: unknown) => typeof value === 'number' || DURATION.test(String(value));
 const duration = z.unknown().refine(isDuration, 'must be a duration such as "60s"').optional();
@@ -18,11 +18,11 @@ const duration = z.unknown().refine(isDuration, 'must be a duration such as "60s
 const isAboveZero = (value: unknown) =>
   typeof value === 'number' ? value > 0 : /^[^-]*[1-9]/.test(String(value ?? ''));
 
-/** What the agent asks itself, again and again. */
-const ASKED = ['http', 'tcp', 'udp', 'grpc', 'h2ping', 'osservice', 'args', 'scriptargs'] as const;
-const ALIAS = ['aliasnode', 'aliasservice'] as const;
+/** The kinds of checks that the agent runs itself, at an interval. */
+const POLLED_KINDS = ['http', 'tcp', 'udp', 'grpc', 'h2ping', 'osservice', 'args', 'scriptargs'] as const;
+const ALIAS_KINDS = ['aliasnode', 'aliasservice'] as const;
 
-/** All fields that any version of Consul knows, since which one runs the agent alone can tell. */
+/** Accepts the fields of every Consul version, because the agent's version is not known here. */
 const check = z
   .strictObject({
     checkid: text,
@@ -57,36 +57,36 @@ const check = z
     timeout: duration,
     ttl: duration,
     deregistercriticalserviceafter: duration,
-    successbeforepassing: whole,
-    failuresbeforewarning: whole,
-    failuresbeforecritical: whole,
+    successbeforepassing: integer,
+    failuresbeforewarning: integer,
+    failuresbeforecritical: integer,
     outputmaxsize: z.int().nonnegative().optional(),
     proxyhttp: text,
     proxygrpc: text,
   })
   .superRefine((fields, context) => {
-    const refuse = (message: string, ...path: string[]) =>
+    const reject = (message: string, ...path: string[]) =>
       context.addIssue({ code: 'custom', path, message });
-    const asked = ASKED.find((kind) => (fields[kind]?.length ?? 0) > 0);
-    const alias = ALIAS.find((kind) => fields[kind]);
+    const polled = POLLED_KINDS.find((kind) => (fields[kind]?.length ?? 0) > 0);
+    const alias = ALIAS_KINDS.find((kind) => fields[kind]);
     const hasInterval = isAboveZero(fields.interval);
     const hasTtl = isAboveZero(fields.ttl);
     const { interval } = fields;
-    if (asked && !hasInterval && (interval === undefined || isDuration(interval)))
-      refuse(
+    if (polled && !hasInterval && (interval === undefined || isDuration(interval)))
+      reject(
         `${interval === undefined ? 'is required' : 'must be greater than 0'}, for example "60s"`,
         'interval',
       );
-    if (hasTtl && (asked || alias || hasInterval))
-      refuse(`cannot be combined with ${asked ?? alias ?? 'interval'}`, 'ttl');
-    if (asked && alias) refuse(`a check cannot have both ${asked} and ${alias}`);
-    if (!asked && !alias && !hasTtl) refuse('a check needs http, tcp, grpc, args or ttl');
+    if (hasTtl && (polled || alias || hasInterval))
+      reject(`cannot be combined with ${polled ?? alias ?? 'interval'}`, 'ttl');
+    if (polled && alias) reject(`a check cannot have both ${polled} and ${alias}`);
+    if (!polled && !alias && !hasTtl) reject('a check needs http, tcp, grpc, args or ttl');
   });
 
-/** As in Go, where what is not given is 0, false or empty. */
-const isNothing = (value: unknown): boolean =>
+/** Matches Go's zero values (0, false, empty), which Consul treats as unset. */
+const isZeroValue = (value: unknown): boolean =>
   typeof value === 'object' && value !== null
-    ? Object.values(value).every(isNothing)
+    ? Object.values(value).every(isZeroValue)
     : !value || (isDuration(value) && !/[1-9]/.test(String(value)));
 
 const weight = z.int().max(65_535);
@@ -104,7 +104,7 @@ const service = z.strictObject({
   partition: text,
   socketpath: text,
   tags: texts,
-  port: whole,
+  port: integer,
   ports: z.array(z.unknown()).optional(),
   enabletagoverride: flag,
   address: z
@@ -124,26 +124,29 @@ const service = z.strictObject({
   proxy: object,
   connect: object,
   locality: object,
-  // The agent takes an empty one for none.
-  check: z.preprocess((one) => (isNothing(one) ? undefined : one), check.optional()),
+  // The agent ignores an empty check.
+  check: z.preprocess((one) => (isZeroValue(one) ? undefined : one), check.optional()),
   checks: z.array(check).optional(),
 });
 
-const OWN_HEALTH = 'use a container healthcheck or an HTTP check';
+const HEALTHCHECK_HINT = 'use a container healthcheck or an HTTP check';
 
-/** What an agent would do for whoever writes the file, on the node and as the node. */
-const CLOSED: Readonly<Record<string, string>> = {
-  args: OWN_HEALTH,
-  scriptargs: OWN_HEALTH,
-  shell: OWN_HEALTH,
-  dockercontainerid: OWN_HEALTH,
-  osservice: OWN_HEALTH,
+/**
+ * Fields that would let the file's author act on the node with the agent's privileges, each with an
+ * alternative to suggest.
+ */
+const FORBIDDEN_FIELD_HINTS: Readonly<Record<string, string>> = {
+  args: HEALTHCHECK_HINT,
+  scriptargs: HEALTHCHECK_HINT,
+  shell: HEALTHCHECK_HINT,
+  dockercontainerid: HEALTHCHECK_HINT,
+  osservice: HEALTHCHECK_HINT,
   proxyhttp: 'use http',
   proxygrpc: 'use grpc',
 };
 
-/** What a check may say: where it asks is judged besides, and all else says how. */
-const SAFE = new Set(
+/** The allowed fields of a check. Targets are validated separately, and the others are harmless. */
+const ALLOWED_CHECK_FIELDS = new Set(
   (
     'checkid name notes namespace partition serviceid status http method body disableredirects header tcp tcpusetls udp ' +
     'tlsservername tlsskipverify grpc grpcusetls h2ping h2pingusetls aliasnode aliasservice interval timeout ttl ' +
@@ -151,24 +154,24 @@ const SAFE = new Set(
   ).split(' '),
 );
 
-/** Why Consul's agent may not make this check for an app: each fault behind its field. */
-function faultsOfCheck(fields: Readonly<Record<string, unknown>>): string[] {
-  const closed = Object.entries(fields).flatMap(([field, value]) =>
-    SAFE.has(field) || isNothing(value)
+/** Returns the reasons why an app may not have this check, each prefixed with its field. */
+function checkProblems(fields: Readonly<Record<string, unknown>>): string[] {
+  const forbidden = Object.entries(fields).flatMap(([field, value]) =>
+    ALLOWED_CHECK_FIELDS.has(field) || isZeroValue(value)
       ? []
       : [
-          `${field}: is not allowed because it would run on the node${CLOSED[field] ? ` (${CLOSED[field]})` : ''}`,
+          `${field}: is not allowed because it would run on the node${FORBIDDEN_FIELD_HINTS[field] ? ` (${FORBIDDEN_FIELD_HINTS[field]})` : ''}`,
         ],
   );
-  const asked = ['http', 'tcp', 'udp', 'grpc', 'h2ping'].flatMap((kind) => {
+  const targetProblems = ['http', 'tcp', 'udp', 'grpc', 'h2ping'].flatMap((kind) => {
     const target = fields[kind];
-    const fault = target ? faultOfAsked(String(target)) : undefined;
-    return fault === undefined ? [] : [`${kind}: ${fault}`];
+    const problem = target ? faultOfAsked(String(target)) : undefined;
+    return problem === undefined ? [] : [`${kind}: ${problem}`];
   });
   const { method, header, disableredirects } = fields;
   return [
-    ...closed,
-    ...asked,
+    ...forbidden,
+    ...targetProblems,
     ...(method && method !== 'GET' && method !== 'HEAD' && !disableredirects
       ? [
           `method: ${method} requires "disable_redirects": true, because a redirect could send the request to the node itself`,
@@ -180,46 +183,46 @@ function faultsOfCheck(fields: Readonly<Record<string, unknown>>): string[] {
   ];
 }
 
-/** Of a sidecar, a service that another one brings: all but checks. */
-const SIDECAR = new Set(
+/** The allowed fields of a sidecar service. Checks are not among them. */
+const ALLOWED_SIDECAR_FIELDS = new Set(
   'id name kind port ports address taggedaddresses tags meta weights proxy locality enabletagoverride'.split(
     ' ',
   ),
 );
 
-/** Fields go to the agent as they are written, so each spelling of each is looked at. */
-function faultsOfConnect(connect: object = {}): string[] {
+/** These fields reach the agent without normalization, so every spelling must be checked. */
+function connectProblems(connect: object = {}): string[] {
   return Object.entries(connect).flatMap(([key, value]) => {
     const name = plainKey(key);
     if (name === 'native') return [];
     if (name !== 'sidecarservice') return [`connect.${key}: is not a known field`];
     return Object.keys(value ?? {})
-      .filter((field) => !SIDECAR.has(plainKey(field)))
+      .filter((field) => !ALLOWED_SIDECAR_FIELDS.has(plainKey(field)))
       .map((field) => `connect.${key}.${field}: is not allowed in a sidecar service`);
   });
 }
 
 /**
- * Refuses a service.json that Consul's agent would refuse, before anything is stopped, or by which
- * it would do more for an app than look. What only the agent knows it says at the registration.
- * @param isOld the release ran already, before there was the second rule, which is not applied
- * @throws CoveyError `invalid`, naming everything that is wrong
+ * Validates a service.json before anything is stopped. It rejects a definition that Consul's agent
+ * would reject, and one that would make the agent do more than check the app's health. Errors that
+ * depend on the agent's own version or settings appear at registration.
+ * @param isOld skips the second rule, for a release that has already run and may predate it
+ * @throws CoveyError `invalid`, listing all problems
  */
 export function assertServiceJson(source: string, { isOld = false } = {}): void {
   const result = service.safeParse(fromServiceJson(source).body);
   if (!result.success) throw malformed(result.error);
   if (isOld) return;
   const { check: one, checks = [], connect } = result.data;
-  const faults = [
-    ...(one ? faultsOfCheck(one).map((fault) => `check.${fault}`) : []),
-    ...checks.flatMap((each, index) => faultsOfCheck(each).map((fault) => `checks.${index}.${fault}`)),
-    ...faultsOfConnect(connect),
+  const problems = [
+    ...(one ? checkProblems(one).map((problem) => `check.${problem}`) : []),
+    ...checks.flatMap((each, index) => checkProblems(each).map((problem) => `checks.${index}.${problem}`)),
+    ...connectProblems(connect),
   ];
-  // What Consul's agent may not do for an app, each with its path.
-  if (faults.length > 0)
+  if (problems.length > 0)
     throw new CoveyError(
       'invalid',
-      joinSentences([`service.json has settings that are not allowed: ${faults.join('; ')}`]),
+      joinSentences([`service.json has settings that are not allowed: ${problems.join('; ')}`]),
       { hint: 'Correct these settings. See docs/guides/health-checks.md, "Custom service definition".' },
     );
 }

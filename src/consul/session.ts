@@ -5,40 +5,43 @@ import { sleep } from '../lib/sleep.ts';
 import type { ConsulClient } from './client.ts';
 import { createMembers } from './members.ts';
 
-/** A lease in Consul that this process renews in the background. */
+/** A Consul session that this process renews in the background. */
 export interface Session {
   readonly id: string;
-  /** Aborted with a CoveyError when it is lost, before Consul gives its locks away. */
+  /** Aborts with a CoveyError when the session is lost, before Consul releases its locks. */
   readonly lost: AbortSignal;
   /**
-   * Ends the session; Consul frees what it holds at once. Throws `unavailable`: then it is asked
-   * for in the background for as long as the TTL lasts.
+   * Destroys the session, which immediately frees its locks. If this throws `unavailable`, the
+   * request is retried in the background until the session has expired.
    */
   close(): Promise<void>;
 }
 
 export interface SessionOptions {
-  /** Shown in Consul's UI, and what `destroySessions` goes by. */
+  /** Shown in Consul's UI. `destroySessions` selects sessions by this name. */
   name: string;
-  /** What becomes of the held keys when the session ends: they stay and are free, or they go. */
+  /** Whether the locked keys are unlocked or deleted when the session is invalidated. */
   behavior: 'release' | 'delete';
   signal?: AbortSignal | undefined;
 }
 
-// Consul ends a session at most some TTL later (it counts twice the TTL, and starts over with a new
-// leader), so a dead holder is noticed after 15 to 30 s.
+// Consul expires a session after up to twice its TTL, and restarts the timer after a leader change.
+// A dead holder is therefore noticed after 15 to 30 s.
 const TTL_S = 15;
 const RENEW_EVERY_MS = (TTL_S / 3) * 1000;
 const RETRY_MS = 500;
 const never = new AbortController().signal;
 
 /**
- * Opens a session that lives as long as this process renews it.
- * It is tied to no health check: `serfHealth`, the default, also fails when gossip is late on a
- * busy machine, and would cut off a deploy whose peer is well. The TTL tells whether the process
- * lives and reaches the leader.
- * Its lock delay is 0: that is for holders that do not know yet that they lost a lock. Ours stop by
- * their own clock before Consul lets go, and fencing numbers stop what comes late.
+ * Opens a session that lasts as long as this process renews it.
+ *
+ * The session has no health checks. The default check, `serfHealth`, also fails if gossip is slow
+ * on a busy machine, which would abort a deploy on a healthy peer. The TTL already shows whether
+ * the process is alive and can reach the leader.
+ *
+ * The lock delay is 0. A delay protects against holders that have not noticed the loss of a lock.
+ * Ours stop by their own timer before Consul releases the lock, and fencing numbers block late
+ * steps.
  */
 export async function openSession(consul: ConsulClient, options: SessionOptions): Promise<Session> {
   const { name } = options;
@@ -47,15 +50,15 @@ export async function openSession(consul: ConsulClient, options: SessionOptions)
   let deadline: NodeJS.Timeout | undefined;
   let lastError: CoveyError | undefined;
 
-  // Counted from before the request: Consul's own clock starts later, so ours runs out first.
+  // Measure from before the request. Consul's timer starts later, so ours expires first.
   const extend = (sentAt: number) => {
     clearTimeout(deadline);
-    const left = sentAt + TTL_S * 1000 - performance.now();
-    // A renewal may come back in the moment of the close.
+    const remainingMs = sentAt + TTL_S * 1000 - performance.now();
+    // A renewal may complete just as the session is closed.
     if (closed.signal.aborted) return;
-    deadline = setTimeout(() => lose(late, lastError), Math.max(0, left));
+    deadline = setTimeout(() => lose(expiredReason, lastError), Math.max(0, remainingMs));
   };
-  const late = `it was not renewed for ${TTL_S} s`;
+  const expiredReason = `it was not renewed for ${TTL_S} s`;
   const lose = (why: string, cause: CoveyError | undefined) => {
     clearTimeout(deadline);
     closed.abort();
@@ -68,22 +71,22 @@ export async function openSession(consul: ConsulClient, options: SessionOptions)
   extend(sentAt);
 
   const keepAlive = async () => {
-    let pause = RENEW_EVERY_MS;
+    let delayMs = RENEW_EVERY_MS;
     for (;;) {
-      await sleep(pause, closed.signal);
+      await sleep(delayMs, closed.signal);
       if (closed.signal.aborted) return;
       const started = performance.now();
       try {
-        const bounds = { signal: closed.signal, timeoutMs: RENEW_EVERY_MS, urgent: true };
-        await consul.call((o) => consul.raw.session.renew({ ...o, id }), bounds);
+        const callOptions = { signal: closed.signal, timeoutMs: RENEW_EVERY_MS, urgent: true };
+        await consul.call((o) => consul.raw.session.renew({ ...o, id }), callOptions);
         extend(started);
-        pause = RENEW_EVERY_MS;
+        delayMs = RENEW_EVERY_MS;
       } catch (error) {
         if (closed.signal.aborted) return;
         lastError = asCoveyError(error);
         if (lastError.code === 'not-found') return lose('Consul invalidated it', lastError);
-        // No leader, or the agent restarts: the deadline decides how long that may last.
-        pause = RETRY_MS;
+        // There is no leader, or the agent is restarting. Retry until the deadline expires.
+        delayMs = RETRY_MS;
       }
     }
   };
@@ -94,45 +97,47 @@ export async function openSession(consul: ConsulClient, options: SessionOptions)
     clearTimeout(deadline);
     const destroy = () => consul.call((o) => consul.raw.session.destroy({ ...o, id }));
     await destroy().catch((error) => {
-      void insist(destroy);
+      void retryDestroy(destroy);
       throw error;
     });
   };
   return { id, lost: lost.signal, close };
 }
 
-/** Asks until it was heard, for as long as the TTL lasts. It keeps no process alive. */
-async function insist(destroy: () => Promise<unknown>): Promise<void> {
-  const end = performance.now() + 2 * TTL_S * 1000;
-  while (performance.now() < end) {
+/** Retries until it succeeds or the session has expired. It does not keep the process alive. */
+async function retryDestroy(destroy: () => Promise<unknown>): Promise<void> {
+  const deadline = performance.now() + 2 * TTL_S * 1000;
+  while (performance.now() < deadline) {
     await sleep(RETRY_MS, undefined, { ref: false });
-    const isHeard = await destroy().then(
+    const isDestroyed = await destroy().then(
       () => true,
-      () => false, // the next try, or the TTL; who closed it was told the first error
+      // A retry or the TTL will end the session. The caller of `close` already got the first error.
+      () => false,
     );
-    if (isHeard) return;
+    if (isDestroyed) return;
   }
 }
 
-/** Creates it; a node that has only just joined may not be in Consul's catalog yet. */
+/** Creates the session. Retries if the node has just joined and is not yet in Consul's catalog. */
 async function create(consul: ConsulClient, { name, behavior, signal = never }: SessionOptions) {
   const settings = { name, behavior, ttl: `${TTL_S}s`, lockdelay: '0s', checks: [] as string[] };
-  const patience = performance.now() + TTL_S * 1000;
+  const retryUntil = performance.now() + TTL_S * 1000;
   for (;;) {
     const sentAt = performance.now();
     try {
       const { body } = await consul.call((o) => consul.raw.session.create({ ...o, ...settings }), { signal });
       return { id: z.object({ ID: z.string() }).parse(body).ID, sentAt };
     } catch (error) {
-      if (!/missing node registration/i.test(asCoveyError(error).message) || sentAt > patience) throw error;
+      if (!/missing node registration/i.test(asCoveyError(error).message) || sentAt > retryUntil) throw error;
       await sleep(RETRY_MS, signal);
     }
   }
 }
 
 /**
- * Ends all sessions called `name` on the agent's node; how many. A peer that starts so frees what
- * its predecessor held when it was killed. Call it before the first lock is taken.
+ * Destroys all sessions called `name` on the agent's node, and returns their number. A starting
+ * peer uses this to free the locks of a killed predecessor. Call it before acquiring the first
+ * lock.
  */
 export async function destroySessions(
   consul: ConsulClient,
@@ -141,16 +146,16 @@ export async function destroySessions(
 ): Promise<number> {
   const { name: node } = await createMembers(consul).self(signal);
   const { body } = await consul.call((o) => consul.raw.session.node({ ...o, node }), { signal });
-  const mine = z
+  const matching = z
     .array(z.object({ ID: z.string(), Name: z.string() }))
     .parse(body)
     .filter((one) => one.Name === name);
-  for (const { ID } of mine)
+  for (const { ID } of matching)
     await consul.call((o) => consul.raw.session.destroy({ ...o, id: ID }), { signal });
-  return mine.length;
+  return matching.length;
 }
 
-/** One session for all locks that a process takes by it; a new one after it was lost. */
+/** Provides one session for several locks of a process, and opens a new one after it is lost. */
 export function sharedSession(consul: ConsulClient, name: string) {
   let opening: Promise<Session> | undefined;
   let current: Session | undefined;
@@ -162,13 +167,15 @@ export function sharedSession(consul: ConsulClient, name: string) {
       opening = undefined;
     }
   };
-  /** No caller's signal: all callers of the moment share the attempt. */
+  /** Has no signal parameter, because concurrent callers share one attempt. */
   const get = async (): Promise<Session> => {
     if (current && !current.lost.aborted) return current;
     opening ??= open();
     return opening;
   };
-  /** Consul says that it is over; its own renewal will hear so too, and abort `lost`. */
+  /**
+   * Discards a session that Consul reported as invalid. Its next renewal fails and aborts `lost`.
+   */
   const forget = (session: Session) => {
     if (current === session) current = undefined;
   };

@@ -3,11 +3,13 @@ import { z } from 'zod';
 import { asCoveyError } from '../lib/errors.ts';
 import { type ConsulClient, type ConsulFault, type ConsulOptions, createConsulClient } from './client.ts';
 
-/** Who gets further than a stranger should. */
+/** Which of the agent's interfaces accept unauthenticated clients. */
 export interface OpenDoors {
-  /** Whoever reaches the port by which servers talk; undefined: no server runs here. */
+  /**
+   * Whether the server port accepts any connection. It is undefined if the agent is not a server.
+   */
   server: boolean | undefined;
-  /** Any account of this node, without a token. */
+  /** Whether any local account can use the HTTP API without a token. */
   api: boolean;
 }
 
@@ -15,12 +17,14 @@ const selfSchema = z.object({
   Member: z.object({ Addr: z.string(), Tags: z.record(z.string(), z.string()).nullish() }),
 });
 
-/** How a server begins that has to do with the log of changes. */
-const AS_SERVER = '\x01';
-/** Who is not to be heard is cut off at once, in milliseconds. */
-const PATIENCE = 1_000;
+/** The first byte of a Raft connection between servers. */
+const RAFT_PROTOCOL_BYTE = '\x01';
+/**
+ * A server closes a rejected connection immediately, so one that stays open this long was accepted.
+ */
+const REJECTION_TIMEOUT_MS = 1_000;
 
-/** Tries the doors of the node's own agent, as a stranger would. */
+/** Checks whether this node's own agent accepts clients that have no credentials. */
 export async function openDoors(
   consul: ConsulClient,
   { host, port }: Pick<ConsulOptions, 'host' | 'port'>,
@@ -30,39 +34,39 @@ export async function openDoors(
   const { Addr, Tags } = selfSchema.parse(body).Member;
   const isServer = Tags?.role === 'consul';
   const [server, api] = await Promise.all([
-    isServer ? isHeard(Addr, Number(Tags?.port), signal) : undefined,
-    isAnswered({ host, port }, signal),
+    isServer ? isServerPortOpen(Addr, Number(Tags?.port), signal) : undefined,
+    isApiOpen({ host, port }, signal),
   ]);
   return { server, api };
 }
 
-async function isAnswered(options: ConsulOptions, signal: AbortSignal): Promise<boolean> {
-  const stranger = createConsulClient(options);
+async function isApiOpen(options: ConsulOptions, signal: AbortSignal): Promise<boolean> {
+  const anonymous = createConsulClient(options);
   try {
-    await stranger.call((o) => stranger.raw.agent.self(o as never), { signal });
+    await anonymous.call((o) => anonymous.raw.agent.self(o as never), { signal });
     return true;
   } catch (thrown) {
     const { code, cause } = asCoveyError(thrown);
-    // An agent that does not know yet whom it lets in has refused this one all the same.
+    // An agent whose ACLs are not yet initialized responds with 403, which is also a rejection.
     if (code === 'denied' || (cause as ConsulFault | undefined)?.status === 403) return false;
     throw thrown;
   } finally {
-    stranger.close();
+    anonymous.close();
   }
 }
 
-function isHeard(host: string, port: number, signal: AbortSignal): Promise<boolean> {
+function isServerPortOpen(host: string, port: number, signal: AbortSignal): Promise<boolean> {
   return new Promise((resolve, reject) => {
-    const socket = connect({ host, port, signal }, () => socket.write(AS_SERVER));
-    const end = (heard: boolean) => {
+    const socket = connect({ host, port, signal }, () => socket.write(RAFT_PROTOCOL_BYTE));
+    const finish = (isOpen: boolean) => {
       socket.destroy();
-      resolve(heard);
+      resolve(isOpen);
     };
-    // Who does not even get there is not heard either.
-    socket.setTimeout(PATIENCE, () => end(!socket.connecting));
-    socket.on('error', (thrown) => (signal.aborted ? reject(thrown) : end(false)));
-    socket.on('close', () => end(false));
-    // Only then is its end told.
+    // A connection that was never established was not accepted.
+    socket.setTimeout(REJECTION_TIMEOUT_MS, () => finish(!socket.connecting));
+    socket.on('error', (thrown) => (signal.aborted ? reject(thrown) : finish(false)));
+    socket.on('close', () => finish(false));
+    // The socket emits `close` only if it is being read.
     socket.resume();
   });
 }

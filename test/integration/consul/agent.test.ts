@@ -20,7 +20,7 @@ afterAll(async () => {
   await consul?.stop();
 });
 
-describe('registration', () => {
+describe('service registration', () => {
   const checks = async () => {
     const { body } = await consul.client.call((o) => consul.client.raw.agent.check.list(o as never));
     return Object.values(
@@ -28,7 +28,7 @@ describe('registration', () => {
     );
   };
 
-  it('registers checks that the agent really makes, replaces and deregisters them', async () => {
+  it('registers checks that the agent runs, and replaces and deregisters them', async () => {
     const { register, registered, deregister } = createRegistration(consul.client);
     const spec = { id: 'foo_master.12345', name: 'foo_master.12345' };
     await register(
@@ -53,7 +53,7 @@ describe('registration', () => {
     expect(await registered()).toEqual([]);
   });
 
-  it('takes a service.json with the fields that it brings', async () => {
+  it('registers a service.json with its own ID and checks', async () => {
     const { register, registered, deregister } = createRegistration(consul.client);
     const definition = fromServiceJson(
       JSON.stringify({
@@ -77,7 +77,7 @@ describe('registration', () => {
     await deregister(definition.id);
   });
 
-  it('passes on why the agent refuses one', async () => {
+  it("reports the agent's reason for rejecting a definition", async () => {
     const { register } = createRegistration(consul.client);
     const definition = {
       id: 'bad',
@@ -92,7 +92,7 @@ describe('registration', () => {
 });
 
 describe('members', () => {
-  it('are this node and those that joined, dead ones included, and need no leader', async () => {
+  it('lists this node and those that joined, including dead ones', async () => {
     const { list, self, watch } = createMembers(consul.client);
     const [first] = await list();
     expect(first).toEqual({ name: 'node1', address: '127.0.0.1', state: 'alive', server: true });

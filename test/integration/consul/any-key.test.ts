@@ -27,51 +27,54 @@ afterAll(() => {
 const NAMES = [
   ['a tag with a plus', identify('ssh://git@git.example.com/shop.git', 'v1.2.0+3').name],
   ['a repository with a tilde and a space', identify('https://git.example.com/~ann/my shop', 'master').name],
-  ['a repository in other letters', identify('git@git.example.com:läden', 'master').name],
+  ['a repository with non-ASCII letters', identify('git@git.example.com:läden', 'master').name],
   ['percent signs', identify('https://git.example.com/a%2fb%20c', 'master').name],
   ['dots', 'shop..old//x/./y'],
 ] as const;
 
-describe.each(NAMES)('where Consul refuses the key, an app named after %s', (_, name) => {
-  const key = `app/${name}`;
+describe.each(NAMES)(
+  'with a Consul that restricts keys in paths, the key of an app named after %s',
+  (_, name) => {
+    const key = `app/${name}`;
 
-  it('is written, read, listed and removed', async () => {
-    expect(await kv.get(key)).toBeUndefined();
-    const index = await kv.put(key, 'übung');
-    const written = { key, value: 'übung', modifyIndex: index, createIndex: index };
-    expect(await kv.get(key, { consistent: true })).toEqual(written);
-    expect(await kv.list(key)).toEqual([written]);
-    expect(await kv.list('app/')).toEqual([written]);
-    expect(await kv.remove(key, index + 1)).toBe(false);
-    expect(await kv.remove(key, index)).toBe(true);
-    await kv.put(key, '');
-    expect((await kv.get(key))?.value).toBe('');
-    expect(await kv.remove(key)).toBe(true);
-    expect(await plain.list('app/')).toEqual([]);
-  });
-
-  it('is locked, and waited for in turn', async () => {
-    const locks = createLocks(client);
-    const holder = (requestId: string) => ({ node: 'node1', requestId, operation: 'deploy', since: '' });
-    const { signal } = new AbortController();
-    const first = await locks.acquire(lockKey(name), holder('1'), { wait: false, signal });
-    expect(await locks.holder(lockKey(name))).toMatchObject({ requestId: '1' });
-    await expect(locks.acquire(lockKey(name), holder('2'), { wait: false, signal })).rejects.toMatchObject({
-      code: 'locked',
+    it('can be written, read, listed and removed', async () => {
+      expect(await kv.get(key)).toBeUndefined();
+      const index = await kv.put(key, 'übung');
+      const written = { key, value: 'übung', modifyIndex: index, createIndex: index };
+      expect(await kv.get(key, { consistent: true })).toEqual(written);
+      expect(await kv.list(key)).toEqual([written]);
+      expect(await kv.list('app/')).toEqual([written]);
+      expect(await kv.remove(key, index + 1)).toBe(false);
+      expect(await kv.remove(key, index)).toBe(true);
+      await kv.put(key, '');
+      expect((await kv.get(key))?.value).toBe('');
+      expect(await kv.remove(key)).toBe(true);
+      expect(await plain.list('app/')).toEqual([]);
     });
-    let isWaiting = false;
-    const onWaiting = () => {
-      isWaiting = true;
-    };
-    const second = locks.acquire(lockKey(name), holder('3'), { wait: true, signal, onWaiting });
-    await until(() => isWaiting);
-    await first.release();
-    await (await second).release();
-    expect(await locks.holder(lockKey(name))).toBeUndefined();
-  });
-});
 
-it('a watch tells of its own keys alone, though others begin alike', async () => {
+    it('can be locked and waited for', async () => {
+      const locks = createLocks(client);
+      const holder = (requestId: string) => ({ node: 'node1', requestId, operation: 'deploy', since: '' });
+      const { signal } = new AbortController();
+      const first = await locks.acquire(lockKey(name), holder('1'), { wait: false, signal });
+      expect(await locks.holder(lockKey(name))).toMatchObject({ requestId: '1' });
+      await expect(locks.acquire(lockKey(name), holder('2'), { wait: false, signal })).rejects.toMatchObject({
+        code: 'locked',
+      });
+      let isWaiting = false;
+      const onWaiting = () => {
+        isWaiting = true;
+      };
+      const second = locks.acquire(lockKey(name), holder('3'), { wait: true, signal, onWaiting });
+      await until(() => isWaiting);
+      await first.release();
+      await (await second).release();
+      expect(await locks.holder(lockKey(name))).toBeUndefined();
+    });
+  },
+);
+
+it('a watch yields only its own keys, even if others share their path-safe prefix', async () => {
   const stop = new AbortController();
   const seen: string[][] = [];
   const done = (async () => {
@@ -87,6 +90,6 @@ it('a watch tells of its own keys alone, though others begin alike', async () =>
   expect(seen).toEqual([[], ['hold/a+b']]);
 });
 
-it('nothing was ever asked for that Consul refuses', () => {
+it('no request in this file used a path that Consul rejects', () => {
   expect(strict.refused).toEqual([]);
 });

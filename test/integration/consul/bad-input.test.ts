@@ -17,20 +17,20 @@ const QUERY: Packet = { type: 'query', id: 1, questions: [{ type: 'A', name: NOD
 const MESSAGES = [0, 1, 4, 6].map((kind) => Buffer.of(kind, 0x81, 0xa1, 0x61, 0xdc, 0, 1, 0xc0));
 
 let consul: TestConsul;
-let folder: string;
+let directory: string;
 let ports: Record<'http' | 'server' | 'serf_lan' | 'serf_wan' | 'dns' | 'grpc', number>;
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'covey-bad-input-'));
+  directory = await mkdtemp(join(tmpdir(), 'covey-bad-input-'));
   const optional = { serf_wan: await freePort(), dns: await freePort(), grpc: await freePort() };
-  await writeFile(join(folder, 'ports.json'), JSON.stringify({ ports: optional }));
-  consul = await startConsul({ folder });
+  await writeFile(join(directory, 'ports.json'), JSON.stringify({ ports: optional }));
+  consul = await startConsul({ folder: directory });
   const portOf = (address: string) => Number(address.split(':')[1]);
   ports = { ...optional, http: consul.port, server: portOf(consul.server), serf_lan: portOf(consul.lan) };
 });
 afterAll(async () => {
   await consul?.stop();
-  await rm(folder, { recursive: true });
+  await rm(directory, { recursive: true });
 });
 
 async function expectStillServing(): Promise<void> {

@@ -11,7 +11,7 @@ import { aWarning } from '../../support/warnings.ts';
 
 type Register = Extract<Action, { kind: 'register' }>;
 const APP = 'foo_master.12345';
-const nothing = { urls: null, definition: '' };
+const noChecks = { urls: null, definition: '' };
 
 let consul: TestConsul;
 let site: Server;
@@ -49,33 +49,33 @@ const checks = async (): Promise<Check[]> => {
 const services = async () =>
   (await createRegistration(consul.client).registered()).map(({ id, name }) => `${id} ${name}`).toSorted();
 
-type Wanted = Pick<Register, 'urls' | 'definition'>;
+type CheckSpec = Pick<Register, 'urls' | 'definition'>;
 const options = {
   signal: new AbortController().signal,
   report: () => undefined,
   mandate: { app: APP, fence: 1, operation: 'o' },
 };
-const action = (wanted: Wanted, before: Wanted, name = APP): Register => ({
+const action = (spec: CheckSpec, before: CheckSpec, name = APP): Register => ({
   kind: 'register',
   name,
-  ...wanted,
+  ...spec,
   before: before.urls,
   definitionBefore: before.definition,
 });
-const run = (wanted: Wanted, before: Wanted = nothing, name = APP) =>
-  register.run(deps, action(wanted, before, name), options);
-const undo = (wanted: Wanted, before: Wanted) =>
-  register.undo?.(deps, action(wanted, before), undefined, options);
+const run = (spec: CheckSpec, before: CheckSpec = noChecks, name = APP) =>
+  register.run(deps, action(spec, before, name), options);
+const undo = (spec: CheckSpec, before: CheckSpec) =>
+  register.undo?.(deps, action(spec, before), undefined, options);
 
 const sites = { urls: ['http://a.invalid', 'https://b.invalid/ping'], definition: '' };
-const own = (more: object = {}) => ({
+const withServiceJson = (more: object = {}) => ({
   urls: ['http://a.invalid'],
   definition: JSON.stringify({
     service: { name: 'shop', tags: ['x'], checks: [{ id: 'up', http: url, interval: '1s' }], ...more },
   }),
 });
 
-it('checks each URL, under the name of the app', async () => {
+it('registers the app as a service with one check for each URL', async () => {
   await run(sites);
   expect(await services()).toEqual([`${APP} ${APP}`]);
   expect(await checks()).toMatchObject([
@@ -84,13 +84,13 @@ it('checks each URL, under the name of the app', async () => {
   ]);
 });
 
-it('registers a service.json in the place of all of that, and Consul makes its checks', async () => {
+it('a service.json replaces the URL checks, and Consul runs its checks', async () => {
   await run(sites);
-  await run(own(), sites);
+  await run(withServiceJson(), sites);
   expect(await services()).toEqual([`${APP} shop`]);
   await until(async () => (await checks()).every(({ Status }) => Status === 'passing'));
   expect(await checks()).toMatchObject([{ CheckID: `${APP}:up`, ServiceID: APP }]);
-  await run(sites, own());
+  await run(sites, withServiceJson());
   expect((await checks()).map(({ Name }) => Name)).toEqual([
     'HTTP http://a.invalid',
     'HTTP https://b.invalid/ping',
@@ -98,54 +98,57 @@ it('registers a service.json in the place of all of that, and Consul makes its c
   expect(await services()).toEqual([`${APP} ${APP}`]);
 });
 
-it('undoes a change by registering what was before', async () => {
-  await run(own());
-  await run(sites, own());
-  await undo(sites, own());
-  await undo(sites, own());
+it('undo restores the previous registration, and is idempotent', async () => {
+  await run(withServiceJson());
+  await run(sites, withServiceJson());
+  await undo(sites, withServiceJson());
+  await undo(sites, withServiceJson());
   expect(await services()).toEqual([`${APP} shop`]);
   expect((await checks()).map(({ CheckID }) => CheckID)).toEqual([`${APP}:up`]);
 });
 
-it.each(['run', 'undo'] as const)('takes all of it away by a %s that wants nothing', async (way) => {
-  await run(own());
-  if (way === 'run') await run(nothing, own());
-  else await undo(own(), nothing);
-  expect([await services(), await checks()]).toEqual([[], []]);
-});
+it.each(['run', 'undo'] as const)(
+  'removes the service and its checks if the target state of the %s has none',
+  async (method) => {
+    await run(withServiceJson());
+    if (method === 'run') await run(noChecks, withServiceJson());
+    else await undo(withServiceJson(), noChecks);
+    expect([await services(), await checks()]).toEqual([[], []]);
+  },
+);
 
-it('keeps the same service.json of two apps apart', async () => {
-  await run(own());
-  await run(own(), nothing, 'foo_prod.12345');
+it('registers the same service.json separately for two apps', async () => {
+  await run(withServiceJson());
+  await run(withServiceJson(), noChecks, 'foo_prod.12345');
   expect(await services()).toEqual([`${APP} shop`, 'foo_prod.12345 shop']);
   expect((await checks()).map(({ CheckID }) => CheckID)).toEqual([`${APP}:up`, 'foo_prod.12345:up']);
-  await run(nothing, own(), 'foo_prod.12345');
+  await run(noChecks, withServiceJson(), 'foo_prod.12345');
   expect((await checks()).map(({ CheckID }) => CheckID)).toEqual([`${APP}:up`]);
 });
 
-it('takes over from the original, which registered a service.json under its own ID', async () => {
-  const original = JSON.parse(own({ id: 'shop-1' }).definition).service;
+it('replaces a service that the original tool registered under the ID from service.json', async () => {
+  const original = JSON.parse(withServiceJson({ id: 'shop-1' }).definition).service;
   await consul.client.putJson('/agent/service/register', { id: 'shop-1', name: original.name }, {});
   await consul.client.putJson('/agent/service/register', { id: 'stranger', name: 'shop' }, {});
-  await run(own({ id: 'shop-1' }));
+  await run(withServiceJson({ id: 'shop-1' }));
   expect(await services()).toEqual([`${APP} shop`, 'stranger shop']);
 });
 
 it.each([
-  ['are wrong', { http: 'http://a', alias_service: 'x', interval: '1s' }, 'Invalid check'],
-  ['are scripts, which it does not run', { args: ['true'], interval: '1s' }, 'Scripts are disabled'],
-])('has the addresses checked and says why where the agent refuses checks that %s', async (_, check, why) => {
-  const refused = own({ checks: [check] });
-  const result = await run(refused);
+  ['are invalid', { http: 'http://a', alias_service: 'x', interval: '1s' }, 'Invalid check'],
+  ['are scripts, which it does not allow', { args: ['true'], interval: '1s' }, 'Scripts are disabled'],
+])('falls back to URL checks and warns if the agent rejects checks that %s', async (_, check, reason) => {
+  const rejected = withServiceJson({ checks: [check] });
+  const result = await run(rejected);
   expect(register.warnings?.(result, 'n1')).toEqual([
-    aWarning('service-json-rejected', { message: expect.stringMatching(why) }),
+    aWarning('service-json-rejected', { message: expect.stringMatching(reason) }),
   ]);
   expect((await checks()).map(({ Name }) => Name)).toEqual(['HTTP http://a.invalid']);
-  await run(sites, refused);
-  await undo(sites, refused);
+  await run(sites, rejected);
+  await undo(sites, rejected);
   expect((await checks()).map(({ Name }) => Name)).toEqual(['HTTP http://a.invalid']);
 });
 
-it('has nothing to say of a definition that the agent takes', async () => {
-  expect(register.warnings?.(await run(own()), 'n1')).toEqual([]);
+it('returns no warning if the agent accepts the definition', async () => {
+  expect(register.warnings?.(await run(withServiceJson()), 'n1')).toEqual([]);
 });

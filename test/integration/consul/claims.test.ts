@@ -28,8 +28,8 @@ afterAll(async () => {
 const event = (id: string, ltime = 1): ConsulEvent => ({ id, name: 'deploy', payload: '{}', ltime });
 const record = async (id: string) => (await one.list()).find((each) => each.id === id);
 
-describe('claims', () => {
-  it('give each of 30 events to exactly one of two who see all of them', async () => {
+describe('event claims', () => {
+  it('each of 30 events goes to exactly one of two peers that claim all of them', async () => {
     const ids = Array.from({ length: 30 }, (_, i) => `race-${i}`);
     const claimed = await Promise.all(
       ids.map(async (id) => {
@@ -40,7 +40,7 @@ describe('claims', () => {
     expect(claimed).toEqual(ids.map(() => ['mine', 'taken']));
   });
 
-  it('go from queued to running to done, and stay done', async () => {
+  it('an event goes from queued to running to finished, and stays finished', async () => {
     await one.enqueue(event('life', 7));
     expect(await record('life')).toMatchObject({ state: 'queued', event: event('life', 7) });
     expect(await two.claim('life')).toMatchObject({ state: 'mine' });
@@ -54,7 +54,7 @@ describe('claims', () => {
     expect(await two.claim('life')).toEqual({ state: 'done' });
   });
 
-  it('say why what failed has failed, in its first 500 characters', async () => {
+  it('a failed event stores the first 500 characters of its error', async () => {
     await one.enqueue(event('why', 8));
     await two.claim('why');
     await two.finish('why', 'failed', undefined, { code: 'refused', message: 'x'.repeat(600) });
@@ -66,7 +66,7 @@ describe('claims', () => {
     });
   });
 
-  it('work without a queue, and are finished only by who has them', async () => {
+  it('an event can be claimed without being enqueued, and only its claimer can finish it', async () => {
     expect(await one.claim('bare')).toMatchObject({ state: 'mine' });
     await expect(two.finish('bare', 'done')).rejects.toMatchObject({
       code: 'conflict',
@@ -79,7 +79,7 @@ describe('claims', () => {
     await one.finish('bare', 'done');
   });
 
-  it('of a dead claimer are taken over by one other, who alone finishes them', async () => {
+  it('exactly one peer takes over the claim of a dead peer, which can no longer finish it', async () => {
     await one.enqueue(event('orphan'));
     const claim = await one.claim('orphan');
     expect(await two.claim('orphan')).toEqual({ state: 'taken' });
@@ -96,7 +96,7 @@ describe('claims', () => {
     await three.close();
   }, 20_000);
 
-  it('are let go by a clean stop', async () => {
+  it('a clean shutdown releases unfinished claims', async () => {
     const leaving = createClaims(consul.client, 'node4');
     await leaving.claim('handed');
     await leaving.close();
@@ -104,7 +104,7 @@ describe('claims', () => {
     expect(await two.claim('handed')).toMatchObject({ state: 'mine' });
   });
 
-  it('wait out an agent that is away, and end with their signal', async () => {
+  it('calls retry while the agent is down, until their signal aborts', async () => {
     const stop = new AbortController();
     expect(await two.claim('away')).toMatchObject({ state: 'mine' });
     await consul.kill();
@@ -119,7 +119,7 @@ describe('claims', () => {
     expect(await record('away')).toMatchObject({ state: 'done' });
   }, 30_000);
 
-  it('are seen by who watches', async () => {
+  it('a watch reports each state change', async () => {
     const stop = new AbortController();
     const states: string[] = [];
     const done = (async () => {
@@ -139,8 +139,8 @@ describe('claims', () => {
   });
 });
 
-describe('history', () => {
-  it('is settled once for each node, without touching what is queued', async () => {
+describe("the agent's event history", () => {
+  it('is marked as done once per node, without changing queued events', async () => {
     const fresh = createClaims(consul.client, 'node9');
     await two.enqueue(event('new'));
     await fresh.settleHistory([event('old'), event('new')]);
@@ -152,7 +152,7 @@ describe('history', () => {
 });
 
 describe('pruning', () => {
-  it('takes only what is settled, older than a day, and beyond the newest 1,000', async () => {
+  it('deletes only finished records that are older than a day and not among the newest 1,000', async () => {
     const kv = createKv(consul.client);
     const value = (state: string) =>
       JSON.stringify({ node: 'node1', since: '2026-01-01T00:00:00.000Z', state });
@@ -167,8 +167,8 @@ describe('pruning', () => {
     for (let i = 0; i < 1000; i += 50) await kv.transaction(batch(i));
     expect(await one.prune(new Date('2026-01-01T12:00:00Z'))).toBe(0);
     const before = (await kv.list('covey/event/')).length;
-    const gone = await one.prune(new Date('2026-01-03T00:00:00Z'));
-    expect(gone).toBe(before - (await kv.list('covey/event/')).length);
+    const deleted = await one.prune(new Date('2026-01-03T00:00:00Z'));
+    expect(deleted).toBe(before - (await kv.list('covey/event/')).length);
     const ids = (await one.list()).map((each) => each.id);
     expect(ids).not.toContain('prune-old');
     expect(ids).toContain('prune-running');
@@ -177,16 +177,16 @@ describe('pruning', () => {
   }, 30_000);
 });
 
-describe('order', () => {
+describe('the order of claims', () => {
   it('is by Lamport time, then by ID', () => {
-    const of = (id: string, ltime: number): ClaimRecord => ({
+    const queuedRecord = (id: string, ltime: number): ClaimRecord => ({
       id,
       state: 'queued',
       node: 'a',
       since: '',
       event: event(id, ltime),
     });
-    const records = [of('c', 2), of('a', 3), of('b', 2)];
+    const records = [queuedRecord('c', 2), queuedRecord('a', 3), queuedRecord('b', 2)];
     expect(records.toSorted(inOrder).map((each) => each.id)).toEqual(['b', 'c', 'a']);
   });
 });

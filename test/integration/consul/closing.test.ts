@@ -18,26 +18,26 @@ import { startConsul, type TestConsul, until } from '../../support/consul.ts';
 import { onFirst } from '../../support/records.ts';
 
 const NAMES = ['node1', 'node2', 'node3'];
-/** As an operator may have set up a cluster: with and without a key for its gossip. */
+/** The gossip encryption key. The cluster starts without one, as an operator may have set it up. */
 const KEY = randomBytes(32).toString('base64');
 
-let folder: string;
+let directory: string;
 const servers: TestConsul[] = [];
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'covey-closing-'));
+  directory = await mkdtemp(join(tmpdir(), 'covey-closing-'));
 });
 afterAll(async () => {
   await Promise.all(servers.map((server) => server.stop()));
-  await rm(folder, { recursive: true });
+  await rm(directory, { recursive: true });
 });
 
-const dirOf = (name: string) => join(folder, name);
+const dirOf = (name: string) => join(directory, name);
 
-/** What `install.sh` has the script write. */
-async function settle(
+/** Writes a node's Consul configuration with the script that `install.sh` uses. */
+async function writeConfig(
   name: string,
   state: string,
-  about: { encrypt: string; gossip: string },
+  options: { encrypt: string; gossip: string },
 ): Promise<void> {
   await mkdir(dirOf(name), { recursive: true });
   const env = {
@@ -45,107 +45,108 @@ async function settle(
     ADDRESS: '127.0.0.1',
     JOIN: servers[0]?.lan ?? '',
     EXPECT: '3',
-    ENCRYPT: about.encrypt,
-    GOSSIP: about.gossip,
+    ENCRYPT: options.encrypt,
+    GOSSIP: options.gossip,
     CONSUL: state,
   };
   const { stdout } = await execa('sh', ['node/consul.sh', dirOf(name)], { env });
   await writeFile(join(dirOf(name), 'node.json'), stdout);
 }
 
-const doorsOf = (server: TestConsul | undefined) => {
+const exposureOf = (server: TestConsul | undefined) => {
   if (!server) throw new Error('there is no server');
   return openDoors(server.client, server, AbortSignal.timeout(10_000));
 };
 
-/** As `consul snapshot` asks. */
-async function snapshot(server: TestConsul | undefined, what: RequestInit = {}): Promise<Response> {
+/** Saves or restores a snapshot, as `consul snapshot` does. */
+async function snapshot(server: TestConsul | undefined, init: RequestInit = {}): Promise<Response> {
   const token = server?.client.token();
   const headers = token === undefined ? {} : { 'x-consul-token': token };
-  const answer = await fetch(`http://${server?.host}:${server?.port}/v1/snapshot`, { ...what, headers });
-  if (!answer.ok) throw new Error(`${answer.status}: ${await answer.text()}`);
-  return answer;
+  const response = await fetch(`http://${server?.host}:${server?.port}/v1/snapshot`, { ...init, headers });
+  if (!response.ok) throw new Error(`${response.status}: ${await response.text()}`);
+  return response;
 }
 
-it('a cluster is closed node by node, and takes each write', async () => {
+it('a cluster accepts writes throughout while it is secured node by node', async () => {
   for (const name of NAMES) {
-    await settle(name, 'open', { encrypt: '', gossip: '' });
-    // The certificates of servers are for the name of their data center.
+    await writeConfig(name, 'open', { encrypt: '', gossip: '' });
+    // Server certificates contain the name of the datacenter, so use a custom one.
     await writeFile(join(dirOf(name), 'own.hcl'), 'primary_datacenter = "paris"\ndatacenter = "Paris"\n');
     servers.push(await startConsul({ node: name, expect: 3, folder: dirOf(name) }));
   }
   const kvs = servers.map(({ client }) => createKv(client));
-  const leads = async () => {
+  const hasLeader = async () => {
     const [kv] = kvs;
-    return (await kv?.put('begin', '1').catch(() => undefined)) !== undefined; // none leads yet
+    return (await kv?.put('begin', '1').catch(() => undefined)) !== undefined; // There is no leader yet.
   };
-  await until(leads, 30_000);
-  expect(await doorsOf(servers[0])).toEqual({ server: true, api: true });
+  await until(hasLeader, 30_000);
+  expect(await exposureOf(servers[0])).toEqual({ server: true, api: true });
   const registrations = servers.map(({ client }) => createRegistration(client));
   await registrations[0]?.register({ id: 'a', name: 'a', checks: [] }, 'a');
 
   const backup = await (await snapshot(servers[0])).arrayBuffer();
 
   for (const state of ['ready', 'eager', 'closed']) {
-    for (const [at, name] of NAMES.entries()) {
-      await settle(name, state, { encrypt: KEY, gossip: 'plain' });
-      const server = servers[at] as TestConsul;
+    for (const [index, name] of NAMES.entries()) {
+      await writeConfig(name, state, { encrypt: KEY, gossip: 'plain' });
+      const server = servers[index] as TestConsul;
       await server.kill();
       await server.start();
-      // By each node, so that all of them talk to the leader.
+      // Write through each node, to check that all of them can reach the leader.
       for (const [from, kv] of kvs.entries()) {
         const key = `app/${state}-${name}-${from}`;
-        let last: unknown;
+        let lastError: unknown;
         const writes = async () => {
           const written = await kv.put(key, '1').catch((thrown: unknown) => {
-            last = thrown;
+            lastError = thrown;
           });
           return written !== undefined;
         };
         await until(writes, 30_000).catch(() => {
-          throw new Error(`${key}: ${last}`);
+          throw new Error(`${key}: ${lastError}`);
         });
       }
-      // The first ones know nobody until one of them leads.
-      const isKnown = async () => {
+      // The first nodes with ACLs cannot resolve tokens until one of them is the leader.
+      const listsMembers = async () => {
         const members = await createMembers(server.client)
           .list()
           .catch((thrown: unknown) => {
             const { code, message } = asCoveyError(thrown);
             if (state === 'ready' && code === 'unavailable') return undefined;
-            // It has not caught up yet with what the others wrote: it may not stay so.
+            // The server has not caught up with the log yet. Retry, because this must be temporary.
             if (message.includes('ACL not found')) return [];
             throw thrown;
           });
-        return members === undefined ? at < 2 : members.length === 3;
+        return members === undefined ? index < 2 : members.length === 3;
       };
-      await until(isKnown, 30_000);
+      await until(listsMembers, 30_000);
     }
   }
 
   expect(await kvs[0]?.list('app/')).toHaveLength(27);
   for (const server of servers) {
-    expect(await doorsOf(server)).toEqual({ server: false, api: false });
+    expect(await exposureOf(server)).toEqual({ server: false, api: false });
     const { host, port } = server;
-    const stranger = createConsulClient({ host, port });
-    await expect(createKv(stranger).put('app/begin', '2')).rejects.toMatchObject({ code: 'denied' });
-    // An empty list would be one of no apps.
-    await expect(createKv(stranger).list('app/')).rejects.toMatchObject({ code: 'denied' });
-    await expect(createMembers(stranger).list()).rejects.toMatchObject({
+    const anonymous = createConsulClient({ host, port });
+    await expect(createKv(anonymous).put('app/begin', '2')).rejects.toMatchObject({ code: 'denied' });
+    // The read must fail, because an empty list would be mistaken for a cluster without apps.
+    await expect(createKv(anonymous).list('app/')).rejects.toMatchObject({ code: 'denied' });
+    await expect(createMembers(anonymous).list()).rejects.toMatchObject({
       code: 'denied',
       message: expect.stringContaining('returned an empty member list'),
     });
-    stranger.close();
+    anonymous.close();
   }
 
-  // The agent tells the others nothing new of what was registered before: they refuse it.
+  // The servers reject updates of a service that was registered without the token, so the peer must
+  // register it again.
   const [first, second] = servers as [TestConsul, TestConsul];
   const [registration] = registrations as [Registration];
   expect(await registration.registered()).toMatchObject([{ app: 'a', isCurrent: false }]);
   const stop = new AbortController();
   const value = JSON.stringify({ ...onFirst('a'), master: first.node });
   const view = viewOf({ apps: [{ key: 'app/a', value, modifyIndex: 1 }], maintenance: [], members: [] });
-  const tending = tendRegistrations(
+  const reconciling = tendRegistrations(
     {
       node: first.node,
       registration,
@@ -157,21 +158,22 @@ it('a cluster is closed node by node, and takes each write', async () => {
     stop.signal,
   );
   const { client } = second;
-  const told = () => client.call((o) => client.raw.catalog.service.nodes({ ...o, service: 'a' }));
-  await until(async () => JSON.stringify((await told()).body).includes('covey_token'), 30_000);
+  const readCatalog = () => client.call((o) => client.raw.catalog.service.nodes({ ...o, service: 'a' }));
+  await until(async () => JSON.stringify((await readCatalog()).body).includes('covey_token'), 30_000);
   expect(await registration.registered()).toMatchObject([{ app: 'a', isCurrent: true }]);
   stop.abort();
-  await tending;
+  await reconciling;
 
-  // A backup from before knows no token.
+  // A backup from before ACLs were enabled contains no token.
   await snapshot(first, { method: 'PUT', body: backup });
   const [kv] = kvs;
-  const isBack = async () => {
-    const apps = await kv?.list('app/').catch(() => undefined); // whoever leads makes the token anew
+  const isRestored = async () => {
+    // The read fails until the leader has recreated the token.
+    const apps = await kv?.list('app/').catch(() => undefined);
     return apps?.length === 0;
   };
-  await until(isBack, 30_000);
+  await until(isRestored, 30_000);
   expect(await kv?.get('begin')).toMatchObject({ value: '1' });
   await kv?.put('app/after', '1');
-  expect(await doorsOf(first)).toEqual({ server: false, api: false });
+  expect(await exposureOf(first)).toEqual({ server: false, api: false });
 }, 300_000);

@@ -9,14 +9,14 @@ import { createMembers } from '../../../src/consul/members.ts';
 import { openPlace } from '../../../src/consul/places.ts';
 import { startConsul, type TestConsul, until } from '../../support/consul.ts';
 
-/** None while they elect one. */
+/** Returns undefined during an election. */
 const leaderOf = async ({ client }: TestConsul) => {
-  const asked = client.call((o) => client.raw.status.leader(o as never));
-  const answer = await asked.catch(() => undefined); // a server that has no leader may answer with an error
-  return answer?.body || undefined;
+  const request = client.call((o) => client.raw.status.leader(o as never));
+  const response = await request.catch(() => undefined); // A server without a leader may respond with an error.
+  return response?.body || undefined;
 };
 
-describe('three servers', () => {
+describe('a cluster of three servers', () => {
   let servers: TestConsul[] = [];
   beforeAll(async () => {
     const first = await startConsul({ node: 'node1', expect: 3 });
@@ -27,7 +27,7 @@ describe('three servers', () => {
   }, 120_000);
   afterAll(() => Promise.all(servers.map((server) => server.stop())));
 
-  it('lose their leader: lock, watch and claims go on; lose their quorum: changes are refused, members are not', async () => {
+  it('retains locks, watches and claims if the leader dies, and rejects writes but lists members without a quorum', async () => {
     const leader = await leaderOf(servers[0] as TestConsul);
     const dying = servers.find((server) => server.server === leader) as TestConsul;
     const [near, far] = servers.filter((server) => server !== dying) as [TestConsul, TestConsul];
@@ -52,12 +52,12 @@ describe('three servers', () => {
     await until(async () => {
       const written = await createKv(far.client)
         .cas('app/foo', 'after', 0)
-        .catch(() => undefined); // the others have no leader yet
+        .catch(() => undefined); // The remaining servers have no leader yet.
       return (
         written !== undefined ||
         (await createKv(far.client)
           .get('app/foo')
-          .catch(() => undefined)) !== undefined // as above
+          .catch(() => undefined)) !== undefined // There may still be no leader.
       );
     }, 30_000);
     await until(() => seen.length === 2, 5000);
@@ -91,13 +91,13 @@ describe('access control', () => {
   }, 120_000);
   afterAll(() => consul?.stop());
 
-  it('lets in who has the token, says to others that they are denied, and the token is in no error', async () => {
-    // A new cluster starts in Consul's old mode of access control, and leaves it some moments
-    // later.
+  it('allows only what a token permits, denies other callers, and never puts the token in an error', async () => {
+    // A new cluster starts in Consul's legacy ACL mode, and leaves it a few moments later.
     let token = '';
     await until(async () => {
-      const answer = await consul.client.putJson('/acl/bootstrap', {}).catch(() => undefined); // not yet
-      token = z.object({ SecretID: z.string() }).safeParse(answer?.body).data?.SecretID ?? '';
+      // Retry until the legacy mode has ended.
+      const response = await consul.client.putJson('/acl/bootstrap', {}).catch(() => undefined);
+      token = z.object({ SecretID: z.string() }).safeParse(response?.body).data?.SecretID ?? '';
       return token !== '';
     });
     const client = createConsulClient({ host: consul.host, port: consul.port, token });
@@ -109,14 +109,14 @@ describe('access control', () => {
     expect(await createMembers(client).list()).toHaveLength(1);
 
     const { signal } = new AbortController();
-    const own = await openPlace(client, 'postgres', signal);
-    expect(own).toMatch(/^[0-9a-f-]{36}$/);
-    expect(await openPlace(client, 'postgres', signal)).toBe(own);
-    const program = createConsulClient({ host: consul.host, port: consul.port, token: own });
-    const place = createKv(program);
-    await place.put('service/postgres/leader', 'node1');
+    const prefixToken = await openPlace(client, 'postgres', signal);
+    expect(prefixToken).toMatch(/^[0-9a-f-]{36}$/);
+    expect(await openPlace(client, 'postgres', signal)).toBe(prefixToken);
+    const program = createConsulClient({ host: consul.host, port: consul.port, token: prefixToken });
+    const programKv = createKv(program);
+    await programKv.put('service/postgres/leader', 'node1');
     for (const key of ['service/postgres2/leader', 'app/foo'])
-      await expect(place.put(key, '2')).rejects.toMatchObject({ code: 'denied' });
+      await expect(programKv.put(key, '2')).rejects.toMatchObject({ code: 'denied' });
     await expect(openPlace(program, 'mine', signal)).rejects.toMatchObject({
       code: 'denied',
       message: expect.stringContaining('Cannot create a Consul token'),

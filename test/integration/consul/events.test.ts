@@ -10,7 +10,7 @@ beforeAll(async () => {
 }, 120_000);
 afterAll(() => consul?.stop());
 
-/** Collects what a watch says until it is stopped. */
+/** Collects the watched events with this name until `end` is called. */
 function collect(name: string) {
   const stop = new AbortController();
   const seen: { id: string; payload: string; ltime: number; at: number }[] = [];
@@ -26,8 +26,8 @@ function collect(name: string) {
   return { seen, end };
 }
 
-describe('events', () => {
-  it('come once each, within 100 ms, with their payload and a growing Lamport time', async () => {
+describe('Consul events', () => {
+  it('arrive once each within 100 ms, with their payload and an increasing Lamport time', async () => {
     const { seen, end } = collect('deploy');
     const ids: string[] = [];
     for (const payload of ['{"repo": "ssh://git@example.com/é"}', '', '3']) {
@@ -43,7 +43,7 @@ describe('events', () => {
     await end();
   });
 
-  it('are not lost or doubled when fifty are fired at once, and show again to a new watch', async () => {
+  it('are neither lost nor duplicated if fifty are fired at once, and are replayed to a new watch', async () => {
     const { seen, end } = collect('burst');
     await Promise.all(Array.from({ length: 50 }, (_, i) => events.fire('burst', String(i))));
     await until(() => seen.length >= 50);
@@ -60,7 +60,7 @@ describe('events', () => {
     await later.end();
   });
 
-  it('go on after the agent restarts, each still once', async () => {
+  it('continue to arrive once each after the agent restarts', async () => {
     const { seen, end } = collect('restart');
     await events.fire('restart', 'before');
     await until(() => seen.length === 1);
@@ -72,7 +72,7 @@ describe('events', () => {
     await end();
   }, 60_000);
 
-  it('take about 400 bytes, and say so', async () => {
+  it('reject a payload that is too large, and state the limit', async () => {
     await expect(events.fire('deploy', 'x'.repeat(300))).resolves.toMatch(/^[0-9a-f-]{36}$/);
     await expect(events.fire('deploy', 'x'.repeat(600))).rejects.toMatchObject({
       code: 'invalid',

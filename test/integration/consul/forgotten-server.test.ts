@@ -12,7 +12,8 @@ beforeAll(async () => {
   for (const node of ['node2', 'node3'])
     servers.push(await startConsul({ node, expect: 3, join: first.lan }));
   for (const { client } of servers) {
-    const registered = () => client.getJson('/catalog/service/consul').catch(() => []); // no leader yet
+    // There is no leader yet.
+    const registered = () => client.getJson('/catalog/service/consul').catch(() => []);
     await until(async () => ((await registered()) as unknown[]).length === 3, 30_000);
   }
 }, 120_000);

@@ -11,17 +11,17 @@ beforeEach(async () => {
 afterEach(() => rm(dir, { recursive: true }));
 
 /**
- * Runs a script on a machine of its own: this one's files with a disk and a network that are gone
- * with the shell, and in the place of Docker what says that a Consul runs by the settings in /read.
+ * Runs a script in a throwaway machine: an overlay of this machine's files, with its own network. A
+ * fake `docker` stores in /read the checksum of the settings that Consul was started with.
  */
 const onMachine = (script: string) =>
-  execa('unshare', [...OWN, 'sh', '-euc', MACHINE, 'sh', dir, process.cwd()], {
+  execa('unshare', [...UNSHARE_FLAGS, 'sh', '-euc', MACHINE, 'sh', dir, process.cwd()], {
     input: `${NODE}${script}`,
     reject: false,
     all: true,
   });
 
-const OWN = ['--mount', '--net', '--propagation', 'private'];
+const UNSHARE_FLAGS = ['--mount', '--net', '--propagation', 'private'];
 
 const MACHINE = `
 ip link set lo up
@@ -58,7 +58,7 @@ install() { /mnt/covey/node/install.sh --store-size 300M "$@"; }
 `;
 const KEY = Buffer.alloc(32, 'k').toString('base64');
 
-it('Consul starts anew by settings that a call before wrote and broke off', async () => {
+it('install.sh restarts Consul if an interrupted earlier run changed its settings', async () => {
   const { all, exitCode } = await onMachine(`
     install --name a --address 127.0.0.1 --consul open --start
     touch /full
@@ -70,14 +70,16 @@ it('Consul starts anew by settings that a call before wrote and broke off', asyn
     install --start
   `);
   expect(all?.split('it broke off')[0]).not.toContain('Restarting Consul');
-  const [then, last] = all?.split('it broke off')[1]?.split('and once more') ?? [];
-  expect(then).toContain('install: Restarting Consul and the peer because their settings changed');
+  const [afterInterruption, last] = all?.split('it broke off')[1]?.split('and once more') ?? [];
+  expect(afterInterruption).toContain(
+    'install: Restarting Consul and the peer because their settings changed',
+  );
   expect(last).toContain('install: Started the node.');
   expect(last).not.toContain('Restarting Consul');
   expect(exitCode).toBe(0);
 });
 
-it('who joins is closed where the others are, also by a bundle from before that', async () => {
+it('a joining node is secured if the cluster is, even with a bundle from before the cluster was secured', async () => {
   const { all, exitCode } = await onMachine(`
     server='require("net").createServer((one) => one.once("data", () => one.end())).listen(8300, () => console.log("on"))'
     mkfifo /said
@@ -89,7 +91,7 @@ it('who joins is closed where the others are, also by a bundle from before that'
     install --bundle /bundle
     grep CONSUL /etc/covey/node.env
     kill $!
-    # It is closed, whoever answers.
+    # Once it is closed, the node stays closed even if no server responds.
     install --bundle /bundle
     grep CONSUL /etc/covey/node.env
     rm -r /etc/covey
@@ -107,7 +109,7 @@ it('who joins is closed where the others are, also by a bundle from before that'
   expect(exitCode).toBe(0);
 });
 
-it('a node that joins by a bundle may not bootstrap, and the first node may', async () => {
+it('a node that joins with a bundle may not bootstrap, but the first node may', async () => {
   const { all, exitCode } = await onMachine(`
     bundle() { printf '%s\\n' NAME=b ADDRESS=127.0.0.2 JOIN=$1 EXPECT=2 ENCRYPT=${KEY} '== node.key' KEY > /bundle; }
     bundle ''

@@ -18,7 +18,7 @@ describe('get, put, list and remove', () => {
     });
   });
 
-  it('says undefined, an empty list and an empty value for what is not there or empty', async () => {
+  it('returns undefined or an empty list for missing keys, and an empty string for an empty value', async () => {
     expect(await kv.get('nothing/here')).toBeUndefined();
     expect(await kv.list('nothing/')).toEqual([]);
     await kv.put('maintenance/foo', '');
@@ -30,7 +30,7 @@ describe('get, put, list and remove', () => {
     expect((await kv.list('list/')).map((entry) => entry.value)).toEqual(['a', 'b', 'c']);
   });
 
-  it('removes, with an index only what is unchanged', async () => {
+  it('removes a key only if the specified index is current', async () => {
     const old = await kv.put('gone', '1');
     const now = await kv.put('gone', '2');
     expect(await kv.remove('gone', old)).toBe(false);
@@ -38,7 +38,7 @@ describe('get, put, list and remove', () => {
     expect(await kv.get('gone')).toBeUndefined();
   });
 
-  it.each(['', '/app'])('refuses the key "%s"', async (key) => {
+  it.each(['', '/app'])('rejects the key "%s"', async (key) => {
     await expect(kv.put(key, 'x')).rejects.toMatchObject({
       code: 'invalid',
       message: `"${key}" is not a valid Consul key: it is empty or starts with "/".`,
@@ -47,7 +47,7 @@ describe('get, put, list and remove', () => {
 });
 
 describe('check-and-set', () => {
-  it('creates once, and writes only on the index it was given', async () => {
+  it('creates a key only once, and updates it only with the current index', async () => {
     const first = await kv.cas('cas/a', '1', 0);
     expect(first).toBeGreaterThan(0);
     expect(await kv.cas('cas/a', 'again', 0)).toBeUndefined();
@@ -57,14 +57,14 @@ describe('check-and-set', () => {
     expect(await kv.get('cas/a')).toMatchObject({ value: '2', modifyIndex: second });
   });
 
-  it('lets one of twenty at once win', async () => {
+  it('lets exactly one of twenty concurrent writers win', async () => {
     const results = await Promise.all(Array.from({ length: 20 }, (_, i) => kv.cas('cas/race', String(i), 0)));
     expect(results.filter((index) => index !== undefined)).toHaveLength(1);
   });
 });
 
 describe('transactions', () => {
-  it('writes all or nothing', async () => {
+  it('applies all operations or none', async () => {
     const index = await kv.put('txn/record', 'old');
     const done = await kv.transaction([
       { op: 'cas', key: 'txn/record', value: 'new', index },
@@ -72,15 +72,15 @@ describe('transactions', () => {
       { op: 'set', key: 'txn/journal', value: 'committed' },
     ]);
     expect(done.ok && [...done.indexes.keys()]).toEqual(['txn/record', 'txn/journal']);
-    const refused = await kv.transaction([
+    const rejected = await kv.transaction([
       { op: 'set', key: 'txn/journal', value: 'twice' },
       { op: 'cas', key: 'txn/record', value: 'newer', index },
     ]);
-    expect(refused).toMatchObject({ ok: false, failures: [{ op: 1, key: 'txn/record' }] });
+    expect(rejected).toMatchObject({ ok: false, failures: [{ op: 1, key: 'txn/record' }] });
     expect((await kv.list('txn/')).map((entry) => entry.value)).toEqual(['committed', 'new']);
   });
 
-  it('refuses more than Consul takes', async () => {
+  it('rejects more than 64 operations', async () => {
     const ops = Array.from({ length: 65 }, (_, i) => ({ op: 'set' as const, key: `many/${i}`, value: '' }));
     await expect(kv.transaction(ops)).rejects.toMatchObject({
       code: 'invalid',
@@ -92,7 +92,7 @@ describe('transactions', () => {
 describe('watch', () => {
   const values = (entries: KvEntry[]) => entries.map((entry) => entry.value).join();
 
-  it('begins with what is there, follows within 100 ms, and ends with the signal', async () => {
+  it('yields the initial state and each change within 100 ms, and returns when aborted', async () => {
     const stop = new AbortController();
     const seen: { values: string; at: number }[] = [];
     const done = (async () => {
@@ -115,7 +115,7 @@ describe('watch', () => {
     await done;
   });
 
-  it('does not wake its reader for other keys', async () => {
+  it('does not yield for changes to other keys', async () => {
     const stop = new AbortController();
     let count = 0;
     const done = (async () => {
@@ -161,13 +161,13 @@ describe('watch', () => {
   }, 60_000);
 });
 
-describe('what goes wrong', () => {
-  it('says that no agent listens there', async () => {
-    const nobody = createKv(createConsulClient({ host: '127.0.0.1', port: 1 }));
-    await expect(nobody.get('a')).rejects.toThrow('Consul at 127.0.0.1:1 is unreachable (ECONNREFUSED)');
+describe('errors', () => {
+  it('reports an unreachable agent', async () => {
+    const unreachable = createKv(createConsulClient({ host: '127.0.0.1', port: 1 }));
+    await expect(unreachable.get('a')).rejects.toThrow('Consul at 127.0.0.1:1 is unreachable (ECONNREFUSED)');
   });
 
-  it('says that there is no leader', async () => {
+  it('reports a missing leader', async () => {
     const alone = await startConsul({ node: 'alone', expect: 3 });
     try {
       await expect(createKv(alone.client).get('a')).rejects.toMatchObject({
@@ -179,7 +179,7 @@ describe('what goes wrong', () => {
     }
   }, 60_000);
 
-  it('ends a call at once when it is aborted', async () => {
+  it('fails with cancelled if the signal has aborted', async () => {
     const stop = new AbortController();
     stop.abort();
     const error = await kv.get('a', { signal: stop.signal }).catch((thrown: unknown) => thrown);

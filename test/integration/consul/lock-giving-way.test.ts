@@ -22,30 +22,30 @@ const holder = (node: string, operation: string): LockHolder => ({
   ...(operation === 'leave' && { endsSoon: true }),
 });
 
-/** What a node does of itself: it lets go when it is told to. */
+/** Acquires the lock as background work, and releases it as soon as its signal aborts. */
 async function follow(key: string): Promise<Lock> {
   const lock = await locks.acquire(key, holder('node1', 'follow'), { wait: false, signal });
   lock.signal.addEventListener('abort', () => void lock.release());
   return lock;
 }
 
-describe('a lock whose holder gives way', () => {
-  it.each([false, true])('is had by who asks for it (with --wait: %s)', async (wait) => {
+describe('a lock held by background work that gives way', () => {
+  it.each([false, true])('passes to an operation that requests it (with --wait: %s)', async (wait) => {
     const key = `lock/app/asked-${wait}`;
     const following = await follow(key);
-    const told: (string | undefined)[] = [];
-    const onWaiting = (other: LockHolder | undefined) => void told.push(other?.operation);
+    const waitedFor: (string | undefined)[] = [];
+    const onWaiting = (other: LockHolder | undefined) => void waitedFor.push(other?.operation);
     const lock = await locks.acquire(key, holder('node2', 'deploy'), { wait, signal, onWaiting });
     expect(following.signal.reason).toMatchObject({
       code: 'cancelled',
       message: `Cancelled: another operation is waiting for the lock on asked-${wait}.`,
     });
     expect(lock.fence).toBeGreaterThan(following.fence);
-    expect(told).toEqual(['follow']);
+    expect(waitedFor).toEqual(['follow']);
     await lock.release();
   });
 
-  it('is refused to another one who would give way too', async () => {
+  it('is denied to other background work', async () => {
     const key = 'lock/app/both';
     const lock = await follow(key);
     const second = locks.acquire(key, holder('node2', 'follow'), { wait: false, signal });
@@ -54,14 +54,14 @@ describe('a lock whose holder gives way', () => {
     await lock.release();
   });
 
-  it('goes to one of those who ask, and the others are refused as ever', async () => {
+  it('passes to one of two competing operations, and the other fails with locked', async () => {
     const key = 'lock/app/two';
     await follow(key);
-    const asked = await Promise.allSettled(
+    const requested = await Promise.allSettled(
       ['node2', 'node3'].map((node) => locks.acquire(key, holder(node, 'deploy'), { wait: false, signal })),
     );
-    const [lock] = asked.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
-    expect(asked.flatMap((each) => (each.status === 'rejected' ? [each.reason] : []))).toMatchObject([
+    const [lock] = requested.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
+    expect(requested.flatMap((each) => (each.status === 'rejected' ? [each.reason] : []))).toMatchObject([
       { code: 'locked', message: expect.stringContaining('two is being deployed by node') },
     ]);
     await lock?.release();
@@ -69,20 +69,20 @@ describe('a lock whose holder gives way', () => {
   });
 });
 
-describe('a lock that a node holds for a moment, of itself', () => {
-  it('is waited for by whoever asks, and not by another node of itself', async () => {
+describe('a lock held by short background work', () => {
+  it('makes an operation wait, and is denied to other background work', async () => {
     const key = 'lock/app/leaving';
     const leaving = await locks.acquire(key, holder('node1', 'leave'), { wait: false, signal });
     for (const operation of ['follow', 'leave']) {
       const second = locks.acquire(key, holder('node2', operation), { wait: false, signal });
       await expect(second).rejects.toMatchObject({ code: 'locked' });
     }
-    const told = Promise.withResolvers<string | undefined>();
-    const onWaiting = (other: LockHolder | undefined) => told.resolve(other?.operation);
-    const asked = locks.acquire(key, holder('node2', 'deploy'), { wait: false, signal, onWaiting });
-    expect(await told.promise).toBe('leave');
+    const waitedFor = Promise.withResolvers<string | undefined>();
+    const onWaiting = (other: LockHolder | undefined) => waitedFor.resolve(other?.operation);
+    const requested = locks.acquire(key, holder('node2', 'deploy'), { wait: false, signal, onWaiting });
+    expect(await waitedFor.promise).toBe('leave');
     expect(leaving.signal.aborted).toBe(false);
     await leaving.release();
-    await (await asked).release();
+    await (await requested).release();
   });
 });

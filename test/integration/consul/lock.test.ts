@@ -24,14 +24,14 @@ const holder = (node: string, requestId = 'r1'): LockHolder => ({
   requestId,
   since: '2026-01-02T03:04:05Z',
 });
-const now = (key: string, node = 'node1') =>
+const acquireNow = (key: string, node = 'node1') =>
   locks.acquire(key, holder(node), { wait: false, signal: new AbortController().signal });
 const sessionOf = async (key: string) => (await kv.get(key, { consistent: true }))?.session ?? '';
 
 describe('a lock', () => {
-  it('is refused to a second, who is told by whom and since when', async () => {
-    const lock = await now('lock/app/foo_master.12345', 'node2');
-    await expect(now('lock/app/foo_master.12345')).rejects.toMatchObject({
+  it('is denied to a second caller, with the holder and the start time in the error', async () => {
+    const lock = await acquireNow('lock/app/foo_master.12345', 'node2');
+    await expect(acquireNow('lock/app/foo_master.12345')).rejects.toMatchObject({
       code: 'locked',
       message: 'foo_master.12345 is being deployed by node2 since 2026-01-02T03:04:05Z, request r1.',
       hint: expect.stringContaining('--wait'),
@@ -41,9 +41,9 @@ describe('a lock', () => {
     expect(await locks.holder('lock/app/foo_master.12345')).toBeUndefined();
   });
 
-  it('is had by exactly one of ten who ask at once', async () => {
+  it('is acquired by exactly one of ten concurrent callers', async () => {
     const results = await Promise.allSettled(
-      Array.from({ length: 10 }, (_, i) => now('lock/app/race', `node${i}`)),
+      Array.from({ length: 10 }, (_, i) => acquireNow('lock/app/race', `node${i}`)),
     );
     const won = results.filter((result) => result.status === 'fulfilled');
     expect(won).toHaveLength(1);
@@ -51,10 +51,10 @@ describe('a lock', () => {
     await won[0]?.value.release();
   });
 
-  it('has a higher fence each time, also after its key was deleted', async () => {
+  it('has a higher fencing number each time, even after its key was deleted', async () => {
     const fences: number[] = [];
     for (let i = 0; i < 5; i++) {
-      const lock = await now('lock/app/fence');
+      const lock = await acquireNow('lock/app/fence');
       fences.push(lock.fence);
       await lock.release();
       if (i === 2) await kv.remove('lock/app/fence');
@@ -62,30 +62,33 @@ describe('a lock', () => {
     expect(fences).toEqual([...new Set(fences)].toSorted((a, b) => a - b));
   });
 
-  it.each(['was given back', 'was deleted'])('that %s gives a fence between two holders', async (what) => {
-    const key = 'lock/app/between';
-    const { signal } = new AbortController();
-    const before = await now(key);
-    expect(await locks.fenceOfNobody(key, signal)).toBeUndefined();
-    await before.release();
-    if (what === 'was deleted') await kv.remove(key);
-    const fence = await locks.fenceOfNobody(key, signal);
-    expect(fence).toBeGreaterThan(before.fence);
-    expect(await locks.fenceOfNobody(key, signal)).toBe(fence);
-    const after = await now(key);
-    expect(after.fence).toBeGreaterThan(fence ?? Number.POSITIVE_INFINITY);
-    await after.release();
-  });
+  it.each(['was given back', 'was deleted'])(
+    'that %s provides a fencing number between those of the previous and the next holder',
+    async (state) => {
+      const key = 'lock/app/between';
+      const { signal } = new AbortController();
+      const before = await acquireNow(key);
+      expect(await locks.fenceOfNobody(key, signal)).toBeUndefined();
+      await before.release();
+      if (state === 'was deleted') await kv.remove(key);
+      const fence = await locks.fenceOfNobody(key, signal);
+      expect(fence).toBeGreaterThan(before.fence);
+      expect(await locks.fenceOfNobody(key, signal)).toBe(fence);
+      const after = await acquireNow(key);
+      expect(after.fence).toBeGreaterThan(fence ?? Number.POSITIVE_INFINITY);
+      await after.release();
+    },
+  );
 
   it('can be released twice', async () => {
-    const lock = await now('lock/app/twice');
+    const lock = await acquireNow('lock/app/twice');
     await lock.release();
     await lock.release();
     expect(lock.signal.aborted).toBe(false);
   });
 
   it('has a session without health checks and without a lock delay', async () => {
-    const lock = await now('lock/app/session');
+    const lock = await acquireNow('lock/app/session');
     const { body } = await consul.client.call((o) => consul.client.raw.session.list(o as never));
     expect(body).toMatchObject([{ Name: 'covey lock node1', LockDelay: 0, TTL: '15s', Behavior: 'release' }]);
     expect((body as { NodeChecks?: string[] }[])[0]?.NodeChecks ?? []).toEqual([]);
@@ -94,8 +97,8 @@ describe('a lock', () => {
 });
 
 describe('a lost lock', () => {
-  it('aborts its signal when the session is destroyed, and the next one has a higher fence at once', async () => {
-    const lock = await now('lock/app/lost');
+  it('aborts its signal if the session is destroyed, and can be reacquired immediately with a higher fence', async () => {
+    const lock = await acquireNow('lock/app/lost');
     await consul.client.call(async (o) =>
       consul.client.raw.session.destroy({ ...o, id: await sessionOf('lock/app/lost') }),
     );
@@ -104,21 +107,21 @@ describe('a lost lock', () => {
       code: 'locked',
       message: 'This operation lost the lock lock/app/lost: it was released or deleted in Consul.',
     });
-    const next = await now('lock/app/lost', 'node2');
+    const next = await acquireNow('lock/app/lost', 'node2');
     expect(next.fence).toBeGreaterThan(lock.fence);
     await next.release();
     await lock.release();
   });
 
   it('aborts its signal when its key is deleted', async () => {
-    const lock = await now('lock/app/deleted');
+    const lock = await acquireNow('lock/app/deleted');
     await kv.remove('lock/app/deleted');
     await until(() => lock.signal.aborted, 1000);
     await lock.release();
   });
 
-  it('makes no commit: a transaction with its guard is refused', async () => {
-    const lock = await now('lock/app/guard');
+  it('fails a transaction that contains its guard', async () => {
+    const lock = await acquireNow('lock/app/guard');
     const commit = () => kv.transaction([lock.guard, { op: 'set', key: 'app/guard', value: 'x' }]);
     expect(await commit()).toMatchObject({ ok: true });
     await destroySessions(consul.client, lockSessionName('node1'));
@@ -126,9 +129,9 @@ describe('a lost lock', () => {
     await lock.release();
   });
 
-  it('is free at once when the peer that held it starts again', async () => {
-    const orphan = await now('lock/app/orphan', 'node1');
-    const other = await now('lock/app/other', 'node2');
+  it('is freed immediately when the peer that held it restarts', async () => {
+    const orphan = await acquireNow('lock/app/orphan', 'node1');
+    const other = await acquireNow('lock/app/other', 'node2');
     expect(await destroySessions(consul.client, lockSessionName('node1'))).toBe(1);
     await until(() => orphan.signal.aborted, 1000);
     expect(other.signal.aborted).toBe(false);
@@ -137,7 +140,7 @@ describe('a lost lock', () => {
   });
 });
 
-describe('waiting', () => {
+describe('waiting for a lock', () => {
   const wait = (
     key: string,
     node: string,
@@ -149,57 +152,57 @@ describe('waiting', () => {
       signal: signal ?? new AbortController().signal,
       onWaiting,
     });
-  const inLine = async (key: string) => (await kv.list(`queue/${key}/`)).length;
+  const queueLength = async (key: string) => (await kv.list(`queue/${key}/`)).length;
 
-  it('serves those who wait in the order in which they came', async () => {
+  it('serves waiters in the order of their arrival', async () => {
     const key = 'lock/app/queue';
-    const first = await now(key);
+    const first = await acquireNow(key);
     const order: string[] = [];
-    const told: string[] = [];
+    const reported: string[] = [];
     const waiting: Promise<void>[] = [];
     for (const [i, node] of ['a', 'b', 'c', 'd'].entries()) {
       const run = async (lock: Lock) => {
         order.push(node);
         await lock.release();
       };
-      waiting.push(wait(key, node, (by) => told.push(`${node} for ${by?.node}`)).then(run));
-      await until(async () => (await inLine(key)) === i + 1);
+      waiting.push(wait(key, node, (by) => reported.push(`${node} for ${by?.node}`)).then(run));
+      await until(async () => (await queueLength(key)) === i + 1);
     }
-    expect(told).toEqual(['a for node1', 'b for node1', 'c for node1', 'd for node1']);
+    expect(reported).toEqual(['a for node1', 'b for node1', 'c for node1', 'd for node1']);
     await first.release();
     await Promise.all(waiting);
     expect(order).toEqual(['a', 'b', 'c', 'd']);
-    expect(await inLine(key)).toBe(0);
+    expect(await queueLength(key)).toBe(0);
   });
 
-  it('takes a free lock without waiting', async () => {
-    let told = 0;
-    const lock = await wait('lock/app/free', 'node1', () => (told += 1));
-    expect(told).toBe(0);
+  it('acquires a free lock immediately', async () => {
+    let reported = 0;
+    const lock = await wait('lock/app/free', 'node1', () => (reported += 1));
+    expect(reported).toBe(0);
     await lock.release();
   });
 
-  it('ends with its signal, and leaves neither ticket nor session', async () => {
+  it('stops on abort, and leaves neither a ticket nor a session', async () => {
     const key = 'lock/app/abort';
-    const first = await now(key);
+    const first = await acquireNow(key);
     const stop = new AbortController();
     const waiting = wait(key, 'node2', undefined, stop.signal);
-    await until(async () => (await inLine(key)) === 1);
+    await until(async () => (await queueLength(key)) === 1);
     stop.abort();
     await expect(waiting).rejects.toMatchObject({ code: 'cancelled' });
-    expect(await inLine(key)).toBe(0);
+    expect(await queueLength(key)).toBe(0);
     const { body } = await consul.client.call((o) => consul.client.raw.session.list(o as never));
     expect((body as unknown[]).length).toBe(1);
     await first.release();
   });
 
-  it('goes on when one in line dies', async () => {
+  it('serves the next waiter if an earlier one dies', async () => {
     const key = 'lock/app/dies';
-    const first = await now(key);
+    const first = await acquireNow(key);
     const dead = wait(key, 'node2').catch((error: unknown) => error);
-    await until(async () => (await inLine(key)) === 1);
+    await until(async () => (await queueLength(key)) === 1);
     const alive = wait(key, 'node3');
-    await until(async () => (await inLine(key)) === 2);
+    await until(async () => (await queueLength(key)) === 2);
     expect(await destroySessions(consul.client, lockSessionName('node2'))).toBe(2);
     await first.release();
     const lock = await alive;
@@ -209,9 +212,9 @@ describe('waiting', () => {
   }, 30_000);
 });
 
-describe('the agent', () => {
-  it('may restart while a lock is held', async () => {
-    const lock = await now('lock/app/restart');
+describe('an outage of the agent', () => {
+  it('does not lose a held lock if the agent restarts quickly', async () => {
+    const lock = await acquireNow('lock/app/restart');
     await consul.kill();
     await consul.start();
     expect(await sessionOf('lock/app/restart')).not.toBe('');
@@ -219,19 +222,19 @@ describe('the agent', () => {
     await lock.release();
   }, 60_000);
 
-  it('may be away while a lock is given back: it is free soon after, not only when the TTL has passed', async () => {
-    const lock = await now('lock/app/given-back');
+  it('delays a release only until the agent is back, not until the TTL expires', async () => {
+    const lock = await acquireNow('lock/app/given-back');
     await consul.kill();
     await expect(lock.release()).rejects.toMatchObject({ code: 'unavailable' });
     await consul.start();
-    const answers = performance.now();
+    const restartedAt = performance.now();
     await until(async () => (await sessionOf('lock/app/given-back')) === '', 40_000);
-    // With a new leader a session lasts another TTL at least.
-    expect(performance.now() - answers).toBeLessThan(12_000);
+    // Without the retry, the session would last at least one more TTL under the new leader.
+    expect(performance.now() - restartedAt).toBeLessThan(12_000);
   }, 60_000);
 
-  it('may not stay away for longer than the TTL', async () => {
-    const lock = await now('lock/app/away');
+  it('loses the lock if it lasts longer than the TTL', async () => {
+    const lock = await acquireNow('lock/app/away');
     await consul.kill();
     const before = performance.now();
     await until(() => lock.signal.aborted, 20_000);
@@ -245,46 +248,46 @@ describe('the agent', () => {
   }, 60_000);
 });
 
-describe('the line before a lock', () => {
-  const stand = (store: Kv, signal: AbortSignal, take: () => Promise<unknown>) =>
-    waitForTurn(consul.client, store, 'lock/app/line', 'covey-test', signal, take);
+describe('the queue of a lock', () => {
+  const joinQueue = (store: Kv, signal: AbortSignal, acquire: () => Promise<unknown>) =>
+    waitForTurn(consul.client, store, 'lock/app/line', 'covey-test', signal, acquire);
 
-  it('is left by who gives up', async () => {
+  it('is left by a waiter whose signal aborts', async () => {
     const [first, second] = [new AbortController(), new AbortController()];
-    const taken = Promise.withResolvers<void>();
-    const ended = Promise.withResolvers<void>();
-    const holding = stand(kv, first.signal, () => {
-      taken.resolve();
-      return ended.promise;
+    const acquired = Promise.withResolvers<void>();
+    const finished = Promise.withResolvers<void>();
+    const holding = joinQueue(kv, first.signal, () => {
+      acquired.resolve();
+      return finished.promise;
     });
-    await taken.promise;
-    const waiting = stand(kv, second.signal, async () => expect.unreachable());
+    await acquired.promise;
+    const waiting = joinQueue(kv, second.signal, async () => expect.unreachable());
     await until(async () => (await kv.list('queue/lock/app/line/')).length === 2);
     second.abort();
     await expect(waiting).rejects.toMatchObject({
       code: 'cancelled',
       message: 'Stopped waiting for the lock lock/app/line.',
     });
-    ended.resolve();
+    finished.resolve();
     await holding;
-    // On a busy machine Consul may not be told in time; then the tickets go with their sessions.
+    // On a busy machine the cleanup may time out. The tickets then expire with their sessions.
     await until(async () => (await kv.list('queue/lock/app/line/')).length === 0, 45_000);
   });
 
-  it('is not stood in where Consul gives no ticket', async () => {
+  it('cannot be joined if Consul rejects the ticket', async () => {
     const transaction = async () => ({
       ok: false as const,
       failures: [{ op: 0, key: '', why: 'invalid session' }],
     });
-    const standing = stand({ ...kv, transaction }, new AbortController().signal, async () => undefined);
-    await expect(standing).rejects.toMatchObject({
+    const queued = joinQueue({ ...kv, transaction }, new AbortController().signal, async () => undefined);
+    await expect(queued).rejects.toMatchObject({
       code: 'failed',
       message: 'Cannot queue for the lock lock/app/line: invalid session.',
     });
   });
 });
 
-it('a session that Consul has ended is lost at its next renewal, and gets no lock', async () => {
+it('a session that Consul has invalidated is reported as lost at its next renewal', async () => {
   const { signal } = new AbortController();
   const session = await openSession(consul.client, { name: 'covey-ended', behavior: 'release', signal });
   expect(await destroySessions(consul.client, 'covey-ended')).toBe(1);

@@ -12,7 +12,7 @@ const holder = {
 } as const;
 const { signal } = new AbortController();
 
-it('more operations at once than Consul takes connections have their locks, and lose them where they are taken away', async () => {
+it('more locks than Consul allows connections can be held at once, and a loss is still noticed', async () => {
   const locks = createLocks(consul.client);
   const held = await Promise.all(
     Array.from({ length: 230 }, (_, index) =>

@@ -27,7 +27,9 @@ let root: string;
 let nodes: [Server, Server, Server];
 type Server = Awaited<ReturnType<typeof createServer>>;
 
-/** A server that is configured as by `covey cluster`, and started as by docker-compose.yml. */
+/**
+ * Returns a server with the configuration of `covey cluster` and the command of docker-compose.yml.
+ */
 async function createServer(number: number) {
   const address = `${SUBNET}.${number}`;
   const home = join(root, `node${number}`);
@@ -82,7 +84,7 @@ async function createServer(number: number) {
   };
 }
 
-/** Waits until every server is a voter, has the record in its own copy, and can take locks. */
+/** Waits until every server is a voter, has the record in its own copy, and can create sessions. */
 async function expectOneCluster(): Promise<void> {
   // A wiped server has a new ID, which replaces the old one in Raft some seconds after it joins.
   const ids = await Promise.all(nodes.map(({ data }) => readFile(join(data, 'node-id'), 'utf8')));

@@ -8,11 +8,13 @@ import { createRegistration } from '../../../src/consul/registration.ts';
 import type { ActionDeps } from '../../../src/engine/actions/action.ts';
 import { register } from '../../../src/engine/actions/routes.ts';
 
-/** What Consul's agent is told: it tells nobody the interval of a check. */
-async function told(internalCertificates: boolean): Promise<unknown[]> {
-  const asked: unknown[] = [];
+/**
+ * Returns the requests that a fake agent receives. A real agent does not report check intervals.
+ */
+async function recordRequests(internalCertificates: boolean): Promise<unknown[]> {
+  const requests: unknown[] = [];
   const agent = createServer(async (request, response) => {
-    asked.push([request.method, request.url, JSON.parse(await text(request))]);
+    requests.push([request.method, request.url, JSON.parse(await text(request))]);
     response.end('{}');
   }).listen(0, '127.0.0.1');
   await once(agent, 'listening');
@@ -36,7 +38,7 @@ async function told(internalCertificates: boolean): Promise<unknown[]> {
   } finally {
     agent.close();
   }
-  return asked;
+  return requests;
 }
 
 const check = (index: number, url: string, more: object = {}) => ({
@@ -49,19 +51,22 @@ const check = (index: number, url: string, more: object = {}) => ({
 });
 
 it.each<[string, boolean, object]>([
-  ['by certificates that everybody knows', false, {}],
-  ['by those of an authority of its own, which are not verified', true, { tlsskipverify: true }],
-])('the app is a service of its name, each address checked every 60 s, %s', async (_, internal, more) => {
-  expect(await told(internal)).toEqual([
-    [
-      'PUT',
-      '/v1/agent/service/register?replace-existing-checks=true',
-      {
-        id: 'foo_master.12345',
-        name: 'foo_master.12345',
-        checks: [check(1, 'http://a.example.com', more), check(2, 'https://a.example.com/ping', more)],
-        meta: { covey_app: 'foo_master.12345' },
-      },
-    ],
-  ]);
-});
+  ['with certificate verification for a public CA', false, {}],
+  ['without certificate verification for an internal CA', true, { tlsskipverify: true }],
+])(
+  'an app is registered under its name, and each URL is checked every 60 s %s',
+  async (_, internal, more) => {
+    expect(await recordRequests(internal)).toEqual([
+      [
+        'PUT',
+        '/v1/agent/service/register?replace-existing-checks=true',
+        {
+          id: 'foo_master.12345',
+          name: 'foo_master.12345',
+          checks: [check(1, 'http://a.example.com', more), check(2, 'https://a.example.com/ping', more)],
+          meta: { covey_app: 'foo_master.12345' },
+        },
+      ],
+    ]);
+  },
+);

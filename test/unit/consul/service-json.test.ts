@@ -8,12 +8,12 @@ describe('a service.json', () => {
   it.each([
     ['plain', '{"name": "foo"}'],
     ['wrapped', '{"service": {"name": "foo"}}'],
-    ['in the spelling of the API', '{"Name": "foo", "ID": "foo"}'],
-  ])('is read %s', (_, text) => {
+    ['API', '{"Name": "foo", "ID": "foo"}'],
+  ])('is parsed in the %s form', (_, text) => {
     expect(fromServiceJson(text)).toEqual({ id: 'foo', name: 'foo', body: { id: 'foo', name: 'foo' } });
   });
 
-  it('keeps what Consul knows and we do not, in one spelling of the keys and with values untouched', () => {
+  it('retains unrecognized Consul fields, with normalized keys and unchanged values', () => {
     const text = JSON.stringify({
       service: {
         name: 'foo',
@@ -79,9 +79,9 @@ describe('a service.json', () => {
     ['{"name": "foo", "checks": [{"ttl": "1m"}, {"name": "x"}]}', 'checks.1: a check needs http, tcp'],
     ['{"name": "foo", "port": "80", "tags": "a"}', 'tags: Invalid input: expected array'],
     ['{"name": "foo", "prot": 80}', 'Unrecognized key: "prot"'],
-  ])('that is %s is refused, naming %s', (text, what) => {
+  ])('with the content %s is rejected with the message %s', (text, message) => {
     expect(() => assertServiceJson(text)).toThrow(CoveyError);
-    expect(() => assertServiceJson(text)).toThrow(what);
+    expect(() => assertServiceJson(text)).toThrow(message);
   });
 
   it.each<[string, object, string]>([
@@ -90,43 +90,55 @@ describe('a service.json', () => {
       { http: 'http://127.0.0.1:8500/v1/event/fire/deploy' },
       'http: port 8500 is reserved on the node for Consul',
     ],
-    ['it by a name', { http: 'http://a.example.com:8500/' }, 'http: port 8500'],
-    ['it by a number', { http: 'http://2130706433:8500/' }, 'http: port 8500'],
-    ['it by octal digits', { HTTP: 'http://0177.1:08500' }, 'http: port 8500'],
-    ['it by IPv6', { http: 'https://[::ffff:127.0.0.1]:8501/v1/kv/x' }, 'http: port 8501'],
-    ['it behind a name and a password', { http: 'http://a:80@127.0.0.1:8500' }, 'http: port 8500'],
+    ['Consul by host name', { http: 'http://a.example.com:8500/' }, 'http: port 8500'],
+    ['Consul by a decimal address', { http: 'http://2130706433:8500/' }, 'http: port 8500'],
+    ['Consul by an octal address', { HTTP: 'http://0177.1:08500' }, 'http: port 8500'],
+    ['Consul by an IPv6 address', { http: 'https://[::ffff:127.0.0.1]:8501/v1/kv/x' }, 'http: port 8501'],
+    ['Consul behind a user name and password', { http: 'http://a:80@127.0.0.1:8500' }, 'http: port 8500'],
     [
-      'what Go may read otherwise',
+      'a URL that Go may parse differently',
       { http: 'http://a.example.com\\@127.0.0.1:8500/' },
       'http: the address must be http',
     ],
-    ['a socket', { http: 'unix:///run/covey/caddy-admin.sock' }, 'http: the address must be http'],
-    ['the peer', { tcp: '[::1]:7755' }, 'tcp: port 7755'],
-    ['a port by its name', { tcp: '127.0.0.1:fmtp' }, 'tcp: the address must be http'],
-    ['a server of Consul', { grpc: '192.0.2.1:8300/x' }, 'grpc: port 8300'],
-    ['a resolver of gRPC', { grpc: 'dns:127.0.0.1:8502' }, 'grpc: the address must be http'],
-    ['names', { udp: '127.0.0.1:7753' }, 'udp: port 7753'],
-    ['by HTTP/2', { h2ping: '127.0.0.1:8503' }, 'h2ping: port 8503'],
-    ['and changes', { http: 'http://a/', method: 'PUT' }, 'method: PUT requires "disable_redirects"'],
-    ['as Consul', { http: 'http://a/', header: { 'x-Consul-Token': ['a'] } }, 'header.x-Consul-Token'],
+    ['a Unix socket', { http: 'unix:///run/covey/caddy-admin.sock' }, 'http: the address must be http'],
+    ['a port of the peer', { tcp: '[::1]:7755' }, 'tcp: port 7755'],
+    ['a port by its service name', { tcp: '127.0.0.1:fmtp' }, 'tcp: the address must be http'],
+    ["Consul's server port", { grpc: '192.0.2.1:8300/x' }, 'grpc: port 8300'],
+    ['a gRPC resolver', { grpc: 'dns:127.0.0.1:8502' }, 'grpc: the address must be http'],
+    ['the container DNS port', { udp: '127.0.0.1:7753' }, 'udp: port 7753'],
+    ['Consul by HTTP/2 ping', { h2ping: '127.0.0.1:8503' }, 'h2ping: port 8503'],
     [
-      'by a script',
+      'a URL with PUT while following redirects',
+      { http: 'http://a/', method: 'PUT' },
+      'method: PUT requires "disable_redirects"',
+    ],
+    [
+      'a URL with a Consul header',
+      { http: 'http://a/', header: { 'x-Consul-Token': ['a'] } },
+      'header.x-Consul-Token',
+    ],
+    [
+      'the node with a script',
       { args: ['true'] },
       'args: is not allowed because it would run on the node (use a container healthcheck',
     ],
     [
-      'in a container',
+      'a container with a script',
       { docker_container_id: 'x', ScriptArgs: ['true'] },
       'dockercontainerid: is not allowed',
     ],
-    ['by a proxy', { http: 'http://a/', ProxyHTTP: 'http://127.0.0.1:8500/' }, 'proxyhttp: is not allowed'],
-  ])('does not ask %s', (_, check, why) => {
+    [
+      'a URL through a proxy',
+      { http: 'http://a/', ProxyHTTP: 'http://127.0.0.1:8500/' },
+      'proxyhttp: is not allowed',
+    ],
+  ])('of a new release may not have a check that targets %s', (_, check, message) => {
     const text = JSON.stringify({ name: 'foo', checks: [{ ...check, interval: '60s' }] });
-    expect(() => assertServiceJson(text)).toThrow(`checks.0.${why}`);
+    expect(() => assertServiceJson(text)).toThrow(`checks.0.${message}`);
     assertServiceJson(text, { isOld: true });
   });
 
-  it('has no checks in a service of its own', () => {
+  it('may not have checks in a sidecar service', () => {
     const hidden = { Sidecar_Service: { Checks: [{ http: 'http://127.0.0.1:8500/', interval: '60s' }] } };
     const text = (connect: object) => JSON.stringify({ name: 'foo', connect });
     expect(() => assertServiceJson(text(hidden))).toThrow(
@@ -149,7 +161,7 @@ describe('a service.json', () => {
     { tcp: '[2001:db8::1]:22' },
     { grpc: '127.0.0.1:50051/shop', grpc_use_tls: true },
     { alias_service: 'other' },
-  ])('may ask %j', (check) => {
+  ])('may have the check %j', (check) => {
     assertServiceJson(JSON.stringify({ name: 'foo', check: { ...check, interval: '60s' } }));
   });
 
@@ -159,7 +171,7 @@ describe('a service.json', () => {
     expect(fromServiceJson(text).body).toMatchObject({ check: { interval } });
   });
 
-  it('is told check by check', () => {
+  it('has one description for each check', () => {
     const checks = [
       { name: 'site', http: 'http://a/', interval: '30s' },
       { ScriptArgs: ['/bin/true'], Name: 'by script', interval: '1m' },
@@ -177,7 +189,7 @@ describe('a service.json', () => {
     expect(checkTitles(fromServiceJson('{"name": "foo"}'))).toEqual([]);
   });
 
-  it('is registered under the name of the app, so that two branches may bring the same', () => {
+  it('is registered with IDs scoped to the app, so that two branches can use the same file', () => {
     const text = JSON.stringify({
       service: {
         id: 'x',
@@ -200,7 +212,7 @@ describe('a service.json', () => {
     });
   });
 
-  it('of any JSON gives a definition with a name, or an error of ours', () => {
+  it('with arbitrary JSON gives either a definition with a name or an invalid error', () => {
     fc.assert(
       fc.property(fc.json(), (text) => {
         try {

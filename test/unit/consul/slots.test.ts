@@ -1,50 +1,50 @@
 import { expect, it } from 'vitest';
 import { createSlots } from '../../../src/consul/client.ts';
 
-it('lets in so many at once, and the others in their order', async () => {
-  const slots = createSlots(2);
+it('the semaphore limits concurrency and serves waiters in order', async () => {
+  const semaphore = createSlots(2);
   const running = new Set<number>();
   const order: number[] = [];
-  let most = 0;
+  let maxRunning = 0;
   await Promise.all(
     Array.from({ length: 9 }, async (_, index) => {
-      const giveBack = await slots.take();
+      const release = await semaphore.take();
       order.push(index);
       running.add(index);
-      most = Math.max(most, running.size);
+      maxRunning = Math.max(maxRunning, running.size);
       await new Promise(setImmediate);
       running.delete(index);
-      giveBack();
+      release();
     }),
   );
-  expect(most).toBe(2);
+  expect(maxRunning).toBe(2);
   expect(order).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 8]);
 });
 
-it('who gives up is out of the line, and takes no turn from the next', async () => {
-  const slots = createSlots(1);
-  const giveBack = await slots.take();
+it('an aborted waiter leaves the queue and does not consume a slot', async () => {
+  const semaphore = createSlots(1);
+  const release = await semaphore.take();
   const stop = new AbortController();
-  const impatient = slots.take(stop.signal);
-  const patient = slots.take();
+  const aborted = semaphore.take(stop.signal);
+  const next = semaphore.take();
   stop.abort(new Error('enough'));
-  await expect(impatient).rejects.toThrow('enough');
-  giveBack();
-  (await patient)();
-  expect(await slots.take()).toBeTypeOf('function');
+  await expect(aborted).rejects.toThrow('enough');
+  release();
+  (await next)();
+  expect(await semaphore.take()).toBeTypeOf('function');
 });
 
-it('what is urgent goes before all who wait', async () => {
-  const slots = createSlots(1);
-  const giveBack = await slots.take();
+it('an urgent waiter is served before all others', async () => {
+  const semaphore = createSlots(1);
+  const release = await semaphore.take();
   const order: string[] = [];
   const run = async (name: string, urgent: boolean) => {
-    const done = await slots.take(undefined, urgent);
+    const done = await semaphore.take(undefined, urgent);
     order.push(name);
     done();
   };
   const all = [run('deploy', false), run('renewal', true), run('move', false)];
-  giveBack();
+  release();
   await Promise.all(all);
   expect(order).toEqual(['renewal', 'deploy', 'move']);
 });

@@ -9,50 +9,53 @@ import { createConsulClient } from '../../../src/consul/client.ts';
 import { openDoors } from '../../../src/consul/strangers.ts';
 import { freePort } from '../../support/free-port.ts';
 
-let folder: string;
+let directory: string;
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'covey-token-'));
+  directory = await mkdtemp(join(tmpdir(), 'covey-token-'));
 });
-afterEach(() => rm(folder, { recursive: true }));
+afterEach(() => rm(directory, { recursive: true }));
 
-it('a token that cannot be read is an error, and nobody is asked without it', async () => {
-  const ask = async (tokenFile: string) => {
+it('an empty or unreadable token file fails the call before any request is sent', async () => {
+  const callWith = async (tokenFile: string) => {
     const client = createConsulClient({ host: '127.0.0.1', port: 1, tokenFile });
-    let isAsked = false;
+    let isSent = false;
     const run = async () => {
-      isAsked = true;
+      isSent = true;
       return [{ headers: {} }, undefined];
     };
     const failure = await client.call(run).catch((thrown: unknown) => thrown);
     client.close();
-    return { isAsked, failure };
+    return { isAsked: isSent, failure };
   };
-  const file = join(folder, 'token');
-  expect(await ask(file)).toMatchObject({ isAsked: true });
+  const file = join(directory, 'token');
+  expect(await callWith(file)).toMatchObject({ isAsked: true });
   await writeFile(file, '\n');
-  expect(await ask(file)).toMatchObject({
+  expect(await callWith(file)).toMatchObject({
     isAsked: false,
     failure: { code: 'failed', message: `The Consul token file ${file} is empty.` },
   });
-  expect(await ask(folder)).toMatchObject({
+  expect(await callWith(directory)).toMatchObject({
     isAsked: false,
     failure: {
       code: 'failed',
-      message: expect.stringContaining(`Cannot read the Consul token file ${folder}: `),
+      message: expect.stringContaining(`Cannot read the Consul token file ${directory}: `),
     },
   });
 });
 
-it('a server that is not to be reached lets in nobody', async () => {
+it('an unreachable server port is reported as closed', async () => {
   const Member = { Addr: '127.0.0.1', Tags: { role: 'consul', port: String(await freePort()) } };
   const agent = createServer((_, response) => {
     response.setHeader('content-type', 'application/json').end(JSON.stringify({ Member }));
   }).listen(0, '127.0.0.1');
   await once(agent, 'listening');
-  const at = { host: '127.0.0.1', port: (agent.address() as AddressInfo).port };
-  const client = createConsulClient(at);
+  const address = { host: '127.0.0.1', port: (agent.address() as AddressInfo).port };
+  const client = createConsulClient(address);
   try {
-    expect(await openDoors(client, at, AbortSignal.timeout(5_000))).toEqual({ server: false, api: true });
+    expect(await openDoors(client, address, AbortSignal.timeout(5_000))).toEqual({
+      server: false,
+      api: true,
+    });
   } finally {
     client.close();
     agent.close();

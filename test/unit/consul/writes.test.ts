@@ -3,8 +3,8 @@ import type { ConsulClient } from '../../../src/consul/client.ts';
 import { createEvents } from '../../../src/consul/events.ts';
 import { createKv } from '../../../src/consul/kv.ts';
 
-/** A Consul whose transactions all have this answer. */
-const answering = (body: unknown) =>
+/** Returns a fake client that responds to every call with this body. */
+const respondingWith = (body: unknown) =>
   ({
     address: '127.0.0.1:8500',
     raw: {},
@@ -27,15 +27,15 @@ it.each([
     'denied',
     'Consul at 127.0.0.1:8500 denied write access to app/shop: Permission denied.',
   ],
-])('a write that Consul answers with %j is told', async (body, code, message) => {
-  await expect(createKv(answering(body)).put('app/shop', '{}')).rejects.toMatchObject({
+])('a write fails with the cause if Consul responds with %j', async (body, code, message) => {
+  await expect(createKv(respondingWith(body)).put('app/shop', '{}')).rejects.toMatchObject({
     code,
     message,
   });
 });
 
-it.each(['', '_private'])('the event "%s" is not fired', async (name) => {
-  await expect(createEvents(answering({})).fire(name, '')).rejects.toMatchObject({
+it.each(['', '_private'])('firing an event with the invalid name "%s" fails', async (name) => {
+  await expect(createEvents(respondingWith({})).fire(name, '')).rejects.toMatchObject({
     code: 'invalid',
     message: `"${name}" is not a valid Consul event name.`,
   });
