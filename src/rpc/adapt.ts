@@ -11,12 +11,12 @@ import type { Visit } from './gate.ts';
 import type { CallContext, Caller, DuplexHandler, Handler, StreamHandler, WatchCall } from './handler.ts';
 import { statusName, toStatus } from './status.ts';
 
-/** What surrounds every call: who may make it, what ends it, and who hears of its failure. */
+/** The settings that apply to every call of a service: allowed roles, shutdown and reporting. */
 export interface Surroundings {
   roles: readonly Caller['role'][];
-  /** Aborts when the peer has waited long enough for running calls. */
+  /** Aborts when the grace period for running calls expires during shutdown. */
   stopping: AbortSignal;
-  /** Who was let in with these metadata. */
+  /** Returns the authenticated call that has this metadata. */
   visitOf: (metadata: Metadata) => Visit;
   failed: (path: string, caller: Caller | undefined, error: CoveyError) => void;
   watchCall: WatchCall;
@@ -24,25 +24,25 @@ export interface Surroundings {
 
 export function adaptUnary<Req, Res>(
   handler: Handler<Req, Res>,
-  surroundings: Surroundings,
+  environment: Surroundings,
 ): handleUnaryCall<Req, Res> {
   return (call, callback) => {
-    guarded(call, surroundings, async (context) => {
+    runAuthorized(call, environment, async (context) => {
       callback(null, await handler(call.request, context));
     }).catch((thrown: unknown) => callback(toStatus(thrown)));
   };
 }
 
-/** The same for one that answers with a stream, to a request or to a stream of them. */
+/** Adapts a server-streaming or bidirectional handler to grpc-js. */
 export function adaptStream(
   handler: StreamHandler<unknown, unknown> & DuplexHandler<unknown, unknown>,
-  surroundings: Surroundings,
+  environment: Surroundings,
 ): (call: ServerWritableStream<unknown, unknown> | ServerDuplexStream<unknown, unknown>) => void {
   return (call) => {
-    guarded(call, surroundings, async (context) => {
-      // A handler that has read enough may still answer.
-      const given = 'request' in call ? call.request : call.iterator({ destroyOnReturn: false });
-      await sendAll(call, handler(given as AsyncIterable<unknown>, context), context.signal);
+    runAuthorized(call, environment, async (context) => {
+      // A handler that stops reading requests may still send responses.
+      const input = 'request' in call ? call.request : call.iterator({ destroyOnReturn: false });
+      await sendAll(call, handler(input as AsyncIterable<unknown>, context), context.signal);
     }).catch((thrown: unknown) => {
       call.emit('error', Object.assign(new Error('refused'), toStatus(thrown)));
     });
@@ -64,42 +64,46 @@ async function sendAll<Res>(
 
 type SurfaceCall = Pick<ServerUnaryCall<unknown, unknown>, 'getDeadline' | 'getPath' | 'metadata'>;
 
-/** Runs one call: role first, then a signal that lives as long as it. Failures are rethrown. */
-async function guarded(
+/**
+ * Checks the caller's role, then runs the call with a signal that aborts if the call is cancelled,
+ * the caller is revoked, or the peer stops. Failures are reported and rethrown.
+ */
+async function runAuthorized(
   call: SurfaceCall & NodeJS.EventEmitter,
-  surroundings: Surroundings,
+  environment: Surroundings,
   work: (context: CallContext) => Promise<void>,
 ): Promise<void> {
   const controller = new AbortController();
-  const onCancelled = () => controller.abort(reasonOf(call));
+  const onCancelled = () => controller.abort(cancellationReason(call));
   call.once('cancelled', onCancelled);
-  const ended = surroundings.watchCall(call.getPath());
+  const reportStatus = environment.watchCall(call.getPath());
   let status = 'OK';
   let caller: Caller | undefined;
   try {
-    const visit = surroundings.visitOf(call.metadata);
-    caller = visit.caller;
-    if (caller === undefined || !surroundings.roles.includes(caller.role)) {
-      const who = caller === undefined ? 'A caller without a role' : `${caller.name} (${caller.role})`;
-      throw new CoveyError('denied', `${who} may not call ${call.getPath()}.`, {
-        hint: `The call requires the role ${surroundings.roles.join(' or ')}.`,
+    const admitted = environment.visitOf(call.metadata);
+    caller = admitted.caller;
+    if (caller === undefined || !environment.roles.includes(caller.role)) {
+      const callerText = caller === undefined ? 'A caller without a role' : `${caller.name} (${caller.role})`;
+      throw new CoveyError('denied', `${callerText} may not call ${call.getPath()}.`, {
+        hint: `The call requires the role ${environment.roles.join(' or ')}.`,
       });
     }
-    const ends = [controller.signal, surroundings.stopping, visit.expelled];
-    await work({ signal: AbortSignal.any(ends), caller });
+    const signals = [controller.signal, environment.stopping, admitted.expelled];
+    await work({ signal: AbortSignal.any(signals), caller });
   } catch (thrown) {
     const error = asCoveyError(thrown);
     status = statusName(error.code);
-    surroundings.failed(call.getPath(), caller, error);
+    environment.failed(call.getPath(), caller, error);
     throw error;
   } finally {
-    // grpc-js says "cancelled" after every call: what the handler left running goes on.
+    // grpc-js emits "cancelled" after every call. That must not abort work that the handler left
+    // running.
     call.off('cancelled', onCancelled);
-    ended(status);
+    reportStatus(status);
   }
 }
 
-function reasonOf(call: SurfaceCall): CoveyError {
+function cancellationReason(call: SurfaceCall): CoveyError {
   return Number(call.getDeadline()) <= Date.now()
     ? new CoveyError('timeout', `The caller's deadline for ${call.getPath()} expired.`)
     : new CoveyError('cancelled', `The caller cancelled ${call.getPath()}.`);

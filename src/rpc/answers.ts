@@ -1,15 +1,15 @@
 import { connect } from 'node:net';
 
 /**
- * Whether anything answers at a peer's port, if only that nobody listens. Never fails.
- * @param patience in milliseconds
+ * Returns whether the machine responds on a TCP port, even by refusing the connection. Never
+ * throws.
  */
-export function answers(address: string, port: number, patience = 1_000): Promise<boolean> {
+export function answers(address: string, port: number, timeoutMs = 1_000): Promise<boolean> {
   const { promise, resolve } = Promise.withResolvers<boolean>();
-  const socket = connect({ host: address, port, timeout: patience });
+  const socket = connect({ host: address, port, timeout: timeoutMs });
   socket.on('connect', () => resolve(true));
   socket.on('timeout', () => resolve(false));
-  // It was refused or ended by somebody, who is there.
+  // A refused or reset connection also shows that the machine is up.
   socket.on('error', ({ code }: NodeJS.ErrnoException) =>
     resolve(code === 'ECONNREFUSED' || code === 'ECONNRESET'),
   );

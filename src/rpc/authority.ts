@@ -8,10 +8,10 @@ import { joinSentences } from '../lib/output-block.ts';
 import { defaultTimes, formatTarget, type Target } from './dial.ts';
 
 /**
- * The certificate of the cluster's authority, PEM, for who has nothing but its pin: a peer shows it
- * with its own. Nothing else of that peer is looked at, and nothing is told to it. Connections are
- * to be opened with what comes of this, and check the peer as ever.
- * @throws CoveyError `unavailable` where nobody answers, or one of another authority
+ * Fetches the cluster's CA certificate in PEM format, for a client that has only its pin. A peer
+ * sends the CA certificate in its TLS chain. This function neither verifies that peer nor sends it
+ * any data. Open later connections with the result, which verifies the peer as usual.
+ * @throws CoveyError `unavailable` if the target is unreachable or belongs to another CA
  */
 export async function authorityOf(target: Target, pin: string): Promise<string> {
   const where = formatTarget(target);
@@ -23,11 +23,11 @@ export async function authorityOf(target: Target, pin: string): Promise<string> 
     servername: isIP(target.host) === 0 ? target.host : 'covey',
     rejectUnauthorized: false,
   });
-  socket.on('error', () => undefined); // also told to who waits below
+  socket.on('error', () => undefined); // The `once` calls below receive the error too.
   try {
     await once(socket, 'connect', { signal: AbortSignal.timeout(defaultTimes.connect) });
     await once(socket, 'secureConnect', { signal: AbortSignal.timeout(defaultTimes.greeting) });
-    const found = shownBy(socket.getPeerCertificate(true)).find((each) => isPinned(each, pin));
+    const found = presentedChain(socket.getPeerCertificate(true)).find((each) => isPinned(each, pin));
     if (found) return found.toString();
   } catch (cause) {
     const why = asCoveyError(cause).code === 'timeout' ? 'the connection timed out' : String(cause);
@@ -43,8 +43,8 @@ export async function authorityOf(target: Target, pin: string): Promise<string> 
   });
 }
 
-/** The chain that came with a certificate, up to one that has issued itself. */
-function shownBy(first: DetailedPeerCertificate): X509Certificate[] {
+/** Returns the certificate chain that the peer presented, up to the self-signed root. */
+function presentedChain(first: DetailedPeerCertificate): X509Certificate[] {
   const chain: X509Certificate[] = [];
   let next: DetailedPeerCertificate | undefined = first;
   for (const seen = new Set(); next?.raw && !seen.has(next.fingerprint256); next = next.issuerCertificate) {
@@ -54,6 +54,6 @@ function shownBy(first: DetailedPeerCertificate): X509Certificate[] {
   return chain;
 }
 
-/** Signed by the pinned key itself, so that nobody else can have written its dates and names. */
+/** Requires a self-signature by the pinned key, so that the dates and names cannot be forged. */
 const isPinned = (certificate: X509Certificate, pin: string): boolean =>
   certificate.ca && certificate.verify(certificate.publicKey) && pinOf(certificate.toString()) === pin;

@@ -10,13 +10,13 @@ import type { Role } from './handler.ts';
 import { identity } from './tls.ts';
 
 export const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
-const day = 24 * 60 * 60 * 1000;
-const caLifetime = 10 * 365 * day;
-export const leafLifetime = 2 * 365 * day;
-// Machines whose clocks differ a little must accept a certificate made a moment ago.
-const clockSkew = 5 * 60 * 1000;
+const DAY_MS = 24 * 60 * 60 * 1000;
+const CA_LIFETIME_MS = 10 * 365 * DAY_MS;
+export const leafLifetime = 2 * 365 * DAY_MS;
+// Certificates are backdated, so that a machine whose clock is slightly behind accepts them.
+const CLOCK_SKEW_MS = 5 * 60 * 1000;
 
-const nodeName = /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/;
+const VALID_NAME = /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/;
 
 export interface Written {
   cert: string;
@@ -24,21 +24,21 @@ export interface Written {
 }
 
 /**
- * Makes the cluster's certificate authority: `ca.pem` (10 years) and `ca.key` (mode 0600) in `dir`.
- * @throws CoveyError `conflict` where one of them exists and `force` is not set.
+ * Creates the cluster's CA in `dir`: `ca.pem` (valid for 10 years) and `ca.key` (mode 0600).
+ * @throws CoveyError `conflict` if either file exists and `force` is not set
  */
 export async function initCa(options: { dir: string; force?: boolean; now?: Date }): Promise<Written> {
   const { dir, force = false, now = new Date() } = options;
   const paths = { cert: join(dir, 'ca.pem'), key: join(dir, 'ca.key') };
-  await refuseExisting([paths.cert, paths.key], force);
+  await assertAbsent([paths.cert, paths.key], force);
   const keys = await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
   const cert = await x509.X509CertificateGenerator.createSelfSigned({
     name: [{ CN: [`covey CA ${randomBytes(4).toString('hex')}`] }],
     keys,
     signingAlgorithm: algorithm,
     serialNumber: serialNumber(),
-    notBefore: new Date(now.getTime() - clockSkew),
-    notAfter: new Date(now.getTime() + caLifetime),
+    notBefore: new Date(now.getTime() - CLOCK_SKEW_MS),
+    notAfter: new Date(now.getTime() + CA_LIFETIME_MS),
     extensions: [
       new x509.BasicConstraintsExtension(true, 0, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign, true),
@@ -55,24 +55,24 @@ export interface IssueOptions {
   role: Role;
   dir: string;
   out: string;
-  /** Further names or IP addresses of the node. */
+  /** Additional names or IP addresses of the node. */
   san?: string[];
   force?: boolean;
   now?: Date;
 }
 
 /**
- * Issues a certificate (2 years) signed by the CA in `dir`, and writes it to `out` with its key
- * (mode 0600) and `ca.pem`: `node.pem` and `node.key` for a peer, `operator.pem` and `operator.key`
- * for an operator. A peer's is valid for its name, localhost and the loopback addresses, and `san`
- * (names or IP addresses); an operator's is good for clients only.
- * @throws CoveyError `invalid` for a bad name, `not-found` without a CA, `conflict` where a file
- * exists and `force` is not set.
+ * Issues a certificate that is valid for 2 years, signed by the CA in `dir`. Writes it to `out`
+ * with its key (mode 0600) and `ca.pem`. The files are `node.pem` and `node.key` for a peer, and
+ * `operator.pem` and `operator.key` for an operator. A peer's certificate covers its name,
+ * localhost, the loopback addresses and `san`. An operator's is a client certificate only.
+ * @throws CoveyError `invalid` for an invalid name, `not-found` if there is no CA, `conflict` if a
+ * file exists and `force` is not set
  */
 export async function issue(options: IssueOptions): Promise<Written> {
   const { name, role, dir, out, san = [], force = false, now = new Date() } = options;
   for (const each of [name, ...san.filter((entry) => isIP(entry) === 0)]) {
-    if (!nodeName.test(each)) {
+    if (!VALID_NAME.test(each)) {
       throw new CoveyError('invalid', `"${each}" is not a valid name for a certificate.`, {
         hint: 'Use at most 63 letters, digits, ".", "_" and "-".',
       });
@@ -81,7 +81,7 @@ export async function issue(options: IssueOptions): Promise<Written> {
   const ca = await readCa(dir, now);
   const base = role === 'peer' ? 'node' : 'operator';
   const paths = { cert: join(out, `${base}.pem`), key: join(out, `${base}.key`) };
-  await refuseExisting([paths.cert, paths.key], force);
+  await assertAbsent([paths.cert, paths.key], force);
 
   const keys = await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
   const names = role === 'peer' ? [name, 'localhost', '127.0.0.1', '::1', ...san] : [name, ...san];
@@ -92,12 +92,12 @@ export async function issue(options: IssueOptions): Promise<Written> {
     signingKey: ca.key,
     signingAlgorithm: algorithm,
     serialNumber: serialNumber(),
-    notBefore: new Date(now.getTime() - clockSkew),
+    notBefore: new Date(now.getTime() - CLOCK_SKEW_MS),
     notAfter: new Date(Math.min(now.getTime() + leafLifetime, ca.cert.notAfter.getTime())),
     extensions: [
       new x509.BasicConstraintsExtension(false, undefined, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
-      // Without serverAuth an operator's certificate can't pose as a node.
+      // Without serverAuth, an operator's certificate cannot impersonate a node.
       new x509.ExtendedKeyUsageExtension(
         role === 'peer'
           ? [x509.ExtendedKeyUsage.serverAuth, x509.ExtendedKeyUsage.clientAuth]
@@ -116,7 +116,10 @@ export async function issue(options: IssueOptions): Promise<Written> {
   return paths;
 }
 
-/** The CA of a folder, checked: key and certificate belong together and it is still valid. */
+/**
+ * Reads the CA in `dir`, and checks that its key matches its certificate and that it has not
+ * expired.
+ */
 export async function readCa(
   dir: string,
   now: Date,
@@ -139,9 +142,9 @@ export async function readCa(
     const privateKey = createPrivateKey(keyText);
     const der = privateKey.export({ type: 'pkcs8', format: 'der' });
     key = await webcrypto.subtle.importKey('pkcs8', der, algorithm, false, ['sign']);
-    const proof = randomBytes(32);
-    const signature = await webcrypto.subtle.sign(algorithm, key, proof);
-    matches = await webcrypto.subtle.verify(algorithm, await cert.publicKey.export(), signature, proof);
+    const challenge = randomBytes(32);
+    const signature = await webcrypto.subtle.sign(algorithm, key, challenge);
+    matches = await webcrypto.subtle.verify(algorithm, await cert.publicKey.export(), signature, challenge);
   } catch (cause) {
     throw new CoveyError('invalid', joinSentences([`Cannot read the CA in ${dir}: ${String(cause)}`]), {
       cause,
@@ -159,11 +162,11 @@ export async function readCa(
   return { cert, key };
 }
 
-/** A folder may have the same CA already: a node's and an operator's certificate share it. */
+/** The directory may already contain the same CA, if a node and an operator share the directory. */
 async function copyCa(path: string, text: string, force: boolean): Promise<void> {
-  const present = await readIfThere(path);
-  if (present === text) return;
-  if (present !== undefined && !force) {
+  const existing = await readIfThere(path);
+  if (existing === text) return;
+  if (existing !== undefined && !force) {
     throw new CoveyError('conflict', `${path} is the certificate of another CA.`, {
       hint: 'Use `--force` to overwrite it, or `--out` to write to another directory.',
     });
@@ -171,7 +174,7 @@ async function copyCa(path: string, text: string, force: boolean): Promise<void>
   await writeNew(path, text, { mode: 0o644, overwrite: force });
 }
 
-async function refuseExisting(paths: string[], force: boolean): Promise<void> {
+async function assertAbsent(paths: string[], force: boolean): Promise<void> {
   if (force) return;
   for (const path of paths) {
     if ((await readIfThere(path)) === undefined) continue;
@@ -188,48 +191,51 @@ async function privatePem(key: webcrypto.CryptoKey): Promise<string> {
   return `${x509.PemConverter.encode(der, 'PRIVATE KEY')}\n`;
 }
 
-/** 16 random bytes; the first bit is 0, since a serial number must be positive. */
+/** Returns 16 random bytes in hex. The first bit is 0, because a serial number must be positive. */
 export function serialNumber(): string {
   const bytes = randomBytes(16);
   bytes[0] = ((bytes[0] ?? 0) & 0x7f) | 0x40;
   return bytes.toString('hex');
 }
 
-const DAY = 24 * 60 * 60_000;
-
-/** Two months before `covey status` warns that it was not renewed. */
-const RENEW_BEFORE = 120 * DAY;
+/** Renewal starts two months before `covey status` would warn about the expiry. */
+const RENEW_BEFORE_MS = 120 * DAY_MS;
 
 export interface Renewer {
   /**
-   * The peer's certificate in `text` with a later end: for the same key, name and addresses.
-   * Undefined where this authority did not issue it, it is not that of the node, or its end is
-   * further off than `within` milliseconds, or can't be later.
+   * Returns a copy of the peer certificate in `text` with a later expiry, for the same key, name
+   * and addresses. Returns undefined if this CA did not issue it, if it is not the certificate of
+   * `node`, if it expires in more than `withinMs`, or if its expiry cannot be extended.
    */
-  renew(node: string, text: string, within?: number): Promise<string | undefined>;
+  renew(node: string, text: string, withinMs?: number): Promise<string | undefined>;
 }
 
 /**
- * The authority in a folder, as one that renews. It gives nobody anything but what it has given him
- * before, so it does not matter who asks.
- * @throws CoveyError as `issue`, where there is no authority or it has ended
+ * Opens the CA in `dir` for renewals. A renewal only extends a certificate that the CA has already
+ * issued, so the requester needs no authorization.
+ * @throws CoveyError the errors of `issueCertificate` for a missing or expired CA
  */
 export async function openRenewer(dir: string, now = new Date()): Promise<Renewer> {
   const ca = await readCa(dir, now);
-  const authority = new X509Certificate(pem(ca.cert));
+  const caCertificate = new X509Certificate(pem(ca.cert));
   return {
-    renew: async (node, text, within = RENEW_BEFORE) => {
-      const before = readable(text);
-      if (before === undefined || !before.checkIssued(authority) || !before.verify(authority.publicKey))
+    renew: async (node, text, withinMs = RENEW_BEFORE_MS) => {
+      const current = tryParseCertificate(text);
+      if (
+        current === undefined ||
+        !current.checkIssued(caCertificate) ||
+        !current.verify(caCertificate.publicKey)
+      )
         return undefined;
-      const who = identity(before.toLegacyObject());
-      if (who?.role !== 'peer' || who.name !== node) return undefined;
-      const end = Math.min(now.getTime() + leafLifetime, ca.cert.notAfter.getTime());
-      const present = before.validToDate.getTime();
-      // Near the end of the authority itself there is nothing to win.
-      if (present - now.getTime() > within || end - present < DAY) return undefined;
-      // The one that was checked: of a text with several blocks the two libraries read others.
-      const old = new x509.X509Certificate(before.raw);
+      const subject = identity(current.toLegacyObject());
+      if (subject?.role !== 'peer' || subject.name !== node) return undefined;
+      const newExpiry = Math.min(now.getTime() + leafLifetime, ca.cert.notAfter.getTime());
+      const currentExpiry = current.validToDate.getTime();
+      // When the CA itself is about to expire, a renewal gains nothing.
+      if (currentExpiry - now.getTime() > withinMs || newExpiry - currentExpiry < DAY_MS) return undefined;
+      // Use the bytes that were verified. If the text has several PEM blocks, the two libraries
+      // pick different ones.
+      const old = new x509.X509Certificate(current.raw);
       const renewed = await x509.X509CertificateGenerator.create({
         subject: old.subjectName,
         issuer: ca.cert.subjectName,
@@ -237,9 +243,10 @@ export async function openRenewer(dir: string, now = new Date()): Promise<Renewe
         signingKey: ca.key,
         signingAlgorithm: algorithm,
         serialNumber: serialNumber(),
-        // A signer whose clock is ahead must not make one that is not valid yet.
+        // Reuse the start date, so that a signer whose clock is ahead cannot issue a certificate
+        // that is not valid yet.
         notBefore: old.notBefore,
-        notAfter: new Date(end),
+        notAfter: new Date(newExpiry),
         extensions: old.extensions,
       });
       return pem(renewed);
@@ -247,10 +254,10 @@ export async function openRenewer(dir: string, now = new Date()): Promise<Renewe
   };
 }
 
-function readable(text: string): X509Certificate | undefined {
+function tryParseCertificate(text: string): X509Certificate | undefined {
   try {
     return new X509Certificate(text);
   } catch {
-    return undefined; // anybody may have written it: there is nothing to renew
+    return undefined; // The text is untrusted, and an invalid one is not renewed.
   }
 }

@@ -3,14 +3,19 @@ import type { DialTimes, Target } from './dial.ts';
 import type { TlsMaterial } from './tls.ts';
 
 export interface Channels {
-  /** One that moved to another address gets a new connection, and the old one is closed. */
+  /**
+   * Returns the connection to a node. If its address has changed, the old connection is replaced.
+   */
   to(node: { name: string; address: string; port: number }): Connection;
-  /** Closes what leads to nodes not in `names`: those that left the cluster. */
+  /** Closes the connections to all nodes that are not in `names`, because they left the cluster. */
   keep(names: string[]): void;
   close(): void;
 }
 
-/** Every node's certificate must say its name; without `tls` all is plaintext. */
+/**
+ * Creates a pool of peer connections. Each node's certificate must contain its name. Without `tls`,
+ * connections are plaintext.
+ */
 export function createChannels(options: {
   tls: TlsMaterial | undefined;
   times?: Partial<DialTimes>;
@@ -24,8 +29,8 @@ export function createChannels(options: {
 
   return {
     to: ({ name, address, port }) => {
-      const present = pool.get(name);
-      if (present?.target.host === address && present.target.port === port) return present.connection;
+      const existing = pool.get(name);
+      if (existing?.target.host === address && existing.target.port === port) return existing.connection;
       drop(name);
       const target = { host: address, port, name };
       const connection = connect(target, options);
@@ -33,8 +38,8 @@ export function createChannels(options: {
       return connection;
     },
     keep: (names) => {
-      const kept = new Set(names);
-      for (const name of [...pool.keys()]) if (!kept.has(name)) drop(name);
+      const retained = new Set(names);
+      for (const name of [...pool.keys()]) if (!retained.has(name)) drop(name);
     },
     close: () => {
       for (const name of [...pool.keys()]) drop(name);

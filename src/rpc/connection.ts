@@ -7,46 +7,52 @@ import type { Method } from './proto.ts';
 import { fromServiceError, isNeverStarted } from './status.ts';
 import type { Keys } from './tls.ts';
 
-/** Limits of one call. An aborted signal cancels it on the server too. */
+/** The limits of one call. Aborting the signal also cancels the call on the server. */
 interface CallOptions {
   signal?: AbortSignal;
-  /** Unary calls: the whole call, in milliseconds. Default 10 s, once the connection stands. */
+  /**
+   * The timeout of a unary call in milliseconds, including the time to connect. The default is 10 s
+   * after the connection is established.
+   */
   deadline?: number;
   /**
-   * Streams: the longest silence, in milliseconds, or `never` where silence is no fault. Default 15
-   * min; a dead connection is noticed by pings long before.
+   * The idle timeout of a stream in milliseconds, or `never` if long pauses are normal. The default
+   * is 15 minutes. Keepalive pings detect a dead connection much sooner.
    */
   idle?: number | 'never';
 }
 
-/** One peer. The channel below is made when needed, and replaced when it does not answer. */
+/**
+ * A connection to one peer. Its gRPC channel is opened on demand, and replaced if it is
+ * unresponsive.
+ */
 export interface Connection {
-  /** @throws CoveyError, the peer's own or `unavailable`, `timeout`, `cancelled`. */
+  /** @throws CoveyError the peer's own error, or `unavailable`, `timeout` or `cancelled` */
   call<Req, Res>(method: Method<Req, Res>, request: Req, options?: CallOptions): Promise<Res>;
-  /** Messages as they come; leaving the loop cancels the call. Errors as in `call`. */
+  /** Yields messages as they arrive. Leaving the loop cancels the call. Errors: those of `call`. */
   stream<Req, Res>(
     method: Method<Req, Res>,
     request: Req,
     options?: CallOptions,
   ): AsyncGenerator<Res, void, undefined>;
   /**
-   * Sends what `requests` gives, and ends its stream after it; the answers as in `stream`, without
-   * a limit to silence. The signal that `requests` gets aborts once the answers have ended, or are
-   * read no more.
+   * A bidirectional call. Sends the messages from `requests` and then closes the request stream.
+   * Responses are yielded as in `stream`, without an idle timeout. The signal that is passed to
+   * `requests` aborts once the responses have finished or are no longer read.
    */
   exchange<Req, Res>(
     method: Method<Req, Res>,
     requests: (ended: AbortSignal) => AsyncIterable<Req>,
     options?: Pick<CallOptions, 'signal'>,
   ): AsyncGenerator<Res, void, undefined>;
-  /** Running calls may finish; new ones fail. */
+  /** Lets running calls finish, and makes new calls fail. */
   close(): void;
 }
 
-const defaultDeadline = 10_000;
-const defaultIdle = 15 * 60_000;
+const DEFAULT_DEADLINE_MS = 10_000;
+const DEFAULT_IDLE_TIMEOUT_MS = 15 * 60_000;
 
-/** A connection to a peer; nothing is sent before the first call. Without `tls` it is plaintext. */
+/** Returns a connection to a peer. It connects on the first call. Without `tls` it is plaintext. */
 export function connect(
   target: Target,
   options: { tls: Keys | undefined; times?: Partial<DialTimes> },
@@ -58,77 +64,81 @@ export function connect(
   let closed = false;
   const metadata = new Metadata();
   if (options.tls?.token !== undefined) metadata.set('authorization', `Bearer ${options.tls.token}`);
-  /** How long the last one was waited for that did not answer, in milliseconds. */
-  let waited = times.connect;
+  /** How long the last unresponsive channel was awaited, for the error message. */
+  let waitedMs = times.connect;
 
-  /** The channel takes no more calls; what runs on it may finish, the next call opens another. */
+  /** Stops using a channel for new calls. Its running calls may finish. */
   function retire(client: Channel): void {
     if (current === client) current = undefined;
     channels.close(client);
   }
 
-  /** What waits too long on a new channel ends: grpc-js would wait for the kernel. */
+  /**
+   * Opens a channel, and closes it if connecting takes too long. grpc-js alone would wait for the
+   * kernel's timeout.
+   */
   function open(): Channel {
     const client = dial(target, options.tls, times);
-    void isLost(client).then((lost) => {
-      if (!lost) return;
-      waited = client.patience();
+    void connectTimesOut(client).then((timedOut) => {
+      if (!timedOut) return;
+      waitedMs = client.patience();
       if (current === client) current = undefined;
       channels.cut(client);
     });
     return client;
   }
 
-  const unanswered = (cause?: unknown) =>
-    new CoveyError('unavailable', `${where} did not respond within ${Math.round(waited / 100) / 10} s.`, {
+  const noResponseError = (cause?: unknown) =>
+    new CoveyError('unavailable', `${where} did not respond within ${Math.round(waitedMs / 100) / 10} s.`, {
       cause,
       hint: 'Check that the address is correct, and that the node and its peer are running.',
     });
 
   /**
-   * A channel that is connected, or has just failed to: a call on it then says why. Who has a
-   * `deadline` waits no longer than that, or than for a machine that is silent.
+   * Returns a channel that is connected, or that has just failed to connect, so that a call on it
+   * reports the cause. With a `deadline`, it waits at most for that long or for the TCP connect
+   * timeout, whichever is longer.
    */
-  async function ready(
+  async function acquireChannel(
     signal: AbortSignal | undefined,
     deadline = Number.POSITIVE_INFINITY,
   ): Promise<UsedChannel> {
-    const begun = Date.now();
-    let patience = 0;
+    const startedAt = Date.now();
+    let timeoutMs = 0;
     for (;;) {
       if (closed) throw new CoveyError('unavailable', `The connection to ${where} is closed.`);
       if (signal?.aborted) throw asCoveyError(signal.reason);
-      // It failed before: a new channel tries at once, where the old one would wait out its
-      // back-off.
+      // After a failure, a new channel reconnects immediately, whereas the old one would back off.
       if (current?.getChannel().getConnectivityState(false) === connectivityState.TRANSIENT_FAILURE)
         retire(current);
       current ??= open();
       const client = current;
       const until = () => {
-        patience = Math.max(patience, client.patience());
-        return begun + Math.min(patience, Math.max(times.connect, deadline));
+        timeoutMs = Math.max(timeoutMs, client.patience());
+        return startedAt + Math.min(timeoutMs, Math.max(times.connect, deadline));
       };
       const used = channels.use(client);
-      // In use while it connects, too: who waits beside us and gives up must not close it.
+      // Mark the channel as used while it connects, so that another caller that times out does not
+      // close it.
       using untilReady = new DisposableStack();
       untilReady.use(used);
-      const settling = settled(client, until);
-      if (await (signal ? unlessAborted(settling, signal) : settling)) {
+      const connecting = waitForConnectResult(client, until);
+      if (await (signal ? unlessAborted(connecting, signal) : connecting)) {
         untilReady.move();
         return used;
       }
       retire(client);
-      // Else it was given up for somebody who had come before, and the next try is ours.
+      // If time is left, an earlier caller's timeout closed the channel. Try a new one.
       if (Date.now() < until()) continue;
-      waited = until() - begun;
-      throw unanswered();
+      waitedMs = until() - startedAt;
+      throw noResponseError();
     }
   }
 
-  /** What a call threw, for the caller. A deadline that passed casts doubt on the channel. */
-  function failure(thrown: unknown, client: Channel, signal: AbortSignal | undefined): CoveyError {
+  /** Converts the error of a call. After a timeout the channel may be dead, so it is retired. */
+  function toCallError(thrown: unknown, client: Channel, signal: AbortSignal | undefined): CoveyError {
     if (signal?.aborted) return asCoveyError(signal.reason);
-    if (isNeverStarted(thrown)) return unanswered(thrown);
+    if (isNeverStarted(thrown)) return noResponseError(thrown);
     const error = fromServiceError(thrown, where);
     if (options.tls?.token !== undefined && error.message.includes('certificate required'))
       return new CoveyError('unavailable', `${where} does not accept tokens.`, {
@@ -145,13 +155,13 @@ export function connect(
     { signal, deadline }: CallOptions = {},
   ): Promise<Res> {
     const until = deadline === undefined ? undefined : Date.now() + deadline;
-    using used = await ready(signal, deadline);
+    using used = await acquireChannel(signal, deadline);
     const { client } = used;
     const { path, requestSerialize, responseDeserialize } = method;
     const { promise, resolve, reject } = Promise.withResolvers<Res>();
     const done: requestCallback<Res> = (error, reply) =>
       error === null && reply !== undefined ? resolve(reply) : reject(error);
-    const options = [metadata, { deadline: until ?? Date.now() + defaultDeadline }, done] as const;
+    const options = [metadata, { deadline: until ?? Date.now() + DEFAULT_DEADLINE_MS }, done] as const;
     try {
       using _ = cancelledBy(
         client.makeUnaryRequest(path, requestSerialize, responseDeserialize, request, ...options),
@@ -159,38 +169,38 @@ export function connect(
       );
       return await promise;
     } catch (thrown) {
-      throw failure(thrown, client, signal);
+      throw toCallError(thrown, client, signal);
     }
   }
 
   async function* stream<Req, Res>(
     method: Method<Req, Res>,
     request: Req,
-    { signal, idle = defaultIdle }: CallOptions = {},
+    { signal, idle = DEFAULT_IDLE_TIMEOUT_MS }: CallOptions = {},
   ): AsyncGenerator<Res, void, undefined> {
-    using used = await ready(signal);
+    using used = await acquireChannel(signal);
     const { client } = used;
     const { path, requestSerialize, responseDeserialize } = method;
     const running = client.makeServerStreamRequest(
       ...([path, requestSerialize, responseDeserialize, request, metadata] as const),
     );
     using _ = cancelledBy(running, signal);
-    let silent = false;
+    let isIdle = false;
     const onIdle = () => {
-      silent = true;
+      isIdle = true;
       running.cancel();
     };
-    const silenceBegins = () => (idle === 'never' ? undefined : setTimeout(onIdle, idle));
-    let timer = silenceBegins();
+    const startIdleTimer = () => (idle === 'never' ? undefined : setTimeout(onIdle, idle));
+    let timer = startIdleTimer();
     try {
       for await (const message of running) {
-        // While our caller is busy with a message, the silence is his.
+        // The time that the consumer spends on a message is not idle time.
         clearTimeout(timer);
         yield message as Res;
-        timer = silenceBegins();
+        timer = startIdleTimer();
       }
     } catch (thrown) {
-      if (!silent || signal?.aborted) throw failure(thrown, client, signal);
+      if (!isIdle || signal?.aborted) throw toCallError(thrown, client, signal);
       retire(client);
       throw new CoveyError('timeout', `${where} sent no data for ${Number(idle) / 1000} s.`, {
         cause: thrown,
@@ -206,22 +216,24 @@ export function connect(
     requests: (ended: AbortSignal) => AsyncIterable<Req>,
     { signal }: Pick<CallOptions, 'signal'> = {},
   ): AsyncGenerator<Res, void, undefined> {
-    using used = await ready(signal);
+    using used = await acquireChannel(signal);
     const { client } = used;
     const { path, requestSerialize, responseDeserialize } = method;
     const running = client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize, metadata);
     using _ = cancelledBy(running, signal);
     const ended = new AbortController();
-    let unsent: { reason: unknown } | undefined;
+    let sendFailure: { reason: unknown } | undefined;
     sendAll(running, requests(ended.signal), ended.signal).catch((reason: unknown) => {
-      unsent = { reason };
+      sendFailure = { reason };
       running.cancel();
     });
     try {
       for await (const message of running) yield message as Res;
     } catch (thrown) {
-      // What could not be sent is why it was cancelled, unless it is the other way round.
-      throw unsent && !signal?.aborted ? asCoveyError(unsent.reason) : failure(thrown, client, signal);
+      // Report a failed send as the cause of the cancellation, unless the caller aborted.
+      throw sendFailure && !signal?.aborted
+        ? asCoveyError(sendFailure.reason)
+        : toCallError(thrown, client, signal);
     } finally {
       ended.abort();
     }
@@ -235,12 +247,12 @@ export function connect(
   return { call, stream, exchange, close };
 }
 
-/** Cancels a call with the signal, and once nobody waits for it any more. */
+/** Cancels a call when the signal aborts or the result is disposed. */
 function cancelledBy(
   running: Pick<ClientUnaryCall, 'cancel'> & NodeJS.EventEmitter,
   signal: AbortSignal | undefined,
 ): Disposable {
-  // A cancelled call still reports its status, which nobody needs then.
+  // A cancelled call still emits its status as an error, which is no longer needed.
   running.on('error', () => undefined);
   const cancel = () => running.cancel();
   signal?.addEventListener('abort', cancel, { once: true });
@@ -254,32 +266,36 @@ function cancelledBy(
 
 const { IDLE, CONNECTING, SHUTDOWN } = connectivityState;
 
-/** Whether a connection stands, or was refused, in time; false too where the channel closed. */
-async function settled(client: Channel, until: () => number): Promise<boolean> {
+/**
+ * Returns true if the channel connects or fails in time, and false if it times out or is closed.
+ */
+async function waitForConnectResult(client: Channel, until: () => number): Promise<boolean> {
   const channel = client.getChannel();
   for (;;) {
-    // To ask a closed channel to connect would open it again, and a call on it then waits.
+    // Asking a closed channel to connect would reopen it, and calls on it would then hang.
     if (channel.getConnectivityState(false) === SHUTDOWN) return false;
     const state = channel.getConnectivityState(true);
     if (state !== IDLE && state !== CONNECTING) return true;
     if (Date.now() >= until()) return false;
-    await changed(client, state, until());
+    await waitForStateChange(client, state, until());
   }
 }
 
-/** True once it has tried to connect for too long; false once it is closed. */
-async function isLost(client: Channel): Promise<boolean> {
+/**
+ * Resolves to true if a connection attempt takes too long, and to false once the channel is closed.
+ */
+async function connectTimesOut(client: Channel): Promise<boolean> {
   for (let since = Date.now(); ; ) {
     const state = client.getChannel().getConnectivityState(false);
     if (state === SHUTDOWN) return false;
     const until = state === CONNECTING ? since + client.patience() : Number.POSITIVE_INFINITY;
     if (Date.now() >= until) return true;
-    if (await changed(client, state, until)) since = Date.now();
+    if (await waitForStateChange(client, state, until)) since = Date.now();
   }
 }
 
-/** False when the channel is still in that state at the time given. */
-function changed(client: Channel, state: connectivityState, until: number): Promise<boolean> {
+/** Resolves to true when the state changes, and to false if it has not changed by `until`. */
+function waitForStateChange(client: Channel, state: connectivityState, until: number): Promise<boolean> {
   const { promise, resolve } = Promise.withResolvers<boolean>();
   client.getChannel().watchConnectivityState(state, until, (error) => resolve(error === undefined));
   return promise;
@@ -290,22 +306,23 @@ interface UsedChannel extends Disposable {
 }
 
 interface UsedChannels {
-  /** A call runs on it, or waits for it to connect. */
+  /** Marks a channel as used by a call that runs on it or waits for it to connect. */
   use(client: Channel): UsedChannel;
-  /** Closes it once nothing runs on it any more. */
+  /** Closes a channel after its last call has finished. */
   close(client: Channel): void;
   /**
-   * Closes it at once: what waits on it for a connection ends, what still has one goes on. Else
-   * grpc-js sends refused calls again for as long as the kernel tries to connect; without such
-   * retries (`grpc.enable_retries`) a peer that only restarts would fail calls.
+   * Closes a channel immediately. Calls that wait for a connection fail, and connected calls
+   * continue. Otherwise grpc-js would resend rejected calls for as long as the kernel tries to
+   * connect. Those retries (`grpc.enable_retries`) must stay enabled, or a peer's restart would
+   * fail calls.
    */
   cut(client: Channel): void;
 }
 
 /**
- * grpc-js lets what runs on a closed channel go on, but drops it at the next ping, which a
- * connection that is about to close cannot send (grpc-node#3068). So a channel is closed only
- * behind its last call; until then pings tell whether it is dead.
+ * Defers closing a channel until its last call has finished, so that pings still detect a dead
+ * connection. grpc-js lets calls continue on a closed channel, but drops them at the next ping,
+ * which a closing connection cannot send (grpc-node#3068).
  */
 function createUsedChannels(): UsedChannels {
   const calls = new Map<Channel, number>();
@@ -317,8 +334,8 @@ function createUsedChannels(): UsedChannels {
       return {
         client,
         [Symbol.dispose]() {
-          const left = (calls.get(client) ?? 1) - 1;
-          if (left > 0) return void calls.set(client, left);
+          const remaining = (calls.get(client) ?? 1) - 1;
+          if (remaining > 0) return void calls.set(client, remaining);
           calls.delete(client);
           if (closing.delete(client)) client.close();
         },

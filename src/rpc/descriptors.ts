@@ -2,18 +2,18 @@ import protobuf from 'protobufjs';
 import descriptors from 'protobufjs/ext/descriptor/index.js';
 
 /**
- * What `root` declares as one FileDescriptorProto for each file of it below `folder`, as protoc
- * would write it. protobufjs makes descriptors too, and proto-loader takes those; clients that hold
- * them against the rules, as all in Go do, refuse them. The files have to be proto3 and read with
- * `keepCase`, since the descriptor has a field's name as it is written.
+ * Returns one encoded FileDescriptorProto for each file of `root`, as protoc would write it, with
+ * file names relative to `directory`. The descriptors that protobufjs creates work in proto-loader,
+ * but strict clients, including all Go clients, reject them. The files must be proto3 and loaded
+ * with `keepCase`, because a descriptor has the original field names.
  */
-export function describeFiles(root: protobuf.Root, folder: string): Buffer[] {
+export function describeFiles(root: protobuf.Root, directory: string): Buffer[] {
   root.resolveAll();
   const nameOf = ({ filename }: protobuf.ReflectionObject) =>
-    filename?.startsWith(folder) ? filename.slice(folder.length) : (filename ?? '');
+    filename?.startsWith(directory) ? filename.slice(directory.length) : (filename ?? '');
   const files = Map.groupBy(topLevel(root), nameOf);
   return [...files].map(([name, objects]) => {
-    const dependencies = new Set(objects.flatMap(referred).map((object) => nameOf(outermost(object))));
+    const dependencies = new Set(objects.flatMap(referencedTypes).map((object) => nameOf(outermost(object))));
     const file = {
       name,
       package: objects[0]?.parent?.fullName.slice(1) ?? '',
@@ -30,7 +30,7 @@ export function describeFiles(root: protobuf.Root, folder: string): Buffer[] {
 const isMessage = (object: unknown): object is protobuf.Type => object instanceof protobuf.Type;
 const isEnum = (object: unknown): object is protobuf.Enum => object instanceof protobuf.Enum;
 
-/** The messages, enums and services that stand in no other message. */
+/** Returns the messages, enums and services that are not nested in a message. */
 function topLevel(namespace: protobuf.NamespaceBase): protobuf.ReflectionObject[] {
   return namespace.nestedArray.flatMap((each) =>
     each instanceof protobuf.Namespace && !isMessage(each) && !(each instanceof protobuf.Service)
@@ -43,10 +43,13 @@ function outermost(object: protobuf.ReflectionObject): protobuf.ReflectionObject
   return isMessage(object.parent) ? outermost(object.parent) : object;
 }
 
-/** The messages and enums that `object` cannot be understood without. */
-function referred(object: protobuf.ReflectionObject): protobuf.ReflectionObject[] {
+/** Returns the messages and enums that `object` refers to. */
+function referencedTypes(object: protobuf.ReflectionObject): protobuf.ReflectionObject[] {
   const types = isMessage(object)
-    ? [...object.fieldsArray.map(({ resolvedType }) => resolvedType), ...object.nestedArray.flatMap(referred)]
+    ? [
+        ...object.fieldsArray.map(({ resolvedType }) => resolvedType),
+        ...object.nestedArray.flatMap(referencedTypes),
+      ]
     : object instanceof protobuf.Service
       ? object.methodsArray.flatMap((each) => [each.resolvedRequestType, each.resolvedResponseType])
       : [];
@@ -54,7 +57,7 @@ function referred(object: protobuf.ReflectionObject): protobuf.ReflectionObject[
 }
 
 function describeMessage(message: protobuf.Type): object {
-  // An `optional` field has a oneof of its own, and those come after all that somebody wrote.
+  // Each `optional` field has a synthetic oneof, and those must follow the declared ones.
   const oneofs = message.oneofsArray.toSorted((a, b) => Number(isSynthetic(a)) - Number(isSynthetic(b)));
   const maps = message.fieldsArray.filter((field) => field instanceof protobuf.MapField);
   const { ranges, names } = reserved(message.reserved);
@@ -74,7 +77,7 @@ const isSynthetic = ({ fieldsArray }: protobuf.OneOf): boolean => fieldsArray.so
 const isOptional = ({ options }: protobuf.FieldBase): boolean => options?.proto3_optional === true;
 
 function describeField(field: protobuf.FieldBase, oneofs: readonly protobuf.OneOf[]): object {
-  const written = field.options?.json_name as string | undefined;
+  const declaredJsonName = field.options?.json_name as string | undefined;
   return {
     name: field.name,
     number: field.id,
@@ -82,14 +85,14 @@ function describeField(field: protobuf.FieldBase, oneofs: readonly protobuf.OneO
     ...(field.map
       ? { type: TYPES.message, typeName: `${field.parent?.fullName}.${entryName(field)}` }
       : typeOf(field)),
-    jsonName: written ?? camelCase(field.name),
+    jsonName: declaredJsonName ?? camelCase(field.name),
     ...(field.partOf && { oneofIndex: oneofs.indexOf(field.partOf) }),
     ...(isOptional(field) && { proto3Optional: true }),
     ...optionsOf(field, descriptors.FieldOptions),
   };
 }
 
-/** On the wire a map is a list of messages, each with a key and a value. */
+/** On the wire, a map is a list of messages with a key and a value. */
 function describeEntry(field: protobuf.MapField): object {
   const part = { label: LABELS.optional };
   return {
@@ -107,7 +110,7 @@ function entryName({ name }: protobuf.FieldBase): string {
   return `${camel.charAt(0).toUpperCase()}${camel.slice(1)}Entry`;
 }
 
-/** As protoc does it: `_` goes, and what follows it is a capital. */
+/** Follows protoc: removes each `_` and capitalizes the next character. */
 function camelCase(name: string): string {
   return name.replace(/_+(.?)/g, (_, next: string) => next.toUpperCase());
 }
@@ -121,7 +124,7 @@ function describeEnum(type: protobuf.Enum): object {
       number,
       ...optionsOf({ options: type.valuesOptions?.[name] }, descriptors.EnumValueOptions),
     })),
-    // Other than a message's, these ranges hold their end.
+    // The reserved ranges of an enum include their end, unlike those of a message.
     reservedRange: ranges.map(([start, end]) => ({ start, end })),
     reservedName: names,
     ...optionsOf(type, descriptors.EnumOptions),
@@ -178,12 +181,14 @@ function reserved(all: readonly (number[] | string)[] | undefined) {
   };
 }
 
-/** The options that the descriptors know, `deprecated` for example, if there are any. */
+/**
+ * Returns the options that the descriptor type supports, such as `deprecated`, if there are any.
+ */
 function optionsOf(
   { options }: Pick<protobuf.ReflectionObject, 'options'>,
-  known: protobuf.Type,
+  optionsType: protobuf.Type,
 ): { options?: object } {
   const entries = Object.entries(options ?? {}).map(([name, value]) => [camelCase(name), value] as const);
-  const told = entries.filter(([name]) => name in known.fields);
-  return told.length === 0 ? {} : { options: known.fromObject(Object.fromEntries(told)) };
+  const supported = entries.filter(([name]) => name in optionsType.fields);
+  return supported.length === 0 ? {} : { options: optionsType.fromObject(Object.fromEntries(supported)) };
 }

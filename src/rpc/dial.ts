@@ -4,25 +4,27 @@ import { type ChannelCredentials, type ChannelOptions, Client, credentials } fro
 import { CoveyError } from '../lib/errors.ts';
 import { identity, type Keys, keysOf } from './tls.ts';
 
-/** `name` is what a peer's certificate must say, by default that it is valid for `host`. */
+/** A peer's address. Its certificate must have the name `name`, or else be valid for `host`. */
 export interface Target {
   host: string;
   port: number;
   name?: string;
 }
 
-/** Times in milliseconds. */
+/** Connection timeouts and intervals, in milliseconds. */
 export interface DialTimes {
-  /** Until the other machine has taken the connection, which is the work of its kernel. */
+  /**
+   * The timeout for the TCP connection, which the remote kernel accepts even if its peer is busy.
+   */
   connect: number;
-  /** From then on until the first HTTP/2 frame of its peer, which may have much to do. */
+  /** The timeout from the TCP connection to the peer's first HTTP/2 frame. The peer may be busy. */
   greeting: number;
-  /** Between two pings on a connection, and how long an answer may take. */
+  /** The interval between pings. `keepaliveTimeout` limits the wait for each response. */
   keepalive: number;
   keepaliveTimeout: number;
 }
 
-/** On a private network 3 s is long, and a peer lost without a FIN is noticed within 15 s. */
+/** 3 s is ample on a private network. A peer that vanishes without a FIN is noticed within 15 s. */
 export const defaultTimes: DialTimes = {
   connect: 3_000,
   greeting: 15_000,
@@ -30,20 +32,18 @@ export const defaultTimes: DialTimes = {
   keepaliveTimeout: 5_000,
 };
 
-/**
- * In bytes. gRPC's 4 MiB are less than the proxies' files of some thousand apps (`covey render`).
- */
-const longestAnswer = 256 * 1024 * 1024;
+/** gRPC's default of 4 MiB is too small for `covey render` with a few thousand apps. */
+const MAX_RESPONSE_BYTES = 256 * 1024 * 1024;
 
-/** `host:port`, with brackets around an IPv6 address. */
+/** Returns `host:port`, with brackets around an IPv6 address. */
 export function formatTarget(target: Target): string {
   return isIP(target.host) === 6 ? `[${target.host}]:${target.port}` : `${target.host}:${target.port}`;
 }
 
-/** Of gRPC, where no setting says otherwise. */
+/** The default gRPC port of a peer. */
 export const defaultPort = 7700;
 
-/** `host`, `host:port`, `[IPv6]` or `[IPv6]:port`; the port is 7700 by default. */
+/** Parses `host`, `host:port`, `[IPv6]` or `[IPv6]:port`. The default port is 7700. */
 export function parseTarget(text: string): Target {
   const match = /^(?:\[(?<v6>[0-9A-Fa-f:.]+)\]|(?<host>[^\s:[\]/]+))(?::(?<port>\d{1,5}))?$/.exec(text);
   const host = match?.groups?.v6 ?? match?.groups?.host;
@@ -57,42 +57,43 @@ export function parseTarget(text: string): Target {
 }
 
 export type Channel = Client & {
-  /** How long one waits for it to stand, in milliseconds: longer once TCP does. */
+  /** Returns how long to wait for the channel to connect. It grows once TCP has connected. */
   patience(): number;
 };
 
-/** A new channel to a peer, not yet connected. Without `tls` it is plaintext. */
+/** Returns a new channel to a peer, not yet connected. Without `tls` it is plaintext. */
 export function dial(target: Target, tls: Keys | undefined, times: DialTimes): Channel {
   const options: ChannelOptions = {
     'grpc.keepalive_time_ms': times.keepalive,
     'grpc.keepalive_timeout_ms': times.keepaliveTimeout,
     'grpc.keepalive_permit_without_calls': 1,
-    'grpc.max_receive_message_length': longestAnswer,
+    'grpc.max_receive_message_length': MAX_RESPONSE_BYTES,
     // A stuck connection must not be shared with the channel that replaces this one.
     'grpc.use_local_subchannel_pool': 1,
-    // Peers are neighbours: neither a proxy from the environment nor a TXT record has a say.
+    // Peers connect directly, so ignore proxies from the environment and DNS TXT records.
     'grpc.enable_http_proxy': 0,
     'grpc.service_config_disable_resolution': 1,
     'grpc.initial_reconnect_backoff_ms': 200,
     'grpc.max_reconnect_backoff_ms': 2_000,
   };
   if (tls !== undefined) {
-    // The name sent as SNI, which can't be an address; the check below looks at the real one.
+    // SNI does not allow an IP address. `checkPeerCertificate` checks the real name or address.
     const servername = target.name ?? (isIP(target.host) === 0 ? target.host : 'covey');
     options['grpc.ssl_target_name_override'] = servername;
   }
-  const own = credentialsFor(target, tls);
-  const silent = watchTaken(own);
-  const client = new Client(formatTarget(target), own, options);
+  const channelCredentials = credentialsFor(target, tls);
+  const pendingSockets = trackPendingSockets(channelCredentials);
+  const client = new Client(formatTarget(target), channelCredentials, options);
   const close = client.close.bind(client);
-  const patience = () => Math.max(times.connect, ...silent().map(({ took }) => took + times.greeting));
-  let last: number | undefined;
-  return Object.assign(client, {
-    patience: () => last ?? patience(),
+  const currentTimeoutMs = () =>
+    Math.max(times.connect, ...pendingSockets().map(({ took: connectMs }) => connectMs + times.greeting));
+  let timeoutAtClose: number | undefined;
+  return Object.assign<Client, Pick<Channel, 'patience' | 'close'>>(client, {
+    patience: () => timeoutAtClose ?? currentTimeoutMs(),
     close: () => {
-      last ??= patience();
+      timeoutAtClose ??= currentTimeoutMs();
       close();
-      for (const { socket } of silent()) socket.destroy();
+      for (const { socket } of pendingSockets()) socket.destroy();
     },
   });
 }
@@ -105,55 +106,55 @@ function credentialsFor(target: Target, tls: Keys | undefined): ChannelCredentia
   });
 }
 
-/** The certificate must be a peer's, and name the node that we mean. */
+/** Returns an error unless the certificate has the peer role and belongs to the target node. */
 export function checkPeer(target: Target, certificate: PeerCertificate): Error | undefined {
-  const who = identity(certificate);
-  if (who?.role !== 'peer') {
+  const subject = identity(certificate);
+  if (subject?.role !== 'peer') {
     return new Error(`the certificate of ${formatTarget(target)} is not a node certificate`);
   }
   if (target.name === undefined) return checkServerIdentity(target.host, certificate);
-  if (who.name === target.name) return undefined;
+  if (subject.name === target.name) return undefined;
   return new Error(
-    `the certificate of ${formatTarget(target)} is for the node "${who.name}", not "${target.name}"`,
+    `the certificate of ${formatTarget(target)} is for the node "${subject.name}", not "${target.name}"`,
   );
 }
 
-/** A connection that the other machine has taken. */
-interface Taken {
+/** A connection that the remote kernel has accepted. */
+interface AcceptedSocket {
   socket: Socket;
-  /** How long TCP took, in milliseconds. */
+  /** How long the TCP handshake took. */
   took: number;
   isSilent(): boolean;
 }
 
 /**
- * Gives the connections that TCP has and that do not stand yet. grpc-js waits for ever for the TLS
- * handshake and the server's first frame (grpc-node#2785), and leaves the socket behind where the
- * channel is closed meanwhile.
+ * Returns a function that lists the TCP connections on which the peer has not responded yet.
+ * grpc-js waits forever for the TLS handshake and the server's first frame (grpc-node#2785), and
+ * leaks the socket if the channel is closed in the meantime.
  */
-function watchTaken(inner: ChannelCredentials): () => Taken[] {
-  const all = new Set<Taken>();
+function trackPendingSockets(inner: ChannelCredentials): () => AcceptedSocket[] {
+  const all = new Set<AcceptedSocket>();
   const create = inner._createSecureConnector.bind(inner);
   inner._createSecureConnector = (...parameters) => {
     const connector = create(...parameters);
-    let begun = 0;
+    let startedAt = 0;
     return {
-      // Before each TCP connection.
+      // grpc-js calls this before each TCP connection.
       waitForReady: () => {
-        begun = Date.now();
+        startedAt = Date.now();
         return connector.waitForReady();
       },
       connect: async (socket: Socket) => {
-        const taken: Taken = { socket, took: Date.now() - begun, isSilent: () => true };
-        all.add(taken);
-        socket.once('close', () => all.delete(taken));
+        const accepted: AcceptedSocket = { socket, took: Date.now() - startedAt, isSilent: () => true };
+        all.add(accepted);
+        socket.once('close', () => all.delete(accepted));
         const connected = await connector.connect(socket);
-        taken.isSilent = () => connected.socket.bytesRead === 0;
+        accepted.isSilent = () => connected.socket.bytesRead === 0;
         return connected;
       },
       getCallCredentials: () => connector.getCallCredentials(),
       destroy: () => connector.destroy(),
     };
   };
-  return () => [...all].filter(({ isSilent }) => isSilent());
+  return () => [...all].filter(({ isSilent: isPending }) => isPending());
 }

@@ -1,7 +1,7 @@
 import type { ClientWritableStream } from '@grpc/grpc-js';
 import { unlessAborted } from '../lib/unless-aborted.ts';
 
-/** Until the stream takes more; rejects with the signal's reason. */
+/** Resolves when the stream accepts more data. Rejects with the signal's reason. */
 export function drained(stream: NodeJS.EventEmitter, signal: AbortSignal): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   stream.once('drain', resolve);
@@ -9,13 +9,13 @@ export function drained(stream: NodeJS.EventEmitter, signal: AbortSignal): Promi
 }
 
 export async function sendAll<Req>(
-  running: ClientWritableStream<Req>,
+  call: ClientWritableStream<Req>,
   messages: AsyncIterable<Req>,
-  ended: AbortSignal,
+  signal: AbortSignal,
 ): Promise<void> {
   for await (const message of messages) {
-    if (ended.aborted) return;
-    if (!running.write(message)) await drained(running, ended);
+    if (signal.aborted) return;
+    if (!call.write(message)) await drained(call, signal);
   }
-  running.end();
+  call.end();
 }

@@ -8,46 +8,48 @@ import { toStatus } from './status.ts';
 import { createStrangers, type StrangersPatience, strangersPatience } from './strangers.ts';
 import { identity } from './tls.ts';
 
-/** What is borne of connections without a certificate that have shown no good token yet. */
+/** Limits for connections that have presented neither a certificate nor a valid token. */
 export interface Patience extends StrangersPatience {
-  /** After so many calls that were refused a connection is closed, with a certificate too. */
+  /** A connection is closed after this many rejected calls, even if it has a certificate. */
   refusals: number;
 }
 
-const defaultPatience: Patience = { ...strangersPatience, refusals: 5 };
+const DEFAULT_LIMITS: Patience = { ...strangersPatience, refusals: 5 };
 
-/** A call that was let in. */
+/** A call that has passed authentication. */
 export interface Visit {
-  /** Undefined for a certificate of the authority that says no role. */
+  /** Undefined if the certificate is from the cluster's CA but specifies no role. */
   caller: Caller | undefined;
-  /** Aborts once who makes the call may not make it any more. */
+  /** Aborts if the caller loses its permissions during the call. */
   expelled: AbortSignal;
 }
 
-/** How a call is known again behind grpc-js, which hands on its headers and not its stream. */
-const VISIT = 'covey-visit';
+/**
+ * This header identifies a call to its handler, because grpc-js passes on headers but not streams.
+ */
+const CALL_ID_HEADER = 'covey-visit';
 
-type Shown = Parameters<Recognise>[0];
+type Credentials = Parameters<Recognise>[0];
 
-interface Admitted extends Visit {
-  shown: Shown | undefined;
-  /** A handler of ours has it, and ends it when the signal aborts. */
+interface TrackedCall extends Visit {
+  shown: Credentials | undefined;
+  /** Whether one of covey's handlers runs the call. Those stop when the signal aborts. */
   isTaken: boolean;
   expel(why: CoveyError): void;
 }
 
-interface Visitor {
+interface ClientState {
   from: string | undefined;
   hasCertificate: boolean;
-  /** By his certificate. */
+  /** The identity in the client's certificate. */
   caller: Caller | undefined;
-  /** The last one that was good. */
+  /** The last valid token on this connection. */
   token?: string;
   refused: number;
 }
 
-/** The same for each path, so that it tells nothing: not even which calls there are. */
-const WHO: StatusObject = {
+/** The status is the same for every path, so that it does not even reveal which calls exist. */
+const UNAUTHENTICATED_STATUS: StatusObject = {
   ...toStatus(
     new CoveyError(
       'denied',
@@ -61,148 +63,163 @@ const WHO: StatusObject = {
 };
 
 /**
- * Judges who makes a call before grpc-js looks at it, which answers for paths that it does not know
- * before any interceptor hears of the call. Nothing of a message has been read by then, and of the
- * headers what Node allows: 128, of 64 KiB at most. Gives what finds the visit of a call by its
+ * Authenticates each call before grpc-js sees it. An interceptor would be too late, because grpc-js
+ * responds to unknown paths first. At this point no message has been read, and Node.js has limited
+ * the headers to 128 fields and 64 KiB. Returns a function that finds an admitted call by its
  * metadata.
  */
 export function guard(
   server: Server,
   options: Admission & { plaintext: boolean; patience?: Partial<Patience>; warn: Warn },
 ): (metadata: Metadata) => Visit {
-  const { plaintext, recognise = asShown, takesTokens = () => false, onRightsChanged, warn } = options;
-  const patience = { ...defaultPatience, ...options.patience };
-  const visitors = new Map<ServerHttp2Session, Visitor>();
-  const strangers = createStrangers<ServerHttp2Session>(patience, (session, why) => {
-    warn('Rejected a connection', { why }, visitors.get(session)?.from);
+  const {
+    plaintext,
+    recognise: authenticate = trustCertificate,
+    takesTokens = () => false,
+    onRightsChanged,
+    warn,
+  } = options;
+  const limits = { ...DEFAULT_LIMITS, ...options.patience };
+  const clients = new Map<ServerHttp2Session, ClientState>();
+  const unauthenticated = createStrangers<ServerHttp2Session>(limits, (session, why) => {
+    warn('Rejected a connection', { why }, clients.get(session)?.from);
     session.destroy();
   });
-  const admitted = new Map<string, Admitted>();
+  const admitted = new Map<string, TrackedCall>();
   let count = 0;
 
-  function greet(session: ServerHttp2Session): void {
+  function trackSession(session: ServerHttp2Session): void {
     const socket = session.socket as TLSSocket;
     const { remoteAddress: from, remotePort } = socket;
     const hasCertificate = plaintext || socket.getPeerX509Certificate() !== undefined;
     const caller: Caller | undefined = plaintext
       ? { name: `${from}:${remotePort}`, role: 'peer' }
       : identity(socket.getPeerCertificate());
-    visitors.set(session, { from, hasCertificate, caller, refused: 0 });
+    clients.set(session, { from, hasCertificate, caller, refused: 0 });
     session.once('close', () => {
-      visitors.delete(session);
-      strangers.welcome(session);
+      clients.delete(session);
+      unauthenticated.welcome(session);
     });
-    if (!hasCertificate) strangers.greet(session);
+    if (!hasCertificate) unauthenticated.greet(session);
   }
 
-  /** Whether grpc-js gets to see the call. */
-  function judge(stream: ServerHttp2Stream, headers: Record<string, unknown>): boolean {
+  /** Returns whether the call is passed on to grpc-js. */
+  function authenticateCall(stream: ServerHttp2Stream, headers: Record<string, unknown>): boolean {
     const session = stream.session as ServerHttp2Session;
-    const visitor = visitors.get(session);
-    if (visitor === undefined) return false; // the connection has just closed
-    const token = plaintext || !takesTokens() ? undefined : bearer(headers.authorization);
-    const shown = token !== undefined ? { token } : visitor.caller && { certificate: visitor.caller };
-    let { caller } = visitor;
+    const client = clients.get(session);
+    if (client === undefined) return false; // The connection has just closed.
+    const token = plaintext || !takesTokens() ? undefined : bearerToken(headers.authorization);
+    const credentials = token !== undefined ? { token } : client.caller && { certificate: client.caller };
+    let { caller } = client;
     try {
-      if (shown !== undefined && !plaintext) caller = recognise(shown);
-      else if (!visitor.hasCertificate) throw new CoveyError('denied', 'The request has no token.');
+      if (credentials !== undefined && !plaintext) caller = authenticate(credentials);
+      else if (!client.hasCertificate) throw new CoveyError('denied', 'The request has no token.');
     } catch (thrown) {
       const error = asCoveyError(thrown);
-      warn('Rejected a gRPC call', { why: error.message, code: error.code }, visitor.from);
-      // Where this peer does not know anybody yet, another one may.
-      const isTold = shown !== undefined && (token === undefined || error.code === 'unavailable');
-      refuse(stream, isTold ? toStatus(error) : WHO);
-      if (++visitor.refused >= patience.refusals) session.close();
+      warn('Rejected a gRPC call', { why: error.message, code: error.code }, client.from);
+      // Reveal the cause only for a certificate, or if this peer has not loaded the users yet, so
+      // that the client tries another peer.
+      const revealsCause = credentials !== undefined && (token === undefined || error.code === 'unavailable');
+      rejectCall(stream, revealsCause ? toStatus(error) : UNAUTHENTICATED_STATUS);
+      if (++client.refused >= limits.refusals) session.close();
       return false;
     }
     if (token !== undefined) {
-      visitor.token = token;
-      strangers.welcome(session);
+      client.token = token;
+      unauthenticated.welcome(session);
     }
     const id = String(++count);
-    headers[VISIT] = id;
-    admitted.set(id, admit(stream, caller, plaintext ? undefined : shown));
+    headers[CALL_ID_HEADER] = id;
+    admitted.set(id, admit(stream, caller, plaintext ? undefined : credentials));
     stream.once('close', () => admitted.delete(id));
     return true;
   }
 
-  /** Ends the calls and the connections of those who may not go on. */
-  function judgeAgain(): void {
-    const now = (shown: Shown): Caller | CoveyError | undefined => {
+  /**
+   * Cancels the calls and closes the connections of callers whose access was revoked or changed.
+   */
+  function reauthenticateCalls(): void {
+    const reauthenticate = (credentials: Credentials): Caller | CoveyError | undefined => {
       try {
-        return recognise(shown);
+        return authenticate(credentials);
       } catch (thrown) {
         const error = asCoveyError(thrown);
         return error.code === 'unavailable' ? undefined : error;
       }
     };
-    for (const { caller, shown, expel } of [...admitted.values()]) {
-      const found = shown && now(shown);
-      if (found instanceof CoveyError) expel(found);
-      else if (found && caller && !isSame(found, caller)) expel(changed(caller));
+    for (const { caller, shown: credentials, expel: revoke } of [...admitted.values()]) {
+      const result = credentials && reauthenticate(credentials);
+      if (result instanceof CoveyError) revoke(result);
+      else if (result && caller && !isSameCaller(result, caller)) revoke(permissionsChangedError(caller));
     }
-    for (const [session, { token, hasCertificate }] of visitors)
-      if (token !== undefined && !hasCertificate && now({ token }) instanceof CoveyError) session.close();
+    for (const [session, { token, hasCertificate }] of clients)
+      if (token !== undefined && !hasCertificate && reauthenticate({ token }) instanceof CoveyError)
+        session.close();
   }
 
   const http2 = http2ServerOf(server);
-  const [take, ...others] = http2?.listeners('stream') ?? [];
-  if (http2 === undefined || take === undefined || others.length > 0)
+  const [grpcListener, ...others] = http2?.listeners('stream') ?? [];
+  if (http2 === undefined || grpcListener === undefined || others.length > 0)
     throw new CoveyError(
       'internal',
       'This version of grpc-js is not supported: covey cannot intercept its HTTP/2 streams.',
     );
-  http2.on('session', greet);
-  http2.off('stream', take as () => void);
+  http2.on('session', trackSession);
+  http2.off('stream', grpcListener as () => void);
   http2.on('stream', (stream, headers, ...rest) => {
-    if (judge(stream, headers)) take.call(http2, stream, headers, ...rest);
+    if (authenticateCall(stream, headers)) grpcListener.call(http2, stream, headers, ...rest);
   });
-  onRightsChanged?.(judgeAgain);
+  onRightsChanged?.(reauthenticateCalls);
 
   return (metadata) => {
-    const visit = admitted.get(String(metadata.get(VISIT)[0]));
-    if (visit === undefined)
+    const call = admitted.get(String(metadata.get(CALL_ID_HEADER)[0]));
+    if (call === undefined)
       throw new CoveyError('cancelled', 'The client disconnected before the call started.');
-    visit.isTaken = true;
-    return visit;
+    call.isTaken = true;
+    return call;
   };
 }
 
-function admit(stream: ServerHttp2Stream, caller: Caller | undefined, shown: Shown | undefined): Admitted {
-  const expelled = new AbortController();
-  const admitted: Admitted = {
+function admit(
+  stream: ServerHttp2Stream,
+  caller: Caller | undefined,
+  credentials: Credentials | undefined,
+): TrackedCall {
+  const revoked = new AbortController();
+  const call: TrackedCall = {
     caller,
-    shown,
-    expelled: expelled.signal,
+    shown: credentials,
+    expelled: revoked.signal,
     isTaken: false,
     expel: (why) => {
-      expelled.abort(why);
-      // What answers health, for example, looks at no signal.
-      if (!admitted.isTaken) stream.close(constants.NGHTTP2_CANCEL);
+      revoked.abort(why);
+      // Other handlers, such as the health service, ignore the signal.
+      if (!call.isTaken) stream.close(constants.NGHTTP2_CANCEL);
     },
   };
-  return admitted;
+  return call;
 }
 
-const changed = ({ name }: Caller) =>
+const permissionsChangedError = ({ name }: Caller) =>
   new CoveyError('denied', `The permissions of ${name} changed during the call.`, { hint: 'Try again.' });
 
-/** Who has a certificate of the authority is whom it names, and no token is good. */
-const asShown: Recognise = (shown) => {
-  if ('certificate' in shown) return shown.certificate;
+/** The default authentication trusts the identity in a certificate, and rejects all tokens. */
+const trustCertificate: Recognise = (credentials) => {
+  if ('certificate' in credentials) return credentials.certificate;
   throw new CoveyError('denied', 'This peer does not accept tokens.');
 };
 
-const isSame = (one: Caller, other: Caller): boolean =>
+const isSameCaller = (one: Caller, other: Caller): boolean =>
   one.name === other.name && one.role === other.role && one.tenant?.name === other.tenant?.name;
 
-/** The word behind "Bearer"; of another scheme, which is for somebody else, undefined. */
-const bearer = (header: unknown): string | undefined =>
+/** Returns the bearer token, or undefined for another scheme, which is not meant for covey. */
+const bearerToken = (header: unknown): string | undefined =>
   typeof header === 'string' ? /^bearer +(.*)$/i.exec(header)?.[1] : undefined;
 
-function refuse(stream: ServerHttp2Stream, { code, details, metadata }: StatusObject): void {
-  stream.on('error', () => undefined); // he may be gone, and nobody waits for him
-  // He took it back in the same breath: to answer would throw, and end the peer.
+function rejectCall(stream: ServerHttp2Stream, { code, details, metadata }: StatusObject): void {
+  // The client may have disconnected, and nothing depends on the response.
+  stream.on('error', () => undefined);
+  // The client may have reset the stream already. Responding would throw and crash the peer.
   if (stream.destroyed || stream.closed) return;
   stream.respond(
     {
@@ -214,11 +231,11 @@ function refuse(stream: ServerHttp2Stream, { code, details, metadata }: StatusOb
     },
     { endStream: true },
   );
-  // Else it would be open for as long as he goes on sending.
+  // Otherwise the stream would stay open for as long as the client keeps sending.
   stream.close(constants.NGHTTP2_NO_ERROR);
 }
 
-/** The one below a connection injector, of which grpc-js gives nothing away. */
+/** Returns the HTTP/2 server behind a connection injector, which grpc-js does not expose. */
 function http2ServerOf(server: Server): Http2Server | undefined {
   const { http2Servers } = server as unknown as { http2Servers?: Map<Http2Server, unknown> };
   return http2Servers?.keys().next().value;

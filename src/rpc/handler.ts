@@ -3,62 +3,71 @@ import type { PersonRole, Tenant } from '../access/people.ts';
 import type { ClusterHandlers } from '../generated/covey/v1/Cluster.ts';
 import type { PeerHandlers } from '../generated/covey/v1/Peer.ts';
 
-/** What a certificate of the cluster's CA is for; it stands in the subject's OU. */
+/** The role of a certificate from the cluster's CA. It is stored in the subject's OU. */
 export type Role = 'peer' | 'operator';
 
-/** Who asks: first by the CN and the OU of his certificate, then as the cluster knows him. */
+/**
+ * The identity of a caller. It is first read from the certificate's CN and OU, and then resolved
+ * against the cluster's users.
+ */
 export interface Caller {
-  /** As history and logs say it: with the token that he has shown, if any. */
+  /** The name for the history and logs. It includes the token that the caller used, if any. */
   name: string;
   role: Role | PersonRole;
-  /** The user alone, and the token's id, once he was recognised. */
+  /** The plain user name. This and `tokenId` are set after authentication. */
   user?: string | undefined;
   tokenId?: string | undefined;
-  /** Who sees and changes his own apps alone; undefined for all others. */
+  /** Set for a tenant, who can see and change only their own apps. */
   tenant?: Tenant | undefined;
 }
 
 /**
- * Who it is that has shown this. @throws CoveyError `denied` for a token that is not or no more
- * good, and for who is blocked; `unavailable` where nobody can be known yet, which ends no call
+ * Returns the caller that a certificate or token belongs to.
+ * @throws CoveyError `denied` for an invalid, expired or revoked token, or a blocked user;
+ * `unavailable` if the users are not loaded yet, which does not cancel running calls
  */
-export type Recognise = (shown: { certificate: Caller } | { token: string }) => Caller;
+export type Recognise = (credentials: { certificate: Caller } | { token: string }) => Caller;
 
-/** Who gets in, where it is more than those who have a certificate of the authority. */
+/** Authentication beyond the default, which admits every certificate from the cluster's CA. */
 export interface Admission {
-  /** Default: whom the certificate names, and no token is good. */
+  /**
+   * Authenticates a caller. The default trusts the certificate's identity and rejects all tokens.
+   */
   recognise?: Recognise | undefined;
   /**
-   * Whether there is any token. While there is none, who has no certificate is cut off in the TLS
-   * handshake, and what certificates' holders show besides is not looked at.
+   * Returns whether any token exists. While there is none, a client without a certificate is
+   * rejected in the TLS handshake, and a token that accompanies a certificate is ignored.
    */
   takesTokens?: (() => boolean) | undefined;
   /**
-   * Is handed `again` once, to be called after each change of who may do what, and when a token has
-   * ended by the clock. It asks `recognise` anew for all running calls, and ends with `denied`
-   * those of who is not recognised any more, or has another name, role or tenant than when they
-   * began.
+   * Is called once to register `listener`, which must run after each change of permissions and when
+   * a token expires. The listener authenticates all running calls again. It cancels a call with
+   * `denied` if its caller is now rejected, or has another name, role or tenant than at the start.
    */
-  onRightsChanged?: ((again: () => void) => void) | undefined;
+  onRightsChanged?: ((listener: () => void) => void) | undefined;
 }
 
 export interface CallContext {
-  /** Aborts when the caller is gone, its deadline passes, or the peer stops for good. */
+  /**
+   * Aborts if the caller disconnects or is revoked, the deadline expires, or the peer shuts down.
+   */
   signal: AbortSignal;
-  /** Who asks, as he was recognised. Over plaintext everybody is a peer. */
+  /** The authenticated caller. Over plaintext, every caller has the peer role. */
   caller: Caller;
 }
 
-/** Is told of each call when it begins; what it gives is told the gRPC status at its end. */
+/** Is called when a call starts. The returned function receives the call's final gRPC status. */
 export type WatchCall = (path: string) => (status: string) => void;
 
-/** Answers a call; throws a CoveyError to refuse it. */
+/** Handles a unary call. Throw a CoveyError to reject it. */
 export type Handler<Req, Res> = (request: Req, call: CallContext) => Promise<Res>;
 
-/** Answers with a stream; asked for the next message once the ones before are taken. */
+/**
+ * Handles a server-streaming call. The next message is pulled only when the stream can accept it.
+ */
 export type StreamHandler<Req, Res> = (request: Req, call: CallContext) => AsyncIterable<Res>;
 
-/** Answers a stream by a stream; the requests end where the caller's stream ends. */
+/** Handles a bidirectional call. `requests` finishes when the caller closes its stream. */
 export type DuplexHandler<Req, Res> = (requests: AsyncIterable<Req>, call: CallContext) => AsyncIterable<Res>;
 
 type HandlersOf<Service> = {

@@ -2,87 +2,91 @@ import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { abortError } from '../lib/command.ts';
 
-/** A connection that was announced: who knows the ticket may open it, once. */
-interface Invitation {
+/** An expected connection. The ticket's holder may open it once. */
+interface IssuedTicket {
   ticket: string;
   /**
-   * It, with nothing read behind the line with the ticket. It is its taker's, who answers `OK` and
-   * a newline. Errors: the signal's reason.
+   * Resolves to the socket, which has been read only up to the end of the ticket line. The receiver
+   * owns it, and must respond with `OK` and a newline. Errors: the signal's reason.
    */
   socket: Promise<Socket>;
 }
 
-export type Invite = (signal: AbortSignal) => Invitation;
+export type Invite = (signal: AbortSignal) => IssuedTicket;
 
-/** In milliseconds: how long a connection may take to say what it is. */
-const LIMIT = 10_000;
+/** How long a new connection may take to send a ticket or start TLS. */
+const HANDSHAKE_TIMEOUT_MS = 10_000;
 
-const BEGINNING = 'CONNECT ';
-const LINE = /^CONNECT ([0-9a-f]{64})\n$/;
-const LENGTH = BEGINNING.length + 64 + 1;
+const TICKET_PREFIX = 'CONNECT ';
+const TICKET_LINE = /^CONNECT ([0-9a-f]{64})\n$/;
+const TICKET_LINE_BYTES = TICKET_PREFIX.length + 64 + 1;
 
 /**
- * Tells the connections of a port apart: one that begins with a ticket goes to who has announced
- * it, any other to `onTls`, untouched. What says nothing, or a wrong ticket, is cut, and
- * `onRefused` told why.
+ * Routes the connections of a port. One that starts with a ticket goes to the code that issued the
+ * ticket, and any other goes to `onTls` with its data intact. A connection that sends nothing or an
+ * unknown ticket is closed and reported to `onRejected`.
  */
 export function openDoor(
   onTls: (socket: Socket) => void,
-  onRefused: (why: string, from: string | undefined) => void,
+  onRejected: (why: string, from: string | undefined) => void,
 ): {
   greet: (socket: Socket) => void;
   invite: Invite;
 } {
-  const guests = new Map<string, (socket: Socket) => void>();
+  const receivers = new Map<string, (socket: Socket) => void>();
 
-  function greet(socket: Socket): void {
+  function accept(socket: Socket): void {
     const from = socket.remoteAddress;
     let head = Buffer.alloc(0);
-    const refuse = (why: string) => {
-      onRefused(why, from);
+    const reject = (why: string) => {
+      onRejected(why, from);
       socket.destroy();
     };
-    const limit = setTimeout(() => refuse(`no handshake received within ${LIMIT / 1000} s`), LIMIT);
-    const ignore = () => undefined; // it is closed then, and was nobody's yet
-    const look = () => {
+    const timer = setTimeout(
+      () => reject(`no handshake received within ${HANDSHAKE_TIMEOUT_MS / 1000} s`),
+      HANDSHAKE_TIMEOUT_MS,
+    );
+    const ignore = () => undefined; // An error closes the socket, and it has no owner yet to notify.
+    const onReadable = () => {
       const more: Buffer | null = socket.read();
       if (more === null) return;
       head = Buffer.concat([head, more]);
-      const words = head.toString('latin1');
-      const mayBeLine = BEGINNING.startsWith(words.slice(0, BEGINNING.length));
-      if (mayBeLine && head.length < LENGTH) return;
-      clearTimeout(limit);
-      socket.off('readable', look);
-      const take = mayBeLine ? guests.get(LINE.exec(words)?.[1] ?? '') : onTls;
-      if (!take) return refuse('unknown ticket');
+      const headText = head.toString('latin1');
+      const mayBeTicket = TICKET_PREFIX.startsWith(headText.slice(0, TICKET_PREFIX.length));
+      if (mayBeTicket && head.length < TICKET_LINE_BYTES) return;
+      clearTimeout(timer);
+      socket.off('readable', onReadable);
+      const receiver = mayBeTicket ? receivers.get(TICKET_LINE.exec(headText)?.[1] ?? '') : onTls;
+      if (!receiver) return reject('unknown ticket');
       socket.off('error', ignore);
-      if (!mayBeLine) socket.unshift(head);
-      take(socket);
+      if (!mayBeTicket) socket.unshift(head);
+      receiver(socket);
     };
     socket
       .on('error', ignore)
-      .on('readable', look)
-      .once('close', () => clearTimeout(limit));
+      .on('readable', onReadable)
+      .once('close', () => clearTimeout(timer));
   }
 
   /**
-   * Good until the signal aborts: before it comes, the other node may have to wait for its disk for
-   * minutes, to see how a big volume is to go.
+   * A ticket has no timeout and is valid until the signal aborts. Before the other node connects,
+   * it may wait minutes for its disk while it determines how to send a large volume.
    */
-  function invite(signal: AbortSignal): Invitation {
+  function issueTicket(signal: AbortSignal): IssuedTicket {
     const ticket = randomBytes(32).toString('hex');
     const { promise, resolve, reject } = Promise.withResolvers<Socket>();
     const onAbort = () => reject(abortError(signal, 'Waiting for a connection'));
     signal.addEventListener('abort', onAbort, { once: true });
     if (signal.aborted) onAbort();
-    guests.set(ticket, resolve);
+    receivers.set(ticket, resolve);
     const socket = promise.finally(() => {
-      guests.delete(ticket);
+      receivers.delete(ticket);
       signal.removeEventListener('abort', onAbort);
     });
-    socket.catch(() => undefined); // thrown to who awaits it
+    // Avoids an unhandled rejection. Code that awaits the socket still gets the error.
+    socket.catch(() => undefined);
     return { ticket, socket };
   }
 
-  return { greet, invite };
+  return { greet: accept, invite: issueTicket };
 }

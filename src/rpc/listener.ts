@@ -8,43 +8,42 @@ import { type Invite, openDoor } from './invitations.ts';
 import { identity, keysOf, type TlsMaterial } from './tls.ts';
 
 /**
- * Takes a connection over; it is ours no more. By `invite` its other end may open further ones, of
- * which this process reads nothing.
+ * Takes ownership of a connection. With `issueTicket`, it can let the other side open additional
+ * connections, whose data this process does not read.
  */
-export type RawProtocol = (socket: TLSSocket, caller: Caller, invite: Invite) => void;
+export type RawProtocol = (socket: TLSSocket, caller: Caller, issueTicket: Invite) => void;
 
-/** A failed handshake from one address is logged again after so many milliseconds. */
-const SAY_AGAIN = 60_000;
+/** Warnings about the same address are logged at most once in this interval. */
+const WARN_INTERVAL_MS = 60_000;
 
-/** Of how many addresses that is remembered. */
-const MOST_TOLD = 1_000;
+const MAX_TRACKED_ADDRESSES = 1_000;
 
-/** Says what came from an address, and is silent about that address for a minute then. */
+/** Logs a warning about an address, and suppresses further ones about it for a minute. */
 export type Warn = (message: string, fields: object, from: string | undefined) => void;
 
 export function warnSeldom(logger: Logger): Warn {
-  const told = new Map<string, number>();
+  const lastWarnedAt = new Map<string, number>();
   return (message, fields, from = '') => {
-    // A peer with a wrong certificate comes again each second.
-    if (Date.now() - (told.get(from) ?? 0) < SAY_AGAIN) return;
-    if (told.size >= MOST_TOLD) told.clear();
-    told.set(from, Date.now());
+    // A peer with an invalid certificate reconnects every second.
+    if (Date.now() - (lastWarnedAt.get(from) ?? 0) < WARN_INTERVAL_MS) return;
+    if (lastWarnedAt.size >= MAX_TRACKED_ADDRESSES) lastWarnedAt.clear();
+    lastWarnedAt.set(from, Date.now());
     logger.warn({ ...fields, from }, message);
   };
 }
 
 export interface Listener {
   port: number;
-  /** Takes no more connections; those taken over live on. */
+  /** Stops accepting connections. Established ones stay open. */
   close(): void;
 }
 
 /**
- * Listens on one port for gRPC and for other protocols, told apart by ALPN, with the same
- * certificates. Over TLS a client needs a certificate of the cluster's CA; while `takesTokens` says
- * so, one that has none gets to `onGrpc` and `onBrowser` too. Without `tls` all is gRPC in
- * plaintext.
- * @throws CoveyError `failed` when the port can't be had.
+ * Listens on one port for gRPC and other protocols, which share the certificates and are selected
+ * by ALPN. A TLS client needs a certificate from the cluster's CA. While `takesTokens` returns
+ * true, a client without a certificate can reach `onGrpc` and `onBrowser` too. Without `tls`, all
+ * connections are plaintext gRPC.
+ * @throws CoveyError `failed` if the port cannot be bound
  */
 export async function listen(options: {
   host: string | undefined;
@@ -53,7 +52,9 @@ export async function listen(options: {
   logger: Logger;
   warn?: Warn;
   onGrpc: (socket: Socket) => void;
-  /** Takes who speaks HTTP/1.1, also where he offers HTTP/2 beside it: no program for gRPC does. */
+  /**
+   * Receives clients that offer HTTP/1.1, even if they also offer HTTP/2. No gRPC client does that.
+   */
   onBrowser?: ((socket: TLSSocket) => void) | undefined;
   protocols: Record<string, RawProtocol>;
   takesTokens?: (() => boolean) | undefined;
@@ -61,47 +62,48 @@ export async function listen(options: {
   const { host, port, tls, logger, onGrpc, onBrowser, protocols } = options;
   const { warn = warnSeldom(logger), takesTokens = () => false } = options;
 
-  const spoken = [...(onBrowser ? ['http/1.1'] : []), 'h2', ...Object.keys(protocols)];
+  const supportedProtocols = [...(onBrowser ? ['http/1.1'] : []), 'h2', ...Object.keys(protocols)];
 
-  /** Takes the connections of the port, which are plain still. */
-  function takeTls(material: TlsMaterial): (socket: Socket) => void {
+  /** Returns the handler for the port's TCP connections, before their TLS handshake. */
+  function createTlsAcceptor(material: TlsMaterial): (socket: Socket) => void {
     const serverFor = (rejectUnauthorized: boolean) => {
       const server = createTlsServer({
         ...keysOf(material),
         requestCert: true,
         rejectUnauthorized,
-        ALPNCallback: ({ protocols: offered }) => spoken.find((each) => offered.includes(each)),
+        ALPNCallback: ({ protocols: offered }) => supportedProtocols.find((each) => offered.includes(each)),
         handshakeTimeout: 10_000,
       });
       server.on('tlsClientError', (error: Error, socket: TLSSocket) =>
         warn('A TLS handshake failed', { err: error }, socket.remoteAddress),
       );
-      server.on('secureConnection', (socket) => dispatch(socket, invite));
+      server.on('secureConnection', (socket) => dispatch(socket, issueTicket));
       material.onChange?.(() => server.setSecureContext(keysOf(material)));
       return server;
     };
     const [strict, open] = [serverFor(true), serverFor(false)];
-    const { greet, invite } = openDoor(
+    const { greet: accept, invite: issueTicket } = openDoor(
       (socket) => (takesTokens() ? open : strict).emit('connection', socket),
       (why, from) => warn('Rejected a connection', { why }, from),
     );
-    return greet;
+    return accept;
   }
 
-  function dispatch(socket: TLSSocket, invite: Invite): void {
+  function dispatch(socket: TLSSocket, issueTicket: Invite): void {
     const { alpnProtocol } = socket;
-    const take = typeof alpnProtocol === 'string' ? protocols[alpnProtocol] : undefined;
+    const handleProtocol = typeof alpnProtocol === 'string' ? protocols[alpnProtocol] : undefined;
     const caller = identity(socket.getPeerCertificate());
-    // Who has a token shows none, and gRPC hears of him. A wrong one is refused in any case.
-    const isWrong = !socket.authorized && socket.getPeerX509Certificate() !== undefined;
-    if (alpnProtocol === 'h2' && !isWrong) {
+    // A client with a token has no certificate, and is authenticated later. An invalid certificate
+    // is always rejected.
+    const hasInvalidCertificate = !socket.authorized && socket.getPeerX509Certificate() !== undefined;
+    if (alpnProtocol === 'h2' && !hasInvalidCertificate) {
       onGrpc(socket);
-    } else if ((alpnProtocol === 'http/1.1' || !alpnProtocol) && onBrowser && !isWrong) {
+    } else if ((alpnProtocol === 'http/1.1' || !alpnProtocol) && onBrowser && !hasInvalidCertificate) {
       onBrowser(socket);
-    } else if (take !== undefined && caller !== undefined && !isWrong) {
-      take(socket, caller, invite);
+    } else if (handleProtocol !== undefined && caller !== undefined && !hasInvalidCertificate) {
+      handleProtocol(socket, caller, issueTicket);
     } else {
-      const why = isWrong
+      const why = hasInvalidCertificate
         ? String(socket.authorizationError)
         : `no client certificate for ${alpnProtocol || 'this connection'}`;
       warn('Rejected a connection', { why }, socket.remoteAddress);
@@ -109,7 +111,7 @@ export async function listen(options: {
     }
   }
 
-  const server = createServer({ noDelay: true }, tls === undefined ? onGrpc : takeTls(tls));
+  const server = createServer({ noDelay: true }, tls === undefined ? onGrpc : createTlsAcceptor(tls));
   const where = `${host ?? 'all addresses'}, port ${port}`;
   try {
     server.listen({ port, ...(host === undefined ? {} : { host }) });

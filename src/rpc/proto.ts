@@ -9,11 +9,11 @@ import type { ProtoGrpcType as PeerTypes } from '../generated/peer.ts';
 import { describeFiles } from './descriptors.ts';
 
 const FILES = ['covey/v1/cluster.proto', 'covey/v1/peer.proto', 'grpc/health/v1/health.proto'];
-const FOLDER = fileURLToPath(new URL('../../proto/', import.meta.url));
+const PROTO_DIRECTORY = fileURLToPath(new URL('../../proto/', import.meta.url));
 
 const loaded = loadPackageDefinition(
   loadSync(FILES, {
-    includeDirs: [FOLDER],
+    includeDirs: [PROTO_DIRECTORY],
     longs: Number,
     enums: String,
     defaults: true,
@@ -22,12 +22,15 @@ const loaded = loadPackageDefinition(
   }),
 ) as unknown as ClusterTypes & PeerTypes & HealthTypes;
 
-/** What reflection tells; read once more, since proto-loader keeps no name as it is written. */
+/**
+ * Returns the definitions for gRPC reflection. The files are loaded again, because proto-loader
+ * does not preserve the original field names.
+ */
 export function describeServices(): PackageDefinition {
   const root = new protobuf.Root();
-  root.resolvePath = (_, name) => FOLDER + name;
-  const fileDescriptorProtos = describeFiles(root.loadSync(FILES, { keepCase: true }), FOLDER);
-  // Reflection looks at nothing of a definition but its files.
+  root.resolvePath = (_, name) => PROTO_DIRECTORY + name;
+  const fileDescriptorProtos = describeFiles(root.loadSync(FILES, { keepCase: true }), PROTO_DIRECTORY);
+  // The reflection service uses only the file descriptors of a definition.
   return { covey: { format: 'Protocol Buffer 3 EnumDescriptorProto', type: {}, fileDescriptorProtos } };
 }
 
@@ -35,7 +38,7 @@ export const clusterMethods: ClusterDefinition = loaded.covey.v1.Cluster.service
 export const peerMethods: PeerDefinition = loaded.covey.v1.Peer.service;
 export const healthMethods: HealthDefinition = loaded.grpc.health.v1.Health.service;
 
-/** What a client needs to know of a method; every generated MethodDefinition is one. */
+/** The parts of a method that a client needs. Every generated MethodDefinition satisfies this. */
 export interface Method<Req, Res> {
   path: string;
   requestSerialize(request: Req): Buffer;

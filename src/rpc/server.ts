@@ -15,30 +15,32 @@ import type { TlsMaterial } from './tls.ts';
 
 export interface Served {
   port: number;
-  /** What `grpc.health.v1` says of the peer and of each service; at first not serving. */
+  /** Sets the `grpc.health.v1` status of the peer and all services. It is initially not serving. */
   setServing(serving: boolean): void;
   isServing(): boolean;
-  /** Lets running calls finish for `grace` ms, then aborts their signals and cuts them off. */
-  stop(grace?: number): Promise<void>;
+  /**
+   * Lets running calls finish for `graceMs`, then aborts their signals and closes the connections.
+   */
+  stop(graceMs?: number): Promise<void>;
 }
 
 const services: Record<
   keyof Handlers,
   { roles: readonly Caller['role'][]; methods: typeof clusterMethods | typeof peerMethods }
 > = {
-  // Who of them may call what is for src/access to say.
+  // src/access decides which of these roles may make which call.
   Cluster: { roles: ['peer', ...ROLES], methods: clusterMethods },
   Peer: { roles: ['peer'], methods: peerMethods },
 };
 
-const defaultGrace = 10_000;
-// What a handler that has been aborted may take to undo and to say why.
-const lastWords = 2_000;
+const DEFAULT_GRACE_MS = 10_000;
+// How long an aborted handler has to undo its work and report the error.
+const ABORT_GRACE_MS = 2_000;
 
 /**
- * Serves covey's services, `grpc.health.v1` and reflection on one port.
- * Without `tls` it is plaintext and on loopback only, unless `insecure` says so.
- * @throws CoveyError `failed` when the port can't be had.
+ * Serves covey's services, `grpc.health.v1` and reflection on one port. Without `tls` it is
+ * plaintext, and listens only on loopback unless `insecure` is set.
+ * @throws CoveyError `failed` if the port cannot be bound
  */
 export async function serve(
   options: Admission & {
@@ -49,8 +51,8 @@ export async function serve(
     protocols?: Record<string, RawProtocol>;
     onBrowser?: Parameters<typeof listen>[0]['onBrowser'];
     /**
-     * Whether git servers send webhooks to `onBrowser`. Who has neither certificate nor token then
-     * gets as far as while there are tokens.
+     * Returns whether git servers send webhooks to `onBrowser`. If so, clients without a
+     * certificate pass the TLS handshake, as they do while tokens exist.
      */
     takesWebhooks?: () => boolean;
     watchCall?: WatchCall;
@@ -62,20 +64,26 @@ export async function serve(
   const warn = warnSeldom(logger);
   const stopping = new AbortController();
   const server = new Server({
-    // A caller that is gone without a word is noticed within 30 s, and its calls end.
+    // A caller that vanishes without closing is noticed within 30 s, and its calls are cancelled.
     'grpc.keepalive_time_ms': 20_000,
     'grpc.keepalive_timeout_ms': 10_000,
   });
-  const failed: Surroundings['failed'] = (path, caller, error) => {
+  const onFailure: Surroundings['failed'] = (path, caller, error) => {
     const level = error.code === 'internal' ? 'error' : 'info';
     logger[level]({ err: error, code: error.code, call: path, caller: caller?.name }, 'A gRPC call failed');
   };
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
-  const visitOf = guard(server, { ...options, plaintext, warn });
+  const admittedCallOf = guard(server, { ...options, plaintext, warn });
   for (const name of ['Cluster', 'Peer'] as const) {
     const { roles, methods } = services[name];
-    const surroundings = { roles, stopping: stopping.signal, visitOf, failed, watchCall };
-    server.addService(methods, adaptAll(handlers[name], methods, surroundings));
+    const environment: Surroundings = {
+      roles,
+      stopping: stopping.signal,
+      visitOf: admittedCallOf,
+      failed: onFailure,
+      watchCall,
+    };
+    server.addService(methods, adaptAll(handlers[name], methods, environment));
   }
   const healthNames = ['', 'covey.v1.Cluster', 'covey.v1.Peer'];
   const health = new HealthImplementation();
@@ -121,8 +129,8 @@ export async function serve(
     takesTokens,
   });
 
-  /** True once every connection is closed; false when that takes longer. */
-  async function emptyWithin(milliseconds: number): Promise<boolean> {
+  /** Resolves to true once all connections are closed, or to false after the timeout. */
+  async function allClosedWithin(milliseconds: number): Promise<boolean> {
     if (sockets.size === 0) return true;
     const limit = AbortSignal.timeout(milliseconds);
     return await once(emptied, 'empty', { signal: limit }).then(
@@ -131,16 +139,16 @@ export async function serve(
     );
   }
 
-  async function stop(grace = defaultGrace): Promise<void> {
+  async function stop(graceMs = DEFAULT_GRACE_MS): Promise<void> {
     setServing(false);
     listener.close();
-    // Its own callback comes too early: Node's http2 server closes its sessions by itself, and
-    // grpc-js takes those for finished. A connection closes once its last call has ended and all is
-    // sent.
+    // The callback is ignored because it fires too early: the HTTP/2 server of Node.js closes its
+    // own sessions, and grpc-js treats them as finished. Wait for the sockets instead, which close
+    // after their last call has finished and all data is sent.
     server.tryShutdown(() => undefined);
-    if (await emptyWithin(grace)) return;
+    if (await allClosedWithin(graceMs)) return;
     stopping.abort(new CoveyError('unavailable', 'The peer is stopping.', { hint: 'Try another peer.' }));
-    if (await emptyWithin(lastWords)) return;
+    if (await allClosedWithin(ABORT_GRACE_MS)) return;
     logger.warn('Aborting the gRPC calls that did not finish before the shutdown timeout');
     server.forceShutdown();
     for (const socket of sockets) socket.destroy();
@@ -154,14 +162,14 @@ type AnyHandler = Parameters<typeof adaptUnary<unknown, unknown>>[0] & Parameter
 function adaptAll(
   handlers: Handlers[keyof Handlers],
   methods: typeof clusterMethods | typeof peerMethods,
-  surroundings: Surroundings,
+  environment: Surroundings,
 ): UntypedServiceImplementation {
   return Object.fromEntries(
     Object.entries(methods).map(([name, { path, requestStream, responseStream }]) => {
       const handler = (handlers as unknown as Record<string, AnyHandler>)[name];
       if (handler === undefined) throw new CoveyError('internal', `No handler is registered for ${path}.`);
       const adapt = requestStream || responseStream ? adaptStream : adaptUnary<unknown, unknown>;
-      return [name, adapt(handler, surroundings)];
+      return [name, adapt(handler, environment)];
     }),
   );
 }

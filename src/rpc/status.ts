@@ -17,8 +17,8 @@ export const statuses: Record<ErrorCode, status> = {
   internal: status.INTERNAL,
 };
 
-// For statuses that did not come from covey: the transport's own, or another server's.
-const codes: Partial<Record<status, ErrorCode>> = {
+// Maps statuses that did not come from covey, but from the transport or another server.
+const CODE_BY_GRPC_STATUS: Partial<Record<status, ErrorCode>> = {
   [status.INVALID_ARGUMENT]: 'invalid',
   [status.NOT_FOUND]: 'not-found',
   [status.ALREADY_EXISTS]: 'conflict',
@@ -37,21 +37,26 @@ export const statusName = (code: ErrorCode): string => status[statuses[code]];
 const codeKey = 'covey-code';
 const hintKey = 'covey-hint';
 const reasonKey = 'covey-reason';
-// Trailers share one HTTP/2 header block of 64 KiB; a character may take 9 bytes when escaped.
-const maxDetails = 4000;
-const maxHint = 1000;
+// Trailers share one HTTP/2 header block of 64 KiB, and an escaped character can need 9 bytes.
+const MAX_DETAILS_CHARACTERS = 4000;
+const MAX_HINT_CHARACTERS = 1000;
 
-/** Any thrown thing as a gRPC status: the one place where errors become statuses. */
+/** Converts any thrown value to a gRPC status. No other code creates statuses from errors. */
 export function toStatus(thrown: unknown): StatusObject {
   const error = asCoveyError(thrown);
   const metadata = new Metadata();
   metadata.set(codeKey, error.code);
   if (error.reason !== undefined) metadata.set(reasonKey, error.reason);
-  if (error.hint !== undefined) metadata.set(hintKey, escapeHeader(presentable(error.hint, maxHint)));
-  return { code: statuses[error.code], details: presentable(error.message, maxDetails), metadata };
+  if (error.hint !== undefined)
+    metadata.set(hintKey, escapeHeader(toHeaderText(error.hint, MAX_HINT_CHARACTERS)));
+  return {
+    code: statuses[error.code],
+    details: toHeaderText(error.message, MAX_DETAILS_CHARACTERS),
+    metadata,
+  };
 }
 
-/** What a call to a peer threw; `where` names the peer for errors of the transport. */
+/** Converts the error of a call to a peer. `where` names the peer in transport errors. */
 export function fromServiceError(thrown: unknown, where: string): CoveyError {
   if (!isServiceError(thrown)) return asCoveyError(thrown);
   const [code] = thrown.metadata.get(codeKey);
@@ -60,10 +65,10 @@ export function fromServiceError(thrown: unknown, where: string): CoveyError {
     const options =
       typeof hint === 'string' ? { cause: thrown, hint: unescapeHeader(hint) } : { cause: thrown };
     const reason = ERROR_REASONS.find((each) => thrown.metadata.get(reasonKey).includes(each));
-    // The error of the other peer, in its own words.
+    // The other peer threw a CoveyError, so pass on its message unchanged.
     return new CoveyError(code, thrown.details, { ...options, reason });
   }
-  const fallback = codes[thrown.code] ?? 'internal';
+  const fallback = CODE_BY_GRPC_STATUS[thrown.code] ?? 'internal';
   const options =
     thrown.code === status.UNIMPLEMENTED
       ? {
@@ -71,11 +76,13 @@ export function fromServiceError(thrown: unknown, where: string): CoveyError {
           hint: 'Run `covey version` to check whether the peer runs another version of covey.',
         }
       : { cause: thrown };
-  // What the connection to a peer ended with, or a server that is not covey's.
+  // The status came from the transport, or from a server that is not a covey peer.
   return new CoveyError(fallback, transportMessage(where, thrown.details), options);
 }
 
-/** Its channel was closed while it waited; grpc-js has these words for it alone. */
+/**
+ * Returns whether the channel was closed while the call waited. Only the message identifies this.
+ */
 export function isNeverStarted(thrown: unknown): boolean {
   return isServiceError(thrown) && thrown.details === 'Channel closed before call started';
 }
@@ -89,7 +96,7 @@ function transportMessage(where: string, details: string): string {
   ]);
 }
 
-/** True for the status of a call, whose fields are not those of a plain Error. */
+/** Returns whether the error is a gRPC status, which has more fields than a plain Error. */
 function isServiceError(thrown: unknown): thrown is ServiceError {
   return thrown instanceof Error && 'details' in thrown && 'metadata' in thrown && 'code' in thrown;
 }
@@ -98,13 +105,16 @@ function isErrorCode(value: unknown): value is ErrorCode {
   return typeof value === 'string' && Object.hasOwn(statuses, value);
 }
 
-/** Without secrets, short enough for a header, and without what `encodeURI` throws at. */
-function presentable(text: string, limit: number): string {
+/**
+ * Redacts secrets, truncates the text to fit a header, and replaces lone surrogates, which would
+ * make `encodeURI` throw.
+ */
+function toHeaderText(text: string, limit: number): string {
   const clean = shortenOutput(redactText(text), limit);
   return (clean.length > limit ? `${clean.slice(0, limit)}…` : clean).toWellFormed();
 }
 
-/** Percent-encoded as in grpc-message; printable ASCII stays readable in other clients. */
+/** Percent-encodes like grpc-message. Printable ASCII stays readable for other clients. */
 function escapeHeader(text: string): string {
   return text.replace(/[^ -$&-~]+|%/gu, (part) => (part === '%' ? '%25' : encodeURIComponent(part)));
 }
@@ -113,7 +123,7 @@ function unescapeHeader(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
-    // Not written by escapeHeader: show it as it came.
+    // The value was not encoded by escapeHeader, so return it unchanged.
     return text;
   }
 }

@@ -1,8 +1,8 @@
-/** What is borne of connections that have shown nothing good yet. */
+/** Limits for connections that have not authenticated yet. */
 export interface StrangersPatience {
-  /** Milliseconds until such a connection is closed. */
+  /** A connection is closed if it does not authenticate within this time. */
   silence: number;
-  /** So many of them at a time: for a further one the oldest goes. */
+  /** If there are more unauthenticated connections than this, the oldest is closed. */
   strangers: number;
 }
 
@@ -10,34 +10,35 @@ export const strangersPatience: StrangersPatience = { silence: 10_000, strangers
 
 export interface Strangers<Connection> {
   greet(connection: Connection): void;
-  /** He is a stranger no more, or gone. */
+  /** Call this when the connection has authenticated or closed. */
   welcome(connection: Connection): void;
 }
 
-/** @param cut closes a connection, and is told why */
+/** @param close closes a connection that exceeds a limit, and receives the reason */
 export function createStrangers<Connection>(
-  { silence, strangers: most }: StrangersPatience,
-  cut: (connection: Connection, why: string) => void,
+  { silence: timeoutMs, strangers: maxConnections }: StrangersPatience,
+  close: (connection: Connection, why: string) => void,
 ): Strangers<Connection> {
-  const waiting = new Map<Connection, NodeJS.Timeout>();
-  const welcome = (connection: Connection) => {
-    clearTimeout(waiting.get(connection));
-    waiting.delete(connection);
+  const timers = new Map<Connection, NodeJS.Timeout>();
+  const untrack = (connection: Connection) => {
+    clearTimeout(timers.get(connection));
+    timers.delete(connection);
   };
-  const refuse = (connection: Connection, why: string) => {
-    welcome(connection);
-    cut(connection, why);
+  const reject = (connection: Connection, why: string) => {
+    untrack(connection);
+    close(connection, why);
   };
   return {
-    welcome,
+    welcome: untrack,
     greet: (connection) => {
-      const why = `no valid token received within ${silence / 1000} s`;
-      waiting.set(
+      const why = `no valid token received within ${timeoutMs / 1000} s`;
+      timers.set(
         connection,
-        setTimeout(() => refuse(connection, why), silence),
+        setTimeout(() => reject(connection, why), timeoutMs),
       );
-      const [oldest] = waiting.keys();
-      if (waiting.size > most && oldest !== undefined) refuse(oldest, 'too many unauthenticated connections');
+      const [oldest] = timers.keys();
+      if (timers.size > maxConnections && oldest !== undefined)
+        reject(oldest, 'too many unauthenticated connections');
     },
   };
 }

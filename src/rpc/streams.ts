@@ -10,21 +10,21 @@ import type { Invite } from './invitations.ts';
 import type { RawProtocol } from './listener.ts';
 import { keysOf, type TlsMaterial } from './tls.ts';
 
-/** ALPN names of what else than gRPC goes over a peer's port. */
+/** The ALPN names of the protocols that share a peer's port with gRPC. */
 export const volumeProtocol = 'covey-volume/1';
 export const imageProtocol = 'covey-image/1';
 export const releaseProtocol = 'covey-release/1';
 
-function unspoken(where: string, protocol: string): CoveyError {
+function unsupportedProtocolError(where: string, protocol: string): CoveyError {
   return new CoveyError('not-found', `${where} does not support the protocol ${protocol}.`, {
     hint: 'Run `covey version` to check whether the peer runs another version of covey.',
   });
 }
 
 /**
- * Opens a raw stream to a peer, by TLS 1.3 with both certificates; the peer's must be a peer's and
- * say its name. Errors: `unavailable` if it can't be reached or is another one, `refused` without
- * `tls`, and the signal's reason.
+ * Opens a raw stream to a peer over mutual TLS 1.3. The remote certificate must have the peer role
+ * and the target's name. Errors: `unavailable` if the peer is unreachable or is another node,
+ * `not-found` if it lacks the protocol, `refused` without `tls`, and the signal's reason.
  */
 export async function openStream(
   target: Target,
@@ -52,13 +52,13 @@ export async function openStream(
     checkServerIdentity: (_servername, certificate) => checkPeer(target, certificate),
   });
   socket.setNoDelay(true);
-  // Whoever takes it listens too; an error that comes when nobody does would end the peer.
+  // The socket's owner adds its own listener. An error without any listener would crash the peer.
   socket.on('error', () => undefined);
   const { promise, resolve, reject } = Promise.withResolvers<void>();
-  let limit: NodeJS.Timeout | undefined;
-  const waitFor = (timeout: number) => {
-    clearTimeout(limit);
-    limit = setTimeout(() => {
+  let timer: NodeJS.Timeout | undefined;
+  const restartTimer = (timeout: number) => {
+    clearTimeout(timer);
+    timer = setTimeout(() => {
       reject(
         new CoveyError('unavailable', `${where} did not respond within ${timeout / 1000} s.`, {
           hint: 'Check that the node and its peer are running.',
@@ -66,13 +66,13 @@ export async function openStream(
       );
     }, timeout);
   };
-  waitFor(times.connect);
-  socket.once('connect', () => waitFor(times.greeting));
+  restartTimer(times.connect);
+  socket.once('connect', () => restartTimer(times.greeting));
   const onAbort = () => reject(signal && abortError(signal, `Connecting to ${where}`));
   const onError = (cause: Error) =>
     reject(
       `${(cause as NodeJS.ErrnoException).code}`.includes('NO_APPLICATION_PROTOCOL')
-        ? unspoken(where, protocol)
+        ? unsupportedProtocolError(where, protocol)
         : new CoveyError('unavailable', joinSentences([`Cannot connect to ${where}: ${cause.message}`]), {
             cause,
           }),
@@ -82,12 +82,12 @@ export async function openStream(
   try {
     await promise;
     if (socket.alpnProtocol === protocol) return socket;
-    throw unspoken(where, protocol);
+    throw unsupportedProtocolError(where, protocol);
   } catch (thrown) {
     socket.destroy();
     throw thrown;
   } finally {
-    clearTimeout(limit);
+    clearTimeout(timer);
     signal?.removeEventListener('abort', onAbort);
     socket.off('secureConnect', resolve).off('error', onError);
   }
@@ -96,26 +96,27 @@ export async function openStream(
 /** The accepting side of a protocol. */
 export interface Acceptor {
   protocol: RawProtocol;
-  /** Aborts what runs and waits for its end; later connections are cut. */
+  /** Aborts the running streams and waits for them. Later connections are closed immediately. */
   close(): Promise<void>;
 }
 
 /**
- * Hands each stream of a protocol to `take`, which owns it until it settles. What it throws, and
- * has told the other side, is logged. The role of the caller is for `take` to check.
+ * Passes each incoming stream to `handle`, which owns the socket until its promise settles.
+ * `handle` must check the caller's role and report errors to the other side. Its errors are only
+ * logged.
  */
 export function acceptStreams(options: {
   name: string;
-  take: (socket: TLSSocket, caller: Caller, signal: AbortSignal, invite: Invite) => Promise<unknown>;
+  take: (socket: TLSSocket, caller: Caller, signal: AbortSignal, issueTicket: Invite) => Promise<unknown>;
   logger: Logger;
 }): Acceptor {
-  const { name, take, logger } = options;
+  const { name, take: handle, logger } = options;
   const closing = new AbortController();
   const running = new Set<Promise<void>>();
 
-  async function run(socket: TLSSocket, caller: Caller, invite: Invite): Promise<void> {
+  async function run(socket: TLSSocket, caller: Caller, issueTicket: Invite): Promise<void> {
     try {
-      const outcome = await take(socket, caller, closing.signal, invite);
+      const outcome = await handle(socket, caller, closing.signal, issueTicket);
       logger.info({ stream: name, from: caller.name, outcome }, 'An incoming data stream finished');
     } catch (thrown) {
       const error = asCoveyError(thrown);
@@ -130,14 +131,14 @@ export function acceptStreams(options: {
   }
 
   return {
-    protocol: (socket, caller, invite) => {
-      // As above.
+    protocol: (socket, caller, issueTicket) => {
+      // An error without any listener would crash the peer.
       socket.on('error', () => undefined);
       if (closing.signal.aborted) {
         socket.destroy();
         return;
       }
-      const task = run(socket, caller, invite).finally(() => running.delete(task));
+      const task = run(socket, caller, issueTicket).finally(() => running.delete(task));
       running.add(task);
     },
     close: async () => {

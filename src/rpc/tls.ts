@@ -5,23 +5,29 @@ import { readIfThere } from '../lib/files.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { Caller, Role } from './handler.ts';
 
-/** What a connection is opened with, as PEM texts. */
+/** The credentials for opening a connection, in PEM format. */
 export interface Keys {
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
-  /** Goes with each call; then `cert` and `key` are empty. */
+  /** If set, it is sent with each call, and `cert` and `key` are empty. */
   readonly token?: string;
 }
 
-/** Certificates of this process, checked, and whose they are. */
+/** The validated certificates of this process, and the identity that they contain. */
 export interface TlsMaterial extends Caller, Keys {
   readonly notAfter: Date;
-  /** Of a peer: `apply` is called after each change of its certificates, for who took copies. */
+  /**
+   * Set for a peer. Calls `apply` after each change of the certificates, so that copies can be
+   * updated.
+   */
   readonly onChange?: (apply: () => void) => void;
 }
 
-/** Who has no certificate yet trusts nobody: without the empty list Node trusts the public ones. */
+/**
+ * Returns the options for `node:tls`. An empty CA becomes an empty list, which trusts no one.
+ * Otherwise Node.js would trust the public CAs.
+ */
 export function keysOf({ ca, cert, key }: Keys) {
   return { ca: ca === '' ? [] : ca, cert, key, minVersion: 'TLSv1.3' as const };
 }
@@ -30,18 +36,18 @@ export interface TlsPaths {
   ca: string;
   cert: string;
   key: string;
-  /** The same certificate with a later end, as the cluster has renewed it. It need not be there. */
+  /** The cluster's renewal of `cert`, with a later expiry. The file may be missing. */
   renewed?: string;
 }
 
-const reissue =
+const REISSUE_HINT =
   'Renew the certificates of all nodes with `covey ca renew`, as shown in docs/guides/node-certificates.md, "Renewal". To issue only a new one, run `covey ca issue NAME --dir DIR --out DIR`.';
 
 /**
- * Loads the CA's certificate, our own and its key, and checks that they belong together and are
- * valid now. `expect` refuses a certificate of another role or name: peers know each other by the
- * name.
- * @throws CoveyError `not-found` or `invalid`, naming the file.
+ * Loads the CA certificate and this process's certificate and key, and checks that they match and
+ * are currently valid. `expect` rejects a certificate with another role or name, because peers
+ * identify each other by name.
+ * @throws CoveyError `not-found` or `invalid`, naming the file
  */
 export async function loadTls(
   paths: TlsPaths,
@@ -58,29 +64,29 @@ interface Expected {
   name?: string;
 }
 
-/** Certificates that belong together, whatever their dates, and the files that they are from. */
+/** Matching certificates whose dates have not been checked, with the files that they came from. */
 export interface ReadTls {
   material: TlsMaterial;
   dated: readonly { file: string; certificate: X509Certificate }[];
 }
 
-/** @throws CoveyError `invalid` where one has ended or is not valid yet */
-function assertDates({ dated }: ReadTls, now = new Date()): void {
-  for (const { file, certificate } of dated) checkDates(file, certificate, now);
+/** @throws CoveyError `invalid` if a certificate has expired or is not valid yet */
+function assertDates({ dated: certificates }: ReadTls, now = new Date()): void {
+  for (const { file, certificate } of certificates) checkDates(file, certificate, now);
 }
 
-/** As `loadTls`, but for the dates: those are to be looked at by whoever uses it. */
+/** Like `loadTls`, but leaves checking the validity dates to the caller. */
 export async function readTls(paths: TlsPaths, expect: Expected = {}): Promise<ReadTls> {
-  // One after the other: of several that are missing the same one is named each time.
+  // Read sequentially, so that the error always names the same file if several are missing.
   const ca = await mustRead(paths.ca);
   const cert = await mustRead(paths.cert);
   const key = await mustRead(paths.key);
-  const authority = parse(paths.ca, 'certificate', () => new X509Certificate(ca));
+  const caCertificate = parse(paths.ca, 'certificate', () => new X509Certificate(ca));
   const own = parse(paths.cert, 'certificate', () => new X509Certificate(cert));
   const privateKey = parse(paths.key, 'private key', (): KeyObject => createPrivateKey(key));
 
-  if (!authority.ca) throw invalid(`${paths.ca} is not a CA certificate.`);
-  if (!own.checkIssued(authority) || !own.verify(authority.publicKey)) {
+  if (!caCertificate.ca) throw invalid(`${paths.ca} is not a CA certificate.`);
+  if (!own.checkIssued(caCertificate) || !own.verify(caCertificate.publicKey)) {
     throw invalid(`${paths.cert} was not issued by the CA in ${paths.ca}.`);
   }
   if (!own.checkPrivateKey(privateKey))
@@ -96,42 +102,45 @@ export async function readTls(paths: TlsPaths, expect: Expected = {}): Promise<R
     throw invalid(`${paths.cert} is for the node "${caller.name}", but this node is "${expect.name}".`);
   }
   const renewed = paths.renewed === undefined ? undefined : await readIfThere(paths.renewed);
-  const later = renewed === undefined ? undefined : renewalOf(own, renewed, authority);
-  const latest = later ?? own;
+  const renewal = renewed === undefined ? undefined : renewalOf(own, renewed, caCertificate);
+  const latest = renewal ?? own;
   return {
-    material: { ca, cert: (later && renewed) ?? cert, key, ...caller, notAfter: latest.validToDate },
+    material: { ca, cert: (renewal && renewed) ?? cert, key, ...caller, notAfter: latest.validToDate },
     dated: [
-      { file: paths.ca, certificate: authority },
-      { file: (later && paths.renewed) ?? paths.cert, certificate: latest },
+      { file: paths.ca, certificate: caCertificate },
+      { file: (renewal && paths.renewed) ?? paths.cert, certificate: latest },
     ],
   };
 }
 
 /**
- * The certificate in `text` if it is `own` with a later end: by the same authority, for the same
- * key and all the same names. Where it comes from need not be trusted.
+ * Returns the certificate in `text` if it is a renewal of `own`: it has the same CA, key and names,
+ * and a later expiry. The text may come from an untrusted source.
  */
 export function renewalOf(
   own: X509Certificate,
   text: string,
-  authority: X509Certificate,
+  caCertificate: X509Certificate,
 ): X509Certificate | undefined {
   let other: X509Certificate;
   try {
     other = new X509Certificate(text);
   } catch {
-    return undefined; // what can't be read renews nothing; the own certificate stays
+    return undefined; // An unreadable renewal is ignored, and the current certificate stays in use.
   }
   const isSame =
     other.subject === own.subject &&
     other.subjectAltName === own.subjectAltName &&
     other.publicKey.equals(own.publicKey) &&
-    other.checkIssued(authority) &&
-    other.verify(authority.publicKey);
+    other.checkIssued(caCertificate) &&
+    other.verify(caCertificate.publicKey);
   return isSame && other.validToDate > own.validToDate ? other : undefined;
 }
 
-/** Name and role of a certificate that TLS has verified; undefined: none that we know. */
+/**
+ * Returns the name and role of a verified certificate, or undefined if either is missing or
+ * invalid.
+ */
 export function identity(certificate: { subject: PeerCertificate['subject'] }): Caller | undefined {
   const { CN: name, OU: role } = certificate.subject ?? {};
   if (typeof name !== 'string' || name === '') return undefined;
@@ -141,15 +150,15 @@ export function identity(certificate: { subject: PeerCertificate['subject'] }): 
 
 async function mustRead(path: string): Promise<string> {
   const text = await readIfThere(path);
-  if (text === undefined) throw new CoveyError('not-found', `${path} is missing.`, { hint: reissue });
+  if (text === undefined) throw new CoveyError('not-found', `${path} is missing.`, { hint: REISSUE_HINT });
   return text;
 }
 
-function parse<T>(path: string, what: string, read: () => T): T {
+function parse<T>(path: string, kind: string, read: () => T): T {
   try {
     return read();
   } catch (cause) {
-    throw invalid(`${path} does not contain a valid ${what} in PEM format.`, cause);
+    throw invalid(`${path} does not contain a valid ${kind} in PEM format.`, cause);
   }
 }
 
@@ -165,19 +174,21 @@ function checkDates(path: string, certificate: X509Certificate, now: Date): void
 }
 
 function invalid(message: string, cause?: unknown): CoveyError {
-  return new CoveyError('invalid', message, { cause, hint: reissue });
+  return new CoveyError('invalid', message, { cause, hint: REISSUE_HINT });
 }
 
-/** A peer's certificates as they are now: who reads `cert` later may get another one. */
+/** A peer's current certificates. The fields change when the certificates are reloaded. */
 export interface LiveTls extends TlsMaterial {
-  /** Reads the files again. What can't be used is logged, and what was had before stays. */
+  /**
+   * Reloads the files. If they are unusable, it logs the problem and retains the previous values.
+   */
   refresh(): Promise<void>;
 }
 
 /**
- * The certificates of a node's peer. It needs none to look after the volumes and apps of its own
- * node, so whatever is wrong with them is no reason not to start: with one that has ended the
- * others refuse it, without one it refuses them too.
+ * Loads the certificates of a node's peer. A problem with them never prevents the start, because
+ * the peer can manage its own node's volumes and apps without them. Other peers reject an expired
+ * certificate. Without any certificate, this peer also rejects them.
  */
 export async function openLiveTls(options: {
   paths: TlsPaths;
@@ -185,8 +196,8 @@ export async function openLiveTls(options: {
   logger: Pick<Logger, 'error' | 'info'>;
 }): Promise<LiveTls> {
   const { paths, node, logger } = options;
-  const changes: (() => void)[] = [];
-  let wrong = '';
+  const listeners: (() => void)[] = [];
+  let lastProblem = '';
   const live: LiveTls = {
     ca: '',
     cert: '',
@@ -194,30 +205,30 @@ export async function openLiveTls(options: {
     notAfter: new Date(0),
     name: node,
     role: 'peer',
-    onChange: (apply) => changes.push(apply),
+    onChange: (apply) => listeners.push(apply),
     refresh,
   };
 
   async function refresh(): Promise<void> {
-    let now = '';
+    let problem = '';
     try {
-      const found = await readTls(paths, { role: 'peer', name: node });
-      const { ca, cert, key } = found.material;
+      const loaded = await readTls(paths, { role: 'peer', name: node });
+      const { ca, cert, key } = loaded.material;
       const isSame = ca === live.ca && cert === live.cert && key === live.key;
-      Object.assign(live, found.material);
-      if (!isSame) for (const apply of changes) apply();
-      assertDates(found);
+      Object.assign(live, loaded.material);
+      if (!isSame) for (const apply of listeners) apply();
+      assertDates(loaded);
     } catch (thrown) {
       const { message, hint } = asCoveyError(thrown);
-      now = message;
-      if (now !== wrong)
+      problem = message;
+      if (problem !== lastProblem)
         logger.error(
           { hint },
           `Other peers will reject this peer, but the apps on this node keep running: ${message}`,
         );
     }
-    if (now === '' && wrong !== '') logger.info('The certificate of this peer is valid again');
-    wrong = now;
+    if (problem === '' && lastProblem !== '') logger.info('The certificate of this peer is valid again');
+    lastProblem = problem;
   }
 
   await refresh();

@@ -8,25 +8,25 @@ import { createPeople, holder, startWithToken } from './tokens.ts';
 
 useCertificates();
 
-const at = (port: number) => ({ host: '127.0.0.1', port });
+const targetAt = (port: number) => ({ host: '127.0.0.1', port });
 
-describe('the authority of a cluster', () => {
-  test.each(['with tokens', 'without any'])('is told by its peers, %s', async (kind) => {
+describe('the CA certificate of a cluster', () => {
+  test.each(['with tokens', 'without any'])('can be fetched by its pin from a peer %s', async (kind) => {
     const { port } = kind === 'without any' ? await start({}) : await startWithToken({});
-    expect((await authorityOf(at(port), pinOf(node1.ca))).trim()).toBe(node1.ca.trim());
+    expect((await authorityOf(targetAt(port), pinOf(node1.ca))).trim()).toBe(node1.ca.trim());
   });
 
-  test('is not taken from a server of another one', async () => {
+  test('is not accepted from a server of another cluster', async () => {
     const others = await createCertificates();
     cleanup.add(others.remove);
     const other = await others.of('node1');
     const { port, stop } = await startServer(other, {});
     cleanup.add(() => stop(0));
-    await expect(authorityOf(at(port), pinOf(node1.ca))).rejects.toMatchObject({
+    await expect(authorityOf(targetAt(port), pinOf(node1.ca))).rejects.toMatchObject({
       code: 'unavailable',
       message: `127.0.0.1:${port} is not a node of the cluster that issued the token.`,
     });
-    // Also who knows the right one already tells his token to nobody else.
+    // A client that already has the right CA does not send its token to that server either.
     const token = createPeople().tokenFor({ name: 'bob', role: 'viewer' });
     await expect(holder(port, token).call(clusterMethods.Apps, {})).rejects.toMatchObject({
       code: 'unavailable',
@@ -34,16 +34,16 @@ describe('the authority of a cluster', () => {
     });
   });
 
-  test('is not to be had where nobody listens', async () => {
+  test('cannot be fetched if nothing listens at the address', async () => {
     const { port, stop } = await startServer(node1, {});
     await stop(0);
-    await expect(authorityOf(at(port), pinOf(node1.ca))).rejects.toMatchObject({
+    await expect(authorityOf(targetAt(port), pinOf(node1.ca))).rejects.toMatchObject({
       code: 'unavailable',
       message: expect.stringContaining(`Cannot connect to 127.0.0.1:${port}: `),
     });
   });
 
-  test('does not make an operator a peer', async () => {
+  test("does not let an operator's certificate act as a peer", async () => {
     const people = createPeople();
     const token = people.tokenFor({ name: 'bob', role: 'viewer' });
     const { port, stop } = await startServer(alice, { Cluster: { Apps: apps } }, people.admission);
@@ -54,11 +54,11 @@ describe('the authority of a cluster', () => {
   });
 });
 
-test('a peer that takes no tokens any more is named as such', async () => {
+test('a client with a token gets a clear error from a peer that does not accept tokens', async () => {
   const { port } = await start({ Cluster: { Apps: apps } });
   const token = createPeople().tokenFor({ name: 'bob', role: 'viewer' });
   await expect(holder(port, token).call(clusterMethods.Apps, {})).rejects.toMatchObject({
-    // Another one may, as while a cluster is upgraded.
+    // Another peer may accept it, for example during an upgrade.
     code: 'unavailable',
     message: `127.0.0.1:${port} does not accept tokens.`,
   });

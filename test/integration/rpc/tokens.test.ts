@@ -25,11 +25,11 @@ import { answerOf, createPeople, holder, rawSession, startWithToken } from './to
 useCertificates();
 
 const APPS = clusterMethods.Apps.path;
-const GOOD = { 'grpc-status': '0' };
-const REFUSED = { ':status': 200, 'grpc-status': '16', 'covey-code': 'denied' };
-const bearing = (token: string) => ({ authorization: `Bearer ${token}` });
+const ACCEPTED = { 'grpc-status': '0' };
+const REJECTED = { ':status': 200, 'grpc-status': '16', 'covey-code': 'denied' };
+const bearerHeader = (token: string) => ({ authorization: `Bearer ${token}` });
 
-/** Says once, and then nothing until the caller is gone. */
+/** Sends one message, and then stays open until the call is aborted. */
 async function* endless(_: unknown, { signal, caller }: CallContext) {
   yield { app: caller.name };
   await once(signal, 'abort');
@@ -37,7 +37,7 @@ async function* endless(_: unknown, { signal, caller }: CallContext) {
 }
 
 describe('a token', () => {
-  test('lets in for gRPC, as whom it is recognised', async () => {
+  test("authenticates gRPC calls as its user, with that user's role", async () => {
     const { port, token } = await startWithToken({ Cluster: { Apps: apps }, Peer: { Hello: hello } });
     const connection = holder(port, token);
     expect((await connection.call(clusterMethods.Apps, {})).apps).toMatchObject([{ name: 'bob' }]);
@@ -48,7 +48,7 @@ describe('a token', () => {
     });
   });
 
-  test('goes with streams in both directions', async () => {
+  test('authenticates server-streaming and bidirectional calls', async () => {
     const { port, token } = await startWithToken({
       Cluster: {
         Watch: async function* (_, { caller }) {
@@ -63,65 +63,65 @@ describe('a token', () => {
     expect(await Array.fromAsync(connection.stream(clusterMethods.Watch, {}))).toMatchObject([
       { app: 'bob' },
     ]);
-    const asked = async function* () {
+    const oneRequest = async function* () {
       yield {};
     };
-    const [answer] = await Array.fromAsync(connection.exchange(clusterMethods.Exec, asked));
-    expect(String(answer?.stdout)).toBe('bob');
+    const [response] = await Array.fromAsync(connection.exchange(clusterMethods.Exec, oneRequest));
+    expect(String(response?.stdout)).toBe('bob');
   });
 
-  test('counts more than the certificate beside it', async () => {
+  test('takes precedence over a certificate on the same connection', async () => {
     const { port, token } = await startWithToken({ Cluster: { Apps: apps } });
     const both = client(port, { ...alice, token } as typeof alice);
     expect((await both.call(clusterMethods.Apps, {})).apps).toMatchObject([{ name: 'bob' }]);
     const session = await rawSession(port, keys(alice));
-    expect(await answerOf(session, APPS, bearing('wrong'))).toMatchObject(REFUSED);
-    expect(await answerOf(session, APPS, { authorization: 'Basic YTpi' })).toMatchObject(GOOD);
+    expect(await answerOf(session, APPS, bearerHeader('wrong'))).toMatchObject(REJECTED);
+    expect(await answerOf(session, APPS, { authorization: 'Basic YTpi' })).toMatchObject(ACCEPTED);
   });
 
-  test('is needed for each call, whatever came before on the connection', async () => {
+  test('is required for each call, even after a valid call on the same connection', async () => {
     const { port, token } = await startWithToken({ Cluster: { Apps: apps } });
     const session = await rawSession(port);
-    expect(await answerOf(session, APPS, bearing(token))).toMatchObject(GOOD);
-    expect(await answerOf(session, '/grpc.health.v1.Health/Check')).toMatchObject(REFUSED);
-    expect(await answerOf(session, APPS, { 'covey-visit': '1' })).toMatchObject(REFUSED);
+    expect(await answerOf(session, APPS, bearerHeader(token))).toMatchObject(ACCEPTED);
+    expect(await answerOf(session, '/grpc.health.v1.Health/Check')).toMatchObject(REJECTED);
+    expect(await answerOf(session, APPS, { 'covey-visit': '1' })).toMatchObject(REJECTED);
   });
 
   test.each([
-    ['mangled', (token: string) => token.slice(0, -1)],
-    ['of nobody', () => createPeople().tokenFor({ name: 'eve', role: 'admin' })],
+    ['truncated', (token: string) => token.slice(0, -1)],
+    ['unknown', () => createPeople().tokenFor({ name: 'eve', role: 'admin' })],
     ['empty', () => ''],
-  ])('that is %s is refused', async (_, made) => {
+  ])('that is %s is rejected', async (_, makeToken) => {
     const { port, token } = await startWithToken({ Cluster: { Apps: apps } });
-    await expect(holder(port, made(token)).call(clusterMethods.Apps, {})).rejects.toMatchObject({
+    await expect(holder(port, makeToken(token)).call(clusterMethods.Apps, {})).rejects.toMatchObject({
       code: 'denied',
       message:
         'Authentication failed: the request has neither a certificate of the cluster nor a valid token.',
       hint: expect.stringContaining('covey login'),
     });
-    const stream = holder(port, made(token)).stream(clusterMethods.Watch, {});
+    const stream = holder(port, makeToken(token)).stream(clusterMethods.Watch, {});
     await expect(stream.next()).rejects.toMatchObject({ code: 'denied' });
     const silent = async function* (ended: AbortSignal) {
       await once(ended, 'abort');
       yield {};
     };
-    const both = holder(port, made(token)).exchange(clusterMethods.Exec, silent);
+    const both = holder(port, makeToken(token)).exchange(clusterMethods.Exec, silent);
     await expect(both.next()).rejects.toMatchObject({ code: 'denied' });
   });
 
-  test('is of no use where none is known: all is as without tokens', async () => {
+  test('is ignored while the cluster has no tokens, and a certificate is then required', async () => {
     const people = createPeople();
     const { port } = await start({ Cluster: { Apps: apps } }, people.admission);
     const bare = connectTls({ port, host: '127.0.0.1', ca: node1.ca, ALPNProtocols: ['h2'] }).resume();
     await expect(once(bare, 'close')).rejects.toThrow(/certificate required/i);
     const session = await rawSession(port, keys(alice));
-    expect(await answerOf(session, APPS, bearing('whatever'))).toMatchObject(GOOD);
+    expect(await answerOf(session, APPS, bearerHeader('whatever'))).toMatchObject(ACCEPTED);
     const token = people.tokenFor({ name: 'bob', role: 'viewer' });
     expect((await holder(port, token).call(clusterMethods.Apps, {})).apps).toMatchObject([{ name: 'bob' }]);
   });
 });
 
-describe('a stranger', () => {
+describe('an unauthenticated client', () => {
   const methods = [clusterMethods, peerMethods].flatMap((all) => Object.values(all).map(({ path }) => path));
   const paths = [
     ...methods,
@@ -130,24 +130,24 @@ describe('a stranger', () => {
     ...['/covey.v1.Cluster/Nope', '/', '/metrics'],
   ];
 
-  test('gets the same answer for whatever he calls', async () => {
+  test('gets the same response for every path', async () => {
     const { port } = await startWithToken({}, { patience: { refusals: 1_000 } });
     const session = await rawSession(port);
-    const answers = new Map<string, string[]>();
+    const responses = new Map<string, string[]>();
     for (const path of paths) {
-      for (const headers of [{}, bearing('wrong'), { 'content-type': 'text/html' }]) {
-        const { date: _, ...answer } = await answerOf(session, path, headers);
-        expect(answer).toMatchObject(REFUSED);
-        answers.set(JSON.stringify(answer), [...(answers.get(JSON.stringify(answer)) ?? []), path]);
+      for (const headers of [{}, bearerHeader('wrong'), { 'content-type': 'text/html' }]) {
+        const { date: _, ...response } = await answerOf(session, path, headers);
+        expect(response).toMatchObject(REJECTED);
+        responses.set(JSON.stringify(response), [...(responses.get(JSON.stringify(response)) ?? []), path]);
       }
     }
-    expect([...answers.values()].map(({ length }) => length)).toEqual([3 * paths.length]);
+    expect([...responses.values()].map(({ length }) => length)).toEqual([3 * paths.length]);
     expect(paths.length).toBeGreaterThan(30);
   });
 
-  test('has no other protocol than gRPC, also when he comes again', async () => {
-    const taken = vi.fn((socket: TLSSocket) => socket.destroy());
-    const { port } = await startWithToken({}, { protocols: { raw: taken } });
+  test('cannot use a raw protocol, even with a resumed TLS session', async () => {
+    const onRawProtocol = vi.fn((socket: TLSSocket) => socket.destroy());
+    const { port } = await startWithToken({}, { protocols: { raw: onRawProtocol } });
     const open = async (protocol: string, session?: Buffer) => {
       const socket = connectTls({
         port,
@@ -156,7 +156,7 @@ describe('a stranger', () => {
         ALPNProtocols: [protocol],
         ...(session && { session }),
       });
-      socket.on('error', () => undefined); // the server cuts it off
+      socket.on('error', () => undefined); // The server closes the connection.
       cleanup.add(() => socket.destroy());
       const ticket = once(socket, 'session').then(([each]) => each as Buffer);
       await once(socket, 'secureConnect');
@@ -168,13 +168,13 @@ describe('a stranger', () => {
       expect(socket.isSessionReused()).toBe(session !== undefined);
       await once(socket.resume(), 'close');
     }
-    expect(taken).not.toHaveBeenCalled();
+    expect(onRawProtocol).not.toHaveBeenCalled();
     const session = await rawSession(port, { session: await ticket });
     expect((session.socket as TLSSocket).isSessionReused()).toBe(true);
-    expect(await answerOf(session, '/grpc.health.v1.Health/Check')).toMatchObject(REFUSED);
+    expect(await answerOf(session, '/grpc.health.v1.Health/Check')).toMatchObject(REJECTED);
   });
 
-  test('with a certificate of another authority is cut off, whatever token he has', async () => {
+  test('is disconnected if its certificate is from another CA, even with a valid token', async () => {
     const others = await createCertificates();
     cleanup.add(others.remove);
     const { cert, key } = await others.of('alice', 'operator');
@@ -183,30 +183,30 @@ describe('a stranger', () => {
     await expect(wrong.call(clusterMethods.Apps, {})).rejects.toMatchObject({ code: 'unavailable' });
   });
 
-  test('who stays silent is cut off, and who has shown a token is not', async () => {
+  test('is disconnected after the timeout, unlike one that has sent a valid token', async () => {
     const { port, token } = await startWithToken({ Cluster: { Apps: apps } }, { patience: { silence: 500 } });
-    const [known, silent] = [await rawSession(port), await rawSession(port)];
-    expect(await answerOf(known, APPS, bearing(token))).toMatchObject(GOOD);
+    const [authenticated, silent] = [await rawSession(port), await rawSession(port)];
+    expect(await answerOf(authenticated, APPS, bearerHeader(token))).toMatchObject(ACCEPTED);
     const later = await rawSession(port);
     await Promise.all([once(silent, 'close'), once(later, 'close')]);
-    expect(await answerOf(known, APPS, bearing(token))).toMatchObject(GOOD);
+    expect(await answerOf(authenticated, APPS, bearerHeader(token))).toMatchObject(ACCEPTED);
   });
 
-  test('makes room for others when there are too many', async () => {
+  test('is disconnected if it is the oldest and there are too many', async () => {
     const { port, token } = await startWithToken({ Cluster: { Apps: apps } }, { patience: { strangers: 2 } });
     const [first, second] = [await rawSession(port), await rawSession(port)];
-    const gone = once(first, 'close');
+    const closed = once(first, 'close');
     const third = await rawSession(port);
-    await gone;
+    await closed;
     for (const each of [second, third])
-      expect(await answerOf(each, APPS, bearing(token))).toMatchObject(GOOD);
-    // These are known now, and take no room.
+      expect(await answerOf(each, APPS, bearerHeader(token))).toMatchObject(ACCEPTED);
+    // Authenticated connections no longer use up the limit.
     const more = [await rawSession(port), await rawSession(port)];
     for (const each of [second, third, ...more])
-      expect(await answerOf(each, APPS, bearing(token))).toMatchObject(GOOD);
+      expect(await answerOf(each, APPS, bearerHeader(token))).toMatchObject(ACCEPTED);
   });
 
-  test('does no harm by calls that he takes back in the same breath', async () => {
+  test('does not crash the peer by resetting its calls immediately', async () => {
     const { port, token } = await startWithToken({ Cluster: { Apps: apps } });
     const frame = (type: number, flags: number, stream: number, payload: number[]) =>
       Buffer.from([0, 0, payload.length, type, flags, 0, 0, 0, stream, ...payload]);
@@ -222,64 +222,65 @@ describe('a stranger', () => {
     const pong = frame(6, 1, 0, [1, 2, 3, 4, 5, 6, 7, 8]);
     let read = Buffer.alloc(0);
     while (!read.includes(pong)) read = Buffer.concat([read, ...(await once(socket, 'data'))]);
-    expect(await answerOf(await rawSession(port), APPS, bearing(token))).toMatchObject(GOOD);
+    expect(await answerOf(await rawSession(port), APPS, bearerHeader(token))).toMatchObject(ACCEPTED);
   });
 
   const preface = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
   test.each([
     ['HTTP/1.1', 'GET / HTTP/1.1\r\nhost: a\r\n\r\n'],
-    ['a frame that is none', `${preface}${'\xff'.repeat(64)}`],
-    ['half a frame', `${preface}\0\0\x09`],
-  ])('does no harm by %s', async (_, bytes) => {
+    ['an invalid frame', `${preface}${'\xff'.repeat(64)}`],
+    ['an incomplete frame', `${preface}\0\0\x09`],
+  ])('does not crash the peer by sending %s', async (_, bytes) => {
     const { port, token } = await startWithToken({ Cluster: { Apps: apps } }, { patience: { silence: 300 } });
     const socket = connectTls({ port, host: '127.0.0.1', ca: node1.ca, ALPNProtocols: ['h2'] });
-    socket.on('error', () => undefined); // the server may cut it off in any way
+    socket.on('error', () => undefined); // The server may close the connection in any way.
     await once(socket, 'secureConnect');
     socket.write(Buffer.from(bytes, 'latin1'));
     await once(socket.resume(), 'close');
-    expect(await answerOf(await rawSession(port), APPS, bearing(token))).toMatchObject(GOOD);
+    expect(await answerOf(await rawSession(port), APPS, bearerHeader(token))).toMatchObject(ACCEPTED);
   });
 
-  test('is cut off after five bad tokens', async () => {
+  test('is disconnected after five invalid tokens', async () => {
     const { port, token } = await startWithToken({ Cluster: { Apps: apps } });
     const session = await rawSession(port);
-    const gone = once(session, 'close');
+    const closed = once(session, 'close');
     for (let tried = 0; tried < 5; tried++)
-      expect(await answerOf(session, APPS, bearing(`wrong${tried}`))).toMatchObject(REFUSED);
-    await gone;
-    expect(await answerOf(await rawSession(port), APPS, bearing(token))).toMatchObject(GOOD);
+      expect(await answerOf(session, APPS, bearerHeader(`wrong${tried}`))).toMatchObject(REJECTED);
+    await closed;
+    expect(await answerOf(await rawSession(port), APPS, bearerHeader(token))).toMatchObject(ACCEPTED);
   });
 
-  test('can not fill the memory by headers', async () => {
+  test('cannot exhaust memory with large headers', async () => {
     const recognise = vi.fn(() => alice);
     const { port } = await startWithToken({ Cluster: { Apps: apps } }, { recognise });
     const session = await rawSession(port, { maxSendHeaderBlockLength: 1_000_000 });
-    const refused = once(session, 'goaway');
-    await answerOf(session, APPS, bearing('x'.repeat(200_000))).catch(() => undefined); // seen below
-    // Node reads no header of more than 64 KiB.
-    expect((await refused)[0]).toBe(constants.NGHTTP2_COMPRESSION_ERROR);
+    const rejected = once(session, 'goaway');
+    // The failure is checked below.
+    await answerOf(session, APPS, bearerHeader('x'.repeat(200_000))).catch(() => undefined);
+    // Node.js rejects headers that are larger than 64 KiB.
+    expect((await rejected)[0]).toBe(constants.NGHTTP2_COMPRESSION_ERROR);
     expect(recognise).not.toHaveBeenCalled();
   });
 });
 
-describe('who may not go on', () => {
-  test('is told so at once, in the middle of a stream, and has to come again', async () => {
+describe('a change of permissions', () => {
+  test('immediately cancels the streams and closes the connection of a revoked token, and of no other', async () => {
     const { port, people, token } = await startWithToken({ Cluster: { Watch: endless } });
     const session = await rawSession(port);
-    const health = answerOf(session, '/grpc.health.v1.Health/Watch', bearing(token));
+    const health = answerOf(session, '/grpc.health.v1.Health/Watch', bearerHeader(token));
     const others = holder(port, people.tokenFor({ name: 'carol', role: 'viewer' }));
     const [stream, other] = [holder(port, token), others].map((each) =>
       each.stream(clusterMethods.Watch, {}),
     );
     expect((await stream?.next())?.value).toMatchObject({ app: 'bob' });
     expect((await other?.next())?.value).toMatchObject({ app: 'carol' });
-    const gone = once(session, 'close');
+    const closed = once(session, 'close');
     people.forget('bob');
     await expect(stream?.next()).rejects.toMatchObject({
       code: 'denied',
       message: expect.stringMatching(/^The token \w+ is good no more$/),
     });
-    await Promise.all([health, gone]);
+    await Promise.all([health, closed]);
     const next = other?.next();
     expect(
       await Promise.race([
@@ -294,7 +295,7 @@ describe('who may not go on', () => {
     await expect(next).rejects.toMatchObject({ code: 'denied' });
   });
 
-  test('has a certificate that is blocked', async () => {
+  test('cancels the stream and rejects new calls of a blocked certificate', async () => {
     const { port, people } = await startWithToken({ Cluster: { Watch: endless, Apps: apps } });
     const connection = client(port, alice);
     const stream = connection.stream(clusterMethods.Watch, {});
@@ -306,27 +307,27 @@ describe('who may not go on', () => {
     await expect(connection.call(healthMethods.Check, { service: '' })).rejects.toMatchObject(blocked);
   });
 
-  test('is not who is unknown for a moment only', async () => {
+  test('cancels no stream while the users are temporarily unavailable', async () => {
     const people = createPeople();
     const token = people.tokenFor({ name: 'bob', role: 'viewer' });
-    let isKnown = true;
-    const recognise: Recognise = (shown) => {
-      if (isKnown) return people.admission.recognise(shown);
+    let areUsersLoaded = true;
+    const recognise: Recognise = (credentials) => {
+      if (areUsersLoaded) return people.admission.recognise(credentials);
       throw new CoveyError('unavailable', 'Nobody is known yet');
     };
-    const given = { Cluster: { Watch: endless, Apps: apps } };
-    const { port } = await start(given, { ...people.admission, recognise });
+    const handlers = { Cluster: { Watch: endless, Apps: apps } };
+    const { port } = await start(handlers, { ...people.admission, recognise });
     const streams = [holder(port, token), client(port, alice)].map((each) =>
       each.stream(clusterMethods.Watch, {}),
     );
     for (const stream of streams) await stream.next();
-    isKnown = false;
+    areUsersLoaded = false;
     people.forget('nobody');
-    // The next peer may know him.
+    // The error is `unavailable`, so that the client tries another peer.
     const unknown = { code: 'unavailable', message: 'Nobody is known yet' };
     await expect(holder(port, token).call(clusterMethods.Apps, {})).rejects.toMatchObject(unknown);
-    expect(await answerOf(await rawSession(port), APPS)).toMatchObject(REFUSED);
-    isKnown = true;
+    expect(await answerOf(await rawSession(port), APPS)).toMatchObject(REJECTED);
+    areUsersLoaded = true;
     people.forget('bob');
     const [bobs, alices] = streams.map((stream) => stream.next());
     await expect(bobs).rejects.toMatchObject({ message: expect.stringContaining('is good no more') });
@@ -334,7 +335,7 @@ describe('who may not go on', () => {
     await expect(alices).rejects.toMatchObject({ message: 'alice is blocked' });
   });
 
-  test('has another role since his call began', async () => {
+  test("cancels a running call if the caller's role has changed", async () => {
     const { port, people, token } = await startWithToken({ Cluster: { Watch: endless, Apps: apps } });
     const connection = holder(port, token);
     const stream = connection.stream(clusterMethods.Watch, {});
@@ -348,16 +349,17 @@ describe('who may not go on', () => {
   });
 });
 
-test('of what strangers do the log says little', async () => {
+test('repeated rejections of one address are logged only once', async () => {
   const warn = vi.fn();
   const logger = { info: vi.fn(), warn } as unknown as Logger;
   const { port } = await startWithToken({ Cluster: { Apps: apps } }, { logger });
-  for (const headers of [{}, bearing('wrong'), {}]) await answerOf(await rawSession(port), APPS, headers);
+  for (const headers of [{}, bearerHeader('wrong'), {}])
+    await answerOf(await rawSession(port), APPS, headers);
   const fields = { why: 'The request has no token.', code: 'denied', from: '127.0.0.1' };
   expect(warn.mock.calls).toEqual([[fields, 'Rejected a gRPC call']]);
 });
 
-test('a version of grpc-js that would let strangers pass is noticed at the start', () => {
+test('the gate fails at startup if it cannot intercept the streams of grpc-js', () => {
   const wrong = () => guard(new Server(), { plaintext: false, warn: () => undefined });
   expect(wrong).toThrow('This version of grpc-js is not supported');
 });

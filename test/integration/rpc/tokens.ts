@@ -6,50 +6,51 @@ import { connect } from '../../../src/rpc/connection.ts';
 import type { Admission, Caller } from '../../../src/rpc/handler.ts';
 import { cleanup, node1, start } from '../peer/server-clients.ts';
 
-/** Who is known to a server of a test, as a peer would have it from Consul. */
+/** The users of a test server. A real peer reads them from Consul. */
 export interface People {
   admission: Required<Admission>;
-  /** A token for somebody, as he would paste it. */
+  /** Creates a token for the caller, and returns its text. */
   tokenFor(caller: Caller): string;
-  /** His token is good no more; of a certificate's holder, that is blocked. */
+  /** Revokes the user's token, or blocks their certificate. */
   forget(name: string): void;
-  /** From now on he is somebody else. */
+  /** Changes the identity that the user's tokens resolve to. */
   change(name: string, caller: Caller): void;
 }
 
-export function createPeople(authority = node1.ca): People {
+export function createPeople(ca = node1.ca): People {
   const tokens = new Map<string, { hash: string; caller: Caller }>();
   const blocked = new Set<string>();
-  let again: () => void = () => undefined;
+  let notify: () => void = () => undefined;
   return {
     admission: {
       takesTokens: () => tokens.size > 0,
-      onRightsChanged: (given) => {
-        again = given;
+      onRightsChanged: (listener) => {
+        notify = listener;
       },
-      recognise: (shown) => {
-        if ('certificate' in shown) {
-          if (!blocked.has(shown.certificate.name)) return shown.certificate;
-          throw new CoveyError('denied', `${shown.certificate.name} is blocked`);
+      recognise: (credentials) => {
+        if ('certificate' in credentials) {
+          if (!blocked.has(credentials.certificate.name)) return credentials.certificate;
+          throw new CoveyError('denied', `${credentials.certificate.name} is blocked`);
         }
-        const { id, secret } = readToken(shown.token);
+        const { id, secret } = readToken(credentials.token);
         const { hash, caller } = tokens.get(id) ?? { hash: hashOf('') };
         if (caller && isSecretOf(secret, hash) && !blocked.has(caller.name)) return caller;
         throw new CoveyError('denied', `The token ${id} is good no more`);
       },
     },
     tokenFor: (caller) => {
-      const { id, text, hash } = makeToken(authority);
+      const { id, text, hash } = makeToken(ca);
       tokens.set(id, { hash, caller });
       return text;
     },
     forget: (name) => {
       blocked.add(name);
-      again();
+      notify();
     },
     change: (name, caller) => {
-      for (const [id, known] of tokens) if (known.caller.name === name) tokens.set(id, { ...known, caller });
-      again();
+      for (const [id, stored] of tokens)
+        if (stored.caller.name === name) tokens.set(id, { ...stored, caller });
+      notify();
     },
   };
 }
@@ -62,27 +63,27 @@ export function holder(port: number, token: string) {
   return connection;
 }
 
-/** A server that takes tokens, and somebody's. */
+/** Starts a server that accepts tokens, and creates a token for the viewer bob. */
 export async function startWithToken(
-  given: Parameters<typeof start>[0],
+  handlers: Parameters<typeof start>[0],
   more: Parameters<typeof start>[1] = {},
 ) {
   const people = createPeople();
   const token = people.tokenFor({ name: 'bob', role: 'viewer' });
-  const served = await start(given, { ...people.admission, ...more });
+  const served = await start(handlers, { ...people.admission, ...more });
   return { ...served, people, token };
 }
 
-/** A connection on which a test says what it likes. */
+/** Opens a plain HTTP/2 session, on which a test can send arbitrary requests. */
 export async function rawSession(port: number, keys: object = {}): Promise<ClientHttp2Session> {
   const session = connectHttp2(`https://127.0.0.1:${port}`, { ca: node1.ca, ...keys });
-  session.on('error', () => undefined); // a test looks at what comes of it
+  session.on('error', () => undefined); // Tests check the responses instead.
   cleanup.add(() => session.destroy());
   await once(session, 'connect');
   return session;
 }
 
-/** All that comes back for a call with an empty request: its headers, the last ones included. */
+/** Sends a call with an empty request, and returns the response's headers and trailers. */
 export async function answerOf(
   session: ClientHttp2Session,
   path: string,

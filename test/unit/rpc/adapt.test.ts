@@ -3,7 +3,7 @@ import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import { adaptUnary } from '../../../src/rpc/adapt.ts';
 
-test('who shows a certificate without a role gets nowhere', async () => {
+test('a call with a certificate that has no role is denied', async () => {
   const failures: string[] = [];
   const adapted = adaptUnary(async () => expect.unreachable(), {
     visitOf: () => ({ caller: undefined, expelled: new AbortController().signal }),
@@ -15,8 +15,8 @@ test('who shows a certificate without a role gets nowhere', async () => {
   const call = Object.assign(new EventEmitter(), {
     getPath: () => '/covey.v1.Cluster/Apps',
   }) as unknown as Parameters<typeof adapted>[0];
-  const answer = await new Promise((resolve) => adapted(call, resolve));
+  const response = await new Promise((resolve) => adapted(call, resolve));
   const details = 'A caller without a role may not call /covey.v1.Cluster/Apps.';
-  expect(answer).toMatchObject({ code: status.PERMISSION_DENIED, details });
+  expect(response).toMatchObject({ code: status.PERMISSION_DENIED, details });
   expect(failures).toEqual([details]);
 });

@@ -2,7 +2,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { expect, it } from 'vitest';
 import { answers } from '../../../src/rpc/answers.ts';
 
-it('a machine is there when its port answers, and when it says that nobody listens', async () => {
+it('a machine is reachable if it accepts or refuses the connection', async () => {
   const server = createServer((socket) => socket.end());
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;
@@ -11,7 +11,7 @@ it('a machine is there when its port answers, and when it says that nobody liste
   expect(await answers('127.0.0.1', port)).toBe(true);
 });
 
-it('no answer is no sign of life', async () => {
-  // Nothing goes to a multicast address by TCP.
+it('a machine is unreachable if the connection fails in another way', async () => {
+  // TCP cannot connect to a multicast address.
   expect(await answers('224.0.0.1', 7700)).toBe(false);
 });

@@ -4,8 +4,8 @@ import { describe, expect, test } from 'vitest';
 import { describeFiles } from '../../../src/rpc/descriptors.ts';
 import { problemsOf } from '../../support/strict-descriptors.ts';
 
-/** The descriptors of files that import each other, as a strict reader sees them. */
-function described(files: Record<string, string>): IFileDescriptorProto[] {
+/** Returns the decoded descriptors of proto files that import each other. */
+function descriptorsOf(files: Record<string, string>): IFileDescriptorProto[] {
   const root = new protobuf.Root();
   for (const [name, text] of Object.entries(files)) {
     Object.assign(protobuf.parse, { filename: `/protos/${name}` });
@@ -45,20 +45,26 @@ const BILL = 'package b; message Bill { a.v1.Money.Coin coin = 1; a.v1.Way way =
 const FILES = { 'a/v1/shop.proto': SHOP, 'a/v1/money.proto': MONEY, 'b/bill.proto': BILL };
 
 describe('descriptors', () => {
-  test('are what a strict reader takes', () => {
-    expect(problemsOf(described(FILES))).toEqual([]);
+  test('pass strict validation', () => {
+    expect(problemsOf(descriptorsOf(FILES))).toEqual([]);
   });
 
-  test('are one for each file, with the files that it needs', () => {
-    expect(described(FILES).map(({ name, package: of, dependency }) => [name, of, dependency])).toEqual([
+  test("are created per file, and list the file's dependencies", () => {
+    expect(
+      descriptorsOf(FILES).map(({ name, package: packageName, dependency }) => [
+        name,
+        packageName,
+        dependency,
+      ]),
+    ).toEqual([
       ['a/v1/shop.proto', 'a.v1', ['a/v1/money.proto', 'b/bill.proto']],
       ['a/v1/money.proto', 'a.v1', undefined],
       ['b/bill.proto', 'b', ['a/v1/money.proto']],
     ]);
   });
 
-  test('have fields as they are written, and as JSON names them', () => {
-    const order = described(FILES)[0]?.messageType?.[0];
+  test("have each field's original name and JSON name", () => {
+    const order = descriptorsOf(FILES)[0]?.messageType?.[0];
     const optional = { label: 1, proto3Optional: true };
     expect(order?.field).toEqual([
       { name: 'gift_card', number: 9, type: 9, jsonName: 'giftCard', oneofIndex: 1, ...optional },
@@ -84,8 +90,8 @@ describe('descriptors', () => {
     expect(order?.oneofDecl).toEqual([{ name: 'way' }, { name: '_gift_card' }, { name: '_kind' }]);
   });
 
-  test('say what is reserved, a message without the end of a range and an enum with it', () => {
-    const order = described(FILES)[0]?.messageType?.[0];
+  test('list reserved names and ranges, with an exclusive end for messages', () => {
+    const order = descriptorsOf(FILES)[0]?.messageType?.[0];
     expect(order?.reservedName).toEqual(['gone']);
     expect(order?.reservedRange).toEqual([
       { start: 7, end: 8 },
@@ -101,9 +107,9 @@ describe('descriptors', () => {
     });
   });
 
-  test('say which way a call streams', () => {
+  test('record the streaming directions of each method', () => {
     const types = { inputType: '.a.v1.Order', outputType: '.a.v1.Nothing' };
-    expect(described(FILES)[0]?.service?.[0]?.method).toMatchObject([
+    expect(descriptorsOf(FILES)[0]?.service?.[0]?.method).toMatchObject([
       { name: 'Buy', ...types, clientStreaming: false, serverStreaming: true },
       { name: 'Pay', clientStreaming: true, serverStreaming: false, options: { deprecated: true } },
     ]);

@@ -6,79 +6,82 @@ import { openDoor } from '../../../src/rpc/invitations.ts';
 
 const { signal } = new AbortController();
 
-/** A port behind a door, what comes to it as TLS, and a client that says something to it. */
-async function port() {
+/**
+ * Starts a port with a ticket router. Returns the connections that were routed to TLS, the
+ * rejections, and a function that connects and sends data.
+ */
+async function startRouter() {
   const tls: Socket[] = [];
-  const refused: string[] = [];
-  const door = openDoor(
+  const rejections: string[] = [];
+  const router = openDoor(
     (socket) => tls.push(socket),
-    (why) => refused.push(why),
+    (why) => rejections.push(why),
   );
   const open = new Set<Socket>();
   const server = createServer((socket) => {
     open.add(socket);
-    door.greet(socket);
+    router.greet(socket);
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
   onTestFinished(() => {
     for (const socket of open) socket.destroy();
     server.close();
   });
-  const say = (...words: (string | Buffer)[]) => {
+  const send = (...data: (string | Buffer)[]) => {
     const client = connect((server.address() as AddressInfo).port, '127.0.0.1');
     open.add(client);
-    for (const word of words) client.write(word);
+    for (const chunk of data) client.write(chunk);
     return client;
   };
-  return { ...door, tls, refused, say };
+  return { ...router, tls, refused: rejections, say: send };
 }
 
-it('lets who knows the ticket in, once', async () => {
-  const { invite, say, refused } = await port();
-  const { ticket, socket } = invite(signal);
-  const client = say('CONNECT ', `${ticket}\n`);
-  const taken = await socket;
-  taken.end('OK\n');
+it('a ticket admits exactly one connection', async () => {
+  const { invite: issueTicket, say: send, refused: rejections } = await startRouter();
+  const { ticket, socket } = issueTicket(signal);
+  const client = send('CONNECT ', `${ticket}\n`);
+  const accepted = await socket;
+  accepted.end('OK\n');
   expect(await text(client)).toBe('OK\n');
-  expect(await text(say(`CONNECT ${ticket}\n`))).toBe('');
-  expect(refused).toEqual(['unknown ticket']);
+  expect(await text(send(`CONNECT ${ticket}\n`))).toBe('');
+  expect(rejections).toEqual(['unknown ticket']);
 });
 
 it.each([Buffer.from([0x16, 3, 1, 2, 0]), Buffer.from('GET / HTTP/1.1')])(
-  'leaves TLS all that came: %j',
-  async (words) => {
-    const { say, tls } = await port();
-    say(words);
-    await expect.poll(() => tls[0]?.read()).toEqual(words);
+  'a connection without a ticket goes to TLS with all its data: %j',
+  async (data) => {
+    const { say: send, tls } = await startRouter();
+    send(data);
+    await expect.poll(() => tls[0]?.read()).toEqual(data);
   },
 );
 
-it('cuts who says nothing', () => {
-  const refused: string[] = [];
-  const { greet } = openDoor(
+it('a connection that sends nothing is closed after 10 s', () => {
+  const rejections: string[] = [];
+  const { greet: accept } = openDoor(
     () => undefined,
-    (why) => refused.push(why),
+    (why) => rejections.push(why),
   );
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const silent = new Socket();
-  greet(silent);
+  accept(silent);
   vi.advanceTimersByTime(10_000);
-  expect([silent.destroyed, refused]).toEqual([true, ['no handshake received within 10 s']]);
+  expect([silent.destroyed, rejections]).toEqual([true, ['no handshake received within 10 s']]);
 });
 
-it('lets a guest come as late as he likes, until he is given up', async () => {
-  const { invite, say, refused } = await port();
+it('a ticket stays valid until its signal aborts', async () => {
+  const { invite: issueTicket, say: send, refused: rejections } = await startRouter();
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-  const giving = new AbortController();
-  const [late, never] = [invite(signal), invite(giving.signal)];
+  const controller = new AbortController();
+  const [late, never] = [issueTicket(signal), issueTicket(controller.signal)];
   vi.advanceTimersByTime(3_600_000);
   vi.useRealTimers();
-  say(`CONNECT ${late.ticket}\n`);
+  send(`CONNECT ${late.ticket}\n`);
   expect(await late.socket).toBeInstanceOf(Socket);
-  giving.abort();
+  controller.abort();
   await expect(never.socket).rejects.toMatchObject({ code: 'cancelled' });
-  expect(await text(say(`CONNECT ${never.ticket}\n`))).toBe('');
-  expect(refused).toEqual(['unknown ticket']);
-  await expect(invite(AbortSignal.abort()).socket).rejects.toMatchObject({ code: 'cancelled' });
+  expect(await text(send(`CONNECT ${never.ticket}\n`))).toBe('');
+  expect(rejections).toEqual(['unknown ticket']);
+  await expect(issueTicket(AbortSignal.abort()).socket).rejects.toMatchObject({ code: 'cancelled' });
 });

@@ -18,13 +18,13 @@ const table: [ErrorCode, status][] = [
   ['internal', status.INTERNAL],
 ];
 
-/** As grpc-js hands a status to the client. */
+/** Returns the status in the form in which grpc-js passes it to a client. */
 function received(object: ReturnType<typeof toStatus>): Error {
   return Object.assign(new Error(`${object.code}: ${object.details}`), object);
 }
 
-describe('a CoveyError over the wire', () => {
-  test.each(table)('%s is status %i and comes back', (code, expected) => {
+describe('a CoveyError sent over gRPC', () => {
+  test.each(table)('with the code %s has status %i and is restored by the client', (code, expected) => {
     const sent = toStatus(new CoveyError(code, 'what and where', { hint: 'do — ça 100%' }));
     expect(sent.code).toBe(expected);
     expect(sent.metadata.get('covey-code')).toEqual([code]);
@@ -35,17 +35,17 @@ describe('a CoveyError over the wire', () => {
     });
   });
 
-  test('keeps the reason of the error that it wraps', () => {
+  test('retains the reason of the error that it wraps', () => {
     const cause = new CoveyError('refused', 'No secret.', { reason: 'missing-secret' });
     const sent = toStatus(new CoveyError('refused', 'A step failed.', { cause }));
     expect(fromServiceError(received(sent), 'node2').reason).toBe('missing-secret');
   });
 
-  test('any text survives as a status and as a header', () => {
+  test('retains any text in its message and hint', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'binary' }), fc.string({ unit: 'binary' }), (message, hint) => {
         const sent = toStatus(new CoveyError('failed', message, { hint }));
-        // What grpc-js does with the details; it throws where they can't be encoded.
+        // grpc-js encodes the details like this, and throws if they cannot be encoded.
         expect(decodeURI(encodeURI(sent.details))).toBe(sent.details);
         const back = fromServiceError(received(sent), 'node2');
         expect(back.message).toBe(sent.details);
@@ -56,7 +56,7 @@ describe('a CoveyError over the wire', () => {
     );
   });
 
-  test('what is not a CoveyError is internal, and shows no secret', () => {
+  test('is created from any other error as internal, with secrets redacted', () => {
     const sent = toStatus(new Error('git clone https://u:pw@host failed'));
     expect(sent).toMatchObject({
       code: status.INTERNAL,
@@ -64,7 +64,7 @@ describe('a CoveyError over the wire', () => {
     });
   });
 
-  test('fits into the trailers, however long', () => {
+  test('fits into the trailers, however long its text is', () => {
     const { details, metadata } = toStatus(
       new CoveyError('failed', 'ж'.repeat(100_000), { hint: 'ж'.repeat(100_000) }),
     );
@@ -72,7 +72,7 @@ describe('a CoveyError over the wire', () => {
   });
 });
 
-describe("the transport's own errors", () => {
+describe('a transport error', () => {
   test.each([
     [status.UNAVAILABLE, 'unavailable'],
     [status.DEADLINE_EXCEEDED, 'timeout'],
@@ -80,7 +80,7 @@ describe("the transport's own errors", () => {
     [status.UNAUTHENTICATED, 'denied'],
     [status.UNIMPLEMENTED, 'failed'],
     [status.UNKNOWN, 'internal'],
-  ] as const)('status %i is %s and names the peer', (code, expected) => {
+  ] as const)('with status %i becomes %s and names the peer', (code, expected) => {
     const error = received({ code, details: 'why', metadata: new Metadata() });
     expect(fromServiceError(error, 'node2')).toMatchObject({
       code: expected,
@@ -88,7 +88,7 @@ describe("the transport's own errors", () => {
     });
   });
 
-  test('lose the words of the library', () => {
+  test('is reported without the text that grpc-js adds', () => {
     const details =
       'No connection established. Last error: Error: connect ECONNREFUSED 10.0.0.1:7700. Resolution note: ';
     const error = received({ code: status.UNAVAILABLE, details, metadata: new Metadata() });

@@ -9,18 +9,18 @@ import { initCa, issue } from '../../../src/rpc/ca.ts';
 import { openStream } from '../../../src/rpc/streams.ts';
 import { loadTls, type TlsMaterial } from '../../../src/rpc/tls.ts';
 
-let folder: string;
+let directory: string;
 let tls: TlsMaterial;
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'covey-streams-'));
-  const [dir, out] = [join(folder, 'ca'), join(folder, 'node2')];
+  directory = await mkdtemp(join(tmpdir(), 'covey-streams-'));
+  const [dir, out] = [join(directory, 'ca'), join(directory, 'node2')];
   await initCa({ dir });
   const { cert, key } = await issue({ name: 'node2', role: 'peer', dir, out });
   tls = await loadTls({ ca: join(out, 'ca.pem'), cert, key });
 });
-afterAll(() => rm(folder, { recursive: true }));
+afterAll(() => rm(directory, { recursive: true }));
 
-/** A port on which `server` is the peer of node2. */
+/** Starts `server` on a free port, and returns it as the target node2. */
 async function listening(server: Server): Promise<{ host: string; port: number; name: string }> {
   const open = new Set<Socket>();
   server.on('connection', (socket: Socket) => open.add(socket));
@@ -35,7 +35,7 @@ async function listening(server: Server): Promise<{ host: string; port: number; 
 
 const protocol = 'covey-test/1';
 
-it('is not opened without certificates', async () => {
+it('opening a stream without certificates fails', async () => {
   const target = { host: '127.0.0.1', port: 1, name: 'node2' };
   await expect(openStream(target, { tls: undefined, protocol })).rejects.toMatchObject({
     code: 'refused',
@@ -43,7 +43,7 @@ it('is not opened without certificates', async () => {
   });
 });
 
-it('is not waited for where nobody listens, or who listens says nothing', async () => {
+it('opening a stream fails as unavailable if the peer does not respond or does not listen', async () => {
   const silent = await listening(createServer());
   await expect(
     openStream(silent, { tls, protocol, times: { connect: 5_000, greeting: 50 } }),
@@ -57,11 +57,11 @@ it('is not waited for where nobody listens, or who listens says nothing', async 
   });
 });
 
-it('is waited for longer where the machine has taken the connection, and its peer is busy', async () => {
+it('opening a stream outlasts the connect timeout if TCP has connected and the peer is busy', async () => {
   const busy = createTlsServer({ ...tls, ALPNProtocols: [protocol], minVersion: 'TLSv1.3' });
   const target = await listening(
     createServer({ pauseOnConnect: true }, (socket) => {
-      setTimeout(() => busy.emit('connection', socket), 400); // time itself is meant
+      setTimeout(() => busy.emit('connection', socket), 400); // The delay simulates a busy peer.
     }),
   );
   const stream = await openStream(target, { tls, protocol, times: { connect: 100, greeting: 10_000 } });
@@ -69,7 +69,7 @@ it('is waited for longer where the machine has taken the connection, and its pee
   stream.destroy();
 });
 
-it('is not taken by a peer that does not know it', async () => {
+it('opening a stream fails as not-found if the peer does not support the protocol', async () => {
   const other = await listening(
     createTlsServer({ cert: tls.cert, key: tls.key, ca: tls.ca, minVersion: 'TLSv1.3' }),
   );
