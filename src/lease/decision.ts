@@ -1,41 +1,47 @@
 import { formatDuration } from '../lib/durations.ts';
 import { HEAD_START, SILENT_AFTER, UNGUARDED_AFTER } from './bounds.ts';
 
-/** What a slave knows of an app's master when it may take over. Spans are in milliseconds. */
+/** The facts from which a slave decides on an automatic failover. Durations are in milliseconds. */
 export interface Situation {
   master: string;
   after: number;
   maxAge: number;
-  /** Consul answers here, so what it says of the master is new. */
+  /** Whether this node can reach Consul, so that `state` is current. */
   consulAnswers: boolean;
-  /** As Consul says; undefined: it knows no such node. */
+  /** The master's state in Consul, or undefined if it is not a member. */
   state: 'alive' | 'failed' | 'left' | undefined;
-  /** Other live nodes whose peers reach the master's, and this one. */
+  /** The live nodes, including this one, whose peers can reach the master's peer. */
   reachedBy: readonly string[];
-  /** The master's lease; undefined: there is none, or it can't be read. */
+  /** The master's lease, or undefined if it is missing or unreadable. */
   lease:
     | {
         covers: boolean;
         guarded: boolean;
-        /** Since this node saw it change; since it saw it first, where it never changed. */
+        /**
+         * The time since this node saw the last renewal, or since it first saw the lease if there
+         * was none.
+         */
         silentFor: number;
         hasChanged: boolean;
-        /** From its last change, as seen here, to the latest sign of life of the master. */
+        /** The time from the last observed renewal to the master's latest sign of life. */
         seenAfter: number;
       }
     | undefined;
-  /** A node that can't be asked, on which something is neither undone nor recorded. */
+  /** An unreachable node on which an operation ran steps that are neither undone nor committed. */
   unfinishedOn: string | undefined;
-  /** How old what is here of each is; null: nothing. Unknown: only a wrong clock could tell. */
+  /**
+   * The age of each volume's replica on this node. It is null if there is no replica, and `unknown`
+   * if it could only be derived from a wrong clock.
+   */
   volumes: readonly { volume: string; age: number | null | 'unknown' }[];
 }
 
-/** `wait`: the master is not lost, or not for long enough. `refuse`: only people can decide. */
+/** `wait`: the master is not lost, or not for long enough. `refuse`: an operator must decide. */
 export type Decision = { verdict: 'take over' } | { verdict: 'wait' | 'refuse'; why: string };
 
 /**
- * Whether the slave begins to take over. Its step `fence` waits until the lease has been silent for
- * the whole time, and asks Consul's leader.
+ * Decides whether the slave starts a failover. The operation's `fence` step then waits until the
+ * lease has gone unrenewed for the full delay, and confirms that with Consul's leader.
  */
 export function decide(situation: Situation): Decision {
   const { master, after, state, lease, reachedBy, unfinishedOn } = situation;
@@ -61,8 +67,8 @@ export function decide(situation: Situation): Decision {
     );
   if (unfinishedOn !== undefined)
     return refuse(`an unfinished operation has run steps on ${unfinishedOn}, which is unreachable`);
-  const old = tooOld(situation);
-  if (old.length > 0) return refuse(old.join('; '));
+  const problems = replicaProblems(situation);
+  if (problems.length > 0) return refuse(problems.join('; '));
   if (lease.silentFor < after - HEAD_START)
     return wait(
       `${master} has been unreachable for ${formatDuration(lease.silentFor)} of the required ${formatDuration(after)}`,
@@ -70,25 +76,25 @@ export function decide(situation: Situation): Decision {
   return { verdict: 'take over' };
 }
 
-/** Why the slave would not take over if the master were lost, but for reasons of time. */
+/** Returns why the slave would not take over if the master were lost, apart from waiting times. */
 export function hindrance(situation: Situation): string | undefined {
   const { state, after, lease } = situation;
   if (state !== 'alive') return reasonOf(decide(situation));
   if (lease?.covers && lease.guarded && isAbandoned(lease))
     return `${situation.master} is alive, but does not renew its lease`;
-  const ready = lease && { ...lease, hasChanged: true, seenAfter: 0, silentFor: after };
+  const expiredLease = lease && { ...lease, hasChanged: true, seenAfter: 0, silentFor: after };
   return reasonOf(
-    decide({ ...situation, consulAnswers: true, state: 'failed', reachedBy: [], lease: ready }),
+    decide({ ...situation, consulAnswers: true, state: 'failed', reachedBy: [], lease: expiredLease }),
   );
 }
 
 const reasonOf = (decision: Decision) => (decision.verdict === 'refuse' ? decision.why : undefined);
 
-/** Silent for so long that its holder, if it is there, has lost its peer. */
+/** Whether the lease has gone unrenewed for so long that a live holder must have lost its peer. */
 const isAbandoned = ({ silentFor }: { silentFor: number }) => silentFor > SILENT_AFTER + UNGUARDED_AFTER;
 
-/** The replicas that are missing or too old, one line each. */
-function tooOld({ volumes, maxAge }: Pick<Situation, 'volumes' | 'maxAge'>): string[] {
+/** Returns one message for each replica that is missing or too old. */
+function replicaProblems({ volumes, maxAge }: Pick<Situation, 'volumes' | 'maxAge'>): string[] {
   return volumes.flatMap(({ volume, age }) => {
     if (age === null) return [`volume ${volume} has no replica`];
     if (age === 'unknown')

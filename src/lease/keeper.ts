@@ -19,49 +19,57 @@ import {
 import type { StopApps } from './stopping.ts';
 import { formatLease, type Lease, leaseKey, parseLease } from './value.ts';
 
-/** What a peer has to know of its lease after a restart, when it may not reach Consul. */
-const stored = z.object({
-  /** Boot of the machine: the clock is that boot's. */
+/** The lease state that a peer needs after a restart, when Consul may be unreachable. */
+const storedLeaseSchema = z.object({
+  /** The machine's boot ID. `renewedAt` is meaningful only within that boot. */
   boot: z.string(),
-  /** When the last renewal that Consul took was sent, by the clock since boot; null: never. */
+  /**
+   * When the last accepted renewal was sent, on the clock since boot, or null if there was none.
+   */
   renewedAt: z.number().nullable(),
   incarnation: z.string(),
-  /** Of lives before it in the same boot, the latest first. Version 0.1.0 does not keep them. */
+  /** The earlier incarnations in the same boot, latest first. Version 0.1.0 does not store them. */
   earlier: z.array(z.string()).optional(),
   apps: z.array(z.string()),
   guarded: z.boolean(),
 });
 
-export type LastLease = z.output<typeof stored>;
+export type LastLease = z.output<typeof storedLeaseSchema>;
 
 export type LeaseFile = StateFile<LastLease | null>;
 
-export function openLeaseFile(folder: string, logger: Logger): Promise<LeaseFile> {
-  return openStateFile(join(folder, 'lease.json'), {
-    schema: stored.nullable(),
+export function openLeaseFile(directory: string, logger: Logger): Promise<LeaseFile> {
+  return openStateFile(join(directory, 'lease.json'), {
+    schema: storedLeaseSchema.nullable(),
     empty: null,
     loss: mayBeLost(logger, 'apps with automatic failover are stopped unless Consul responds'),
   });
 }
 
-/** Starts an app again, if it may. Never fails; whether it is done, or not this node's to do. */
+/**
+ * Restarts an app if that is allowed. Never throws. Resolves to true if the app was started or is
+ * no longer this node's to start, and to false if it must be retried.
+ */
 export type StartAgain = (app: string, signal: AbortSignal) => Promise<boolean>;
 
-/** Stops apps whose lease is lost, and has them started again. */
+/** Stops apps when the lease is lost, and restarts them when it is regained. */
 export function createEnforcer(stop: StopApps, logger: Pick<Logger, 'error'>) {
-  /** Also what did not run then: an operation may have stopped it, and given that up. */
-  const down = new Set<string>();
-  /** Of these: told to stop without an answer. They look as if they ran, and may end any time. */
-  let ending: readonly string[] = [];
-  let hold = new AbortController();
+  /**
+   * The apps to restart. This includes apps that were not running when the lease was lost, because
+   * an operation may have stopped them and then been aborted.
+   */
+  const toRestart = new Set<string>();
+  /** The apps whose stop was not confirmed. They appear to be running, but may exit at any time. */
+  let unconfirmed: readonly string[] = [];
+  let leaseLost = new AbortController();
   let stopping: Promise<unknown> = Promise.resolve();
   let isStarting = false;
 
-  async function stopOnce(apps: readonly string[], age: number): Promise<boolean> {
-    hold.abort(new CoveyError('unavailable', 'This node lost its lease for automatic failover.'));
-    const { ran, failed } = await stop(apps, { graceSeconds: graceAt(age) });
-    ending = failed;
-    for (const app of apps) down.add(app);
+  async function stopOnce(apps: readonly string[], ageMs: number): Promise<boolean> {
+    leaseLost.abort(new CoveyError('unavailable', 'This node lost its lease for automatic failover.'));
+    const { ran, failed } = await stop(apps, { graceSeconds: graceAt(ageMs) });
+    unconfirmed = failed;
+    for (const app of apps) toRestart.add(app);
     for (const app of ran)
       logger.error(
         { app },
@@ -71,61 +79,72 @@ export function createEnforcer(stop: StopApps, logger: Pick<Logger, 'error'>) {
   }
 
   return {
-    /** `age`: of the last renewal, in milliseconds. Nothing of them runs when this gives true. */
-    stopAll: (apps: readonly string[], age: number): Promise<boolean> => {
-      const pass = stopOnce(apps, age);
+    /**
+     * Stops the apps, `ageMs` after the last renewal. Resolves to true only if none of them was
+     * running.
+     */
+    stopAll: (apps: readonly string[], ageMs: number): Promise<boolean> => {
+      const pass = stopOnce(apps, ageMs);
       stopping = pass;
       return pass;
     },
     /**
-     * The lease is held: starts what it had cost, one after the other; the rest at the next call.
+     * Restarts the stopped apps one at a time. Call it while the lease is held. Apps that do not
+     * start are retried in the next call.
      */
     startAgain: async (start: StartAgain, signal: AbortSignal): Promise<void> => {
-      if (hold.signal.aborted) hold = new AbortController();
+      if (leaseLost.signal.aborted) leaseLost = new AbortController();
       if (isStarting) return;
       isStarting = true;
-      const until = AbortSignal.any([signal, hold.signal]);
-      // What is just being stopped would count as running.
+      const until = AbortSignal.any([signal, leaseLost.signal]);
+      // An app that is still being stopped would be mistaken for a running one.
       await stopping;
-      if (ending.length > 0) ({ failed: ending } = await stop(ending, { graceSeconds: graceAt(0) }));
-      for (const app of [...down])
-        if (!until.aborted && !ending.includes(app) && (await start(app, until))) down.delete(app);
+      if (unconfirmed.length > 0)
+        ({ failed: unconfirmed } = await stop(unconfirmed, { graceSeconds: graceAt(0) }));
+      for (const app of [...toRestart])
+        if (!until.aborted && !unconfirmed.includes(app) && (await start(app, until))) toRestart.delete(app);
       isStarting = false;
     },
   };
 }
 
-const MOST_LIVES = 100;
+const MAX_EARLIER_INCARNATIONS = 100;
 
 export interface KeeperDeps {
   node: string;
   kv: Pick<Kv, 'get' | 'transaction'>;
   stop: StopApps;
   file: LeaseFile;
-  /** Of this boot of the machine, see `bootId`. */
+  /** The current boot ID. See `bootId`. */
   boot: string;
   time: Clock;
   logger: Pick<Logger, 'info' | 'warn' | 'error'>;
 }
 
 /**
- * Keeps this node's lease, for the apps that others may take over by themselves, and stops them
- * where it can't. An app is looked after until Consul has taken a lease without it.
+ * Renews this node's lease for its apps with automatic failover, and stops those apps if it cannot.
+ * An app stays covered until Consul has accepted a lease that omits it.
  */
 export interface Keeper {
   /**
-   * What the records say from now on.
-   * @param apps those of this node that others may take over; undefined: not known yet
-   * @param start apps that were stopped are started by it, once the lease is held again
+   * Connects the keeper to the app records.
+   * @param apps returns this node's apps with automatic failover, or undefined if not yet known
+   * @param start restarts the stopped apps once the lease is held again
    */
   follow(apps: () => readonly string[] | undefined, start: StartAgain): void;
-  /** Whether others may take the app over, if not now then since a lease that named it was lost. */
+  /** Returns whether a lease in Consul may name the app, so that its slave may take it over. */
   covers(app: string): boolean;
-  /** The app must not start here: its lease may not be held, or its master is not known yet. */
+  /**
+   * Returns true if the app must not start here, because the lease may have expired or the app's
+   * master is not known yet.
+   */
   forbids(app: string): boolean;
-  /** Keeps the lease until `close`. Never fails. */
+  /** Maintains the lease until `close` is called. Never throws. */
   run(): Promise<void>;
-  /** The peer stops, its apps go on: says so, and where it can't, stops them. */
+  /**
+   * Records in the lease that the peer is stopping while its apps keep running. If that fails, it
+   * stops the apps.
+   */
   close(): Promise<void>;
 }
 
@@ -135,28 +154,33 @@ export function createKeeper(deps: KeeperDeps): Keeper {
   const incarnation = randomUUID();
   const closing = new AbortController();
   const { signal } = closing;
-  const before = file.value();
-  const isSameBoot = before?.boot === boot;
-  const last = isSameBoot ? before?.incarnation : undefined;
-  const earlier = last === undefined ? [] : [last, ...(before?.earlier ?? [])].slice(0, MOST_LIVES);
-  let wanted: () => readonly string[] | undefined = () => undefined;
+  const previous = file.value();
+  const isSameBoot = previous?.boot === boot;
+  const previousIncarnation = isSameBoot ? previous?.incarnation : undefined;
+  const earlier =
+    previousIncarnation === undefined
+      ? []
+      : [previousIncarnation, ...(previous?.earlier ?? [])].slice(0, MAX_EARLIER_INCARNATIONS);
+  let desiredApps: () => readonly string[] | undefined = () => undefined;
   let start: StartAgain = async () => false;
-  /** What a lease in Consul may name, so that others may take it over. */
-  let covered = new Set(before?.guarded ? before.apps : []);
-  let renewedAt = (isSameBoot ? before?.renewedAt : null) ?? Number.NEGATIVE_INFINITY;
-  /** Until when it is tried to renew before anything is stopped. */
-  let lenientUntil = isSameBoot ? time.now() + FIRST_TRY : Number.NEGATIVE_INFINITY;
-  /** What its last life knew is lost, and Consul has not been asked yet. */
-  let isUnknown = before === null;
-  /** Consul's index of the lease; undefined: it has to be read. */
+  /** The apps that a lease in Consul may name, and that their slaves may therefore take over. */
+  let covered = new Set(previous?.guarded ? previous.apps : []);
+  let renewedAt = (isSameBoot ? previous?.renewedAt : null) ?? Number.NEGATIVE_INFINITY;
+  /** Until this time, a starting peer tries to renew the lease before it stops any app. */
+  let graceUntil = isSameBoot ? time.now() + FIRST_TRY : Number.NEGATIVE_INFINITY;
+  /**
+   * The previous incarnation's state is missing, and the lease has not been read from Consul yet.
+   */
+  let isStateUnknown = previous === null;
+  /** The lease's modifyIndex in Consul, or undefined if it must be read first. */
   let index: number | undefined;
   let counter = 0;
   const enforcer = createEnforcer(deps.stop, logger);
 
   const isHeld = () => time.now() - renewedAt < STOP_AFTER;
-  const mustStop = () => covered.size > 0 && !isHeld() && time.now() >= lenientUntil;
+  const mustStop = () => covered.size > 0 && !isHeld() && time.now() >= graceUntil;
 
-  const remember = (guarded: boolean) =>
+  const persist = (guarded: boolean) =>
     written(
       logger,
       file.set({
@@ -171,7 +195,7 @@ export function createKeeper(deps: KeeperDeps): Keeper {
 
   const stopAll = () => enforcer.stopAll([...covered], time.now() - renewedAt);
 
-  async function enforce(): Promise<void> {
+  async function enforceLoop(): Promise<void> {
     while (!signal.aborted) {
       if (mustStop()) await stopAll();
       await time.sleep(LOOK_EVERY, signal);
@@ -179,27 +203,30 @@ export function createKeeper(deps: KeeperDeps): Keeper {
   }
 
   /**
-   * Whether the lease in Consul is what this peer, or the one before, wrote. One of an earlier life
-   * came back with an older backup, which may have forgotten that another node took over; while the
-   * lease is held none can have.
+   * Returns whether this peer or its direct predecessor wrote the lease. A lease from an earlier
+   * incarnation was restored from a Consul backup, which may predate a takeover. Such a lease is
+   * accepted only while the lease is still held, because then no takeover can have happened.
    */
   function isOurs(found: KvEntry): boolean {
     const lease = parseLease(found.value);
     if (lease === undefined || lease.taken_by !== undefined) return false;
-    const isLatest = lease.incarnation === incarnation || lease.incarnation === last;
+    const isLatest = lease.incarnation === incarnation || lease.incarnation === previousIncarnation;
     return isLatest || (isHeld() && earlier.includes(lease.incarnation));
   }
 
-  /** Reads the lease. What is not ours is a loss: the apps stop before it is taken anew. */
-  async function look(bounded: AbortSignal): Promise<number> {
-    const found = await kv.get(key, { consistent: true, signal: bounded });
-    isUnknown = false;
+  /**
+   * Reads the lease and returns its index. A foreign lease means that ours was lost, so the apps
+   * are stopped before it is acquired again.
+   */
+  async function readLease(deadline: AbortSignal): Promise<number> {
+    const found = await kv.get(key, { consistent: true, signal: deadline });
+    isStateUnknown = false;
     const lease = found && parseLease(found.value);
-    // A renewal of which nothing was heard may have come late.
+    // A renewal that got no response may have been applied late.
     if (lease?.guarded) for (const app of lease.apps) covered.add(app);
     if (found === undefined || isOurs(found)) return found?.modifyIndex ?? 0;
     renewedAt = Number.NEGATIVE_INFINITY;
-    lenientUntil = Number.NEGATIVE_INFINITY;
+    graceUntil = Number.NEGATIVE_INFINITY;
     while (!(await stopAll())) {
       signal.throwIfAborted();
       await time.sleep(LOOK_EVERY, signal);
@@ -207,74 +234,74 @@ export function createKeeper(deps: KeeperDeps): Keeper {
     return found.modifyIndex;
   }
 
-  /** Says once that this node looks after the apps. Whether Consul has taken it. */
-  async function renew(apps: readonly string[], guarded: boolean, bounded: AbortSignal): Promise<boolean> {
-    index ??= await look(bounded);
-    const sent = time.now();
-    // Where no lease that counts has named any app, nobody can have taken over before this one.
-    if (covered.size === 0) renewedAt = sent;
-    const isMore = apps.some((app) => !covered.has(app));
+  /** Makes one attempt to write the lease for these apps. Returns whether Consul accepted it. */
+  async function renew(apps: readonly string[], guarded: boolean, deadline: AbortSignal): Promise<boolean> {
+    index ??= await readLease(deadline);
+    const sentAt = time.now();
+    // If no valid lease has named any app, no takeover can have happened before this renewal.
+    if (covered.size === 0) renewedAt = sentAt;
+    const hasNewApps = apps.some((app) => !covered.has(app));
     covered = new Set([...covered, ...apps]);
-    // Known before anybody else can: it may be taken without an answer.
-    if (isMore) await remember(true);
+    // Store new apps on disk first, because Consul may apply the write without responding.
+    if (hasNewApps) await persist(true);
     counter += 1;
     const value = formatLease({ incarnation, counter, apps: [...apps], guarded } satisfies Lease);
     const expected = index;
-    // Until there is an answer it may have been taken or not.
+    // The outcome of the write, and so the index, is unknown until there is a response.
     index = undefined;
-    const written = await kv.transaction([{ op: 'cas', key, value, index: expected }], bounded);
-    if (!written.ok) return false;
-    index = written.indexes.get(key);
-    renewedAt = sent;
+    const result = await kv.transaction([{ op: 'cas', key, value, index: expected }], deadline);
+    if (!result.ok) return false;
+    index = result.indexes.get(key);
+    renewedAt = sentAt;
     covered = new Set(apps);
-    const remembered = remember(guarded);
-    if (!guarded) await remembered;
+    const persisted = persist(guarded);
+    if (!guarded) await persisted;
     return true;
   }
 
-  /** No app is left: so there is nothing to be taken over. */
-  async function giveUp(bounded: AbortSignal): Promise<void> {
-    index ??= await look(bounded);
+  /** Deletes the lease when no app needs it any longer. */
+  async function deleteLease(deadline: AbortSignal): Promise<void> {
+    index ??= await readLease(deadline);
     if (index > 0) {
       const expected = index;
       index = undefined;
-      const gone = await kv.transaction([{ op: 'delete-cas', key, index: expected }], bounded);
-      if (!gone.ok) return;
+      const result = await kv.transaction([{ op: 'delete-cas', key, index: expected }], deadline);
+      if (!result.ok) return;
     }
     index = undefined;
     covered.clear();
-    await remember(false);
+    await persist(false);
   }
 
-  async function once(): Promise<boolean> {
-    const isIdle = () => covered.size === 0 && (wanted() ?? []).length === 0;
-    if (isIdle() && !isUnknown) return true;
-    const bounded = startDeadline(time, RENEWAL_DEADLINE, signal);
+  async function syncLease(): Promise<boolean> {
+    const isIdle = () => covered.size === 0 && (desiredApps() ?? []).length === 0;
+    if (isIdle() && !isStateUnknown) return true;
+    const deadline = startDeadline(time, RENEWAL_DEADLINE, signal);
     try {
-      if (isUnknown) index = await look(bounded.signal);
+      if (isStateUnknown) index = await readLease(deadline.signal);
       if (isIdle()) return true;
-      const apps = wanted() ?? [...covered];
-      if (apps.length > 0) return await renew(apps, true, bounded.signal);
-      await giveUp(bounded.signal);
+      const apps = desiredApps() ?? [...covered];
+      if (apps.length > 0) return await renew(apps, true, deadline.signal);
+      await deleteLease(deadline.signal);
       return true;
     } finally {
-      bounded.done();
+      deadline.done();
     }
   }
 
-  async function keep(): Promise<void> {
+  async function renewLoop(): Promise<void> {
     const errors = createLogFilter();
     while (!signal.aborted) {
       let done = false;
       try {
-        done = await once();
+        done = await syncLease();
         if (errors.clear()) logger.info('Renewal of the failover lease works again');
       } catch (thrown) {
         const { message } = asCoveyError(thrown);
         if (!signal.aborted && errors.isNew(message))
           logger.warn(`Cannot renew the failover lease: ${message}`);
-        // The lease in Consul may name them, and may be old.
-        if (isUnknown) covered = new Set([...covered, ...(wanted() ?? [])]);
+        // An old lease in Consul may name these apps, so treat them as covered.
+        if (isStateUnknown) covered = new Set([...covered, ...(desiredApps() ?? [])]);
       }
       if (done && (covered.size === 0 || isHeld())) void enforcer.startAgain(start, signal);
       await time.sleep(done ? RENEW_EVERY : RETRY_RENEWAL, signal);
@@ -283,30 +310,31 @@ export function createKeeper(deps: KeeperDeps): Keeper {
 
   return {
     follow: (apps, startAgain) => {
-      wanted = apps;
+      desiredApps = apps;
       start = startAgain;
     },
     covers: (app) => covered.has(app),
     forbids: (app) => {
-      const known = wanted();
-      if (isUnknown && known?.includes(app)) return !isHeld();
-      return covered.has(app) && (known === undefined || !isHeld());
+      const desired = desiredApps();
+      if (isStateUnknown && desired?.includes(app)) return !isHeld();
+      return covered.has(app) && (desired === undefined || !isHeld());
     },
     run: async () => {
-      await Promise.all([keep(), enforce()]);
+      await Promise.all([renewLoop(), enforceLoop()]);
     },
     close: async () => {
       closing.abort(new CoveyError('cancelled', 'The peer is shutting down.'));
       if (covered.size === 0) return;
-      const bounded = startDeadline(time, RENEWAL_DEADLINE, new AbortController().signal);
-      let isSaid = false;
-      // A renewal that was under way may come between.
-      while (!isSaid && isHeld() && !bounded.signal.aborted) {
-        isSaid = await renew([...covered], false, bounded.signal).catch(() => false); // then they stop
-        if (!isSaid) await time.sleep(RETRY_RENEWAL, bounded.signal);
+      const deadline = startDeadline(time, RENEWAL_DEADLINE, new AbortController().signal);
+      let isRecorded = false;
+      // Retry, because a renewal that was in flight may change the index.
+      while (!isRecorded && isHeld() && !deadline.signal.aborted) {
+        // If all attempts fail, the apps are stopped below.
+        isRecorded = await renew([...covered], false, deadline.signal).catch(() => false);
+        if (!isRecorded) await time.sleep(RETRY_RENEWAL, deadline.signal);
       }
-      bounded.done();
-      if (isSaid) return;
+      deadline.done();
+      if (isRecorded) return;
       logger.warn(
         'Stopping the apps with automatic failover because the peer cannot record its shutdown in Consul',
       );

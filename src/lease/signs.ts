@@ -1,63 +1,72 @@
 import { LEASE_PREFIX } from '../app/keys.ts';
 import { type Lease, parseLease } from './value.ts';
 
-/** What was last seen of a node's lease. Moments are those of the clock that was given. */
-interface Sign {
+/** The last observation of a node's lease. Times are readings of the `now` clock. */
+interface Observation {
   lease: Lease;
-  /** When it was first seen as its holder wrote it. */
+  /** When the holder's latest write was first observed. */
   changedAt: number;
   hasChanged: boolean;
-  /** The latest sign of life of the holder, of whatever kind; never before the lease was seen. */
+  /** The time of the holder's latest sign of life of any kind. It is never before `changedAt`. */
   seenAt: number;
 }
 
-/** A node's lease as this one sees it now. Spans are in milliseconds. */
+/** This node's current view of another node's lease. Durations are in milliseconds. */
 export interface SeenLease {
   lease: Lease;
-  /** Since this node saw its holder change it; since it saw it first, where that never happened. */
+  /**
+   * The time since this node saw the last renewal, or since it first saw the lease if there was
+   * none.
+   */
   silentFor: number;
-  /** It has been seen to change, so its holder was there since this node looks on. */
+  /**
+   * Whether this node has seen a renewal, which shows that the holder was alive while being
+   * observed.
+   */
   hasChanged: boolean;
-  /** From then to the latest sign of life of the holder, of whatever kind. */
+  /** The time from the last observed renewal to the holder's latest sign of life of any kind. */
   seenAfter: number;
 }
 
-/** Remembers when others gave a sign of life. */
+/** Tracks the lease renewals and other signs of life of other nodes. */
 export interface Signs {
   leases(entries: readonly { key: string; value: string }[]): void;
-  /** The node was alive then, at the latest; it may have been later. */
+  /** Records that the node was alive at the time `at`, and possibly later. */
   alive(node: string, at: number): void;
   of(node: string): SeenLease | undefined;
 }
 
 export function createSigns(now: () => number): Signs {
-  const signs = new Map<string, Sign>();
-  const readOne = (node: string, value: string): void => {
+  const observations = new Map<string, Observation>();
+  const observe = (node: string, value: string): void => {
     const lease = parseLease(value);
-    const before = signs.get(node);
+    const previous = observations.get(node);
     if (lease === undefined) {
-      signs.delete(node);
+      observations.delete(node);
       return;
     }
-    // Who takes a lease writes it too, and that is no sign of its holder.
-    const isSame = before?.lease.incarnation === lease.incarnation && before.lease.counter === lease.counter;
-    if (before && isSame) signs.set(node, { ...before, lease });
-    else signs.set(node, { lease, changedAt: now(), hasChanged: before !== undefined, seenAt: now() });
+    // A slave that takes over writes the lease too, but that is not a sign of life from its holder.
+    const isSame =
+      previous?.lease.incarnation === lease.incarnation && previous.lease.counter === lease.counter;
+    if (previous && isSame) observations.set(node, { ...previous, lease });
+    else
+      observations.set(node, { lease, changedAt: now(), hasChanged: previous !== undefined, seenAt: now() });
   };
   return {
     leases: (entries) => {
-      const named = new Set(entries.map(({ key }) => key));
-      for (const node of signs.keys()) if (!named.has(`${LEASE_PREFIX}${node}`)) signs.delete(node);
-      for (const { key, value } of entries) readOne(key.slice(LEASE_PREFIX.length), value);
+      const keys = new Set(entries.map(({ key }) => key));
+      for (const node of observations.keys())
+        if (!keys.has(`${LEASE_PREFIX}${node}`)) observations.delete(node);
+      for (const { key, value } of entries) observe(key.slice(LEASE_PREFIX.length), value);
     },
     alive: (node, at) => {
-      const sign = signs.get(node);
-      if (sign && at > sign.seenAt) signs.set(node, { ...sign, seenAt: at });
+      const observation = observations.get(node);
+      if (observation && at > observation.seenAt) observations.set(node, { ...observation, seenAt: at });
     },
     of: (node) => {
-      const sign = signs.get(node);
-      if (sign === undefined) return undefined;
-      const { lease, changedAt, hasChanged, seenAt } = sign;
+      const observation = observations.get(node);
+      if (observation === undefined) return undefined;
+      const { lease, changedAt, hasChanged, seenAt } = observation;
       return { lease, hasChanged, silentFor: now() - changedAt, seenAfter: seenAt - changedAt };
     },
   };

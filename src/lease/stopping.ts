@@ -4,13 +4,16 @@ import { asCoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { STOP_DEADLINE } from './bounds.ts';
 
-/** Stops all that runs of apps, at once. Never fails: what could not be stopped is named. */
+/**
+ * Stops all containers of the apps in parallel. Never throws. Returns the apps that were running,
+ * and those that could not be stopped.
+ */
 export type StopApps = (
   apps: readonly string[],
   options: { graceSeconds: number },
 ) => Promise<{ ran: string[]; failed: string[] }>;
 
-/** By Docker: what is stopped that way is not started again by its restart policy. */
+/** Stops through Docker, so that the containers' restart policies do not start them again. */
 export function stoppingBy(
   engine: Pick<Engine, 'containers' | 'stopContainer'>,
   logger: Pick<Logger, 'error'>,
@@ -20,14 +23,14 @@ export function stoppingBy(
     const failed: string[] = [];
     await Promise.all(
       apps.map(async (app) => {
-        const bounded = AbortSignal.timeout(STOP_DEADLINE);
+        const timeout = AbortSignal.timeout(STOP_DEADLINE);
         try {
-          const containers = await engine.containers({ project: projectOf(app), signal: bounded });
+          const containers = await engine.containers({ project: projectOf(app), signal: timeout });
           const running = containers.filter(({ state }) => !['created', 'exited', 'dead'].includes(state));
           if (running.length === 0) return;
           ran.push(app);
           await Promise.all(
-            running.map(({ id }) => engine.stopContainer(id, { graceSeconds, signal: bounded })),
+            running.map(({ id }) => engine.stopContainer(id, { graceSeconds, signal: timeout })),
           );
         } catch (thrown) {
           failed.push(app);

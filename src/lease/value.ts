@@ -3,21 +3,24 @@ import { LEASE_PREFIX } from '../app/keys.ts';
 import { readJson } from '../lib/json.ts';
 
 /**
- * What a node says in `covey/lease/<node>`: it stops these apps when it can't say so any longer.
- * Only its peer writes it, and a slave that takes over, so that the peer's next renewal fails.
+ * The value of `covey/lease/<node>`. It is the node's promise to stop these apps if it can no
+ * longer renew the lease. Only the node's peer writes it, and a slave that takes over, whose write
+ * makes the peer's next renewal fail.
  */
 const leaseSchema = z.looseObject({
-  /** One life of the peer that wrote it. */
+  /** Identifies one run of the peer process that wrote the lease. */
   incarnation: z.string(),
-  /** Grows with each renewal: Consul gives no new index to a value that is the same. */
+  /**
+   * Increases with each renewal, because Consul does not change the index of an unchanged value.
+   */
   counter: z.number(),
-  /** Names of the apps that it stops in time; a slave takes over no other. */
+  /** The apps that the node promises to stop in time. A slave takes over only these. */
   apps: z.array(z.string()),
-  /** False: the peer was stopped on purpose, and its apps run on without it. */
+  /** False if the peer was stopped deliberately, so that its apps keep running unguarded. */
   guarded: z.boolean(),
-  /** The node that took over an app, and with that the lease. */
+  /** The node that took over an app, and with it the lease. */
   taken_by: z.string().optional(),
-  /** How often since it was renewed. */
+  /** The number of takeovers since the last renewal. */
   takes: z.number().optional(),
 });
 
@@ -27,5 +30,8 @@ export const leaseKey = (node: string): string => `${LEASE_PREFIX}${node}`;
 
 export const formatLease = (lease: Lease): string => JSON.stringify(lease);
 
-/** Undefined for what can't be read: then nobody takes over by it, and its node writes it anew. */
+/**
+ * Returns undefined for an unreadable value. No slave acts on such a lease, and its node rewrites
+ * it.
+ */
 export const parseLease = (value: string): Lease | undefined => readJson(value, leaseSchema);

@@ -16,31 +16,31 @@ const logger = createLogger({ level: 'silent' });
 
 let consul: TestConsul;
 let kv: Kv;
-let folder: string;
+let directory: string;
 let running: Set<string>;
 let keepers: Keeper[];
 
 beforeEach(async () => {
   consul = await startConsul();
   kv = createKv(consul.client);
-  folder = await mkdtemp(join(tmpdir(), 'covey-lease-'));
+  directory = await mkdtemp(join(tmpdir(), 'covey-lease-'));
   running = new Set(['a']);
   keepers = [];
 });
 afterEach(async () => {
   await Promise.all(keepers.map((keeper) => keeper.close()));
   await consul?.stop();
-  await rm(folder, { recursive: true, force: true });
+  await rm(directory, { recursive: true, force: true });
 });
 
-async function keep(): Promise<Keeper> {
+async function startKeeper(): Promise<Keeper> {
   const keeper = createKeeper({
     node: 'node1',
     kv,
     time: sinceBoot,
     boot: await bootId(),
     logger,
-    file: await openLeaseFile(folder, logger),
+    file: await openLeaseFile(directory, logger),
     stop: async (apps) => ({ ran: apps.filter((app) => running.delete(app)), failed: [] }),
   });
   keeper.follow(
@@ -62,28 +62,28 @@ async function lease(): Promise<Lease> {
   return value;
 }
 
-const isRenewed = async (counter: number) =>
+const waitForRenewal = async (counter: number) =>
   until(async () => {
-    const found = await lease().catch(() => undefined); // Consul is away in between: it is asked again
+    const found = await lease().catch(() => undefined); // Consul is down at times, so the read is retried.
     return found?.counter === counter;
   }, 20_000);
 
-it('is renewed; without Consul the apps stop, and start when it is back', async () => {
-  await keep();
-  await isRenewed(1);
-  await isRenewed(3);
-  const lost = Date.now();
+it('the lease is renewed, and the apps stop while Consul is down and restart when it is back', async () => {
+  await startKeeper();
+  await waitForRenewal(1);
+  await waitForRenewal(3);
+  const lostAt = Date.now();
   await consul.kill();
   await until(() => running.size === 0, 20_000);
-  expect(Date.now() - lost).toBeGreaterThan(2_000);
-  expect(Date.now() - lost).toBeLessThan(8_000);
+  expect(Date.now() - lostAt).toBeGreaterThan(2_000);
+  expect(Date.now() - lostAt).toBeLessThan(8_000);
   await consul.start();
   await until(() => running.has('a'), 30_000);
 });
 
-it('that a slave has taken cannot be renewed: the apps stop, at once', async () => {
-  await keep();
-  await isRenewed(2);
+it('a lease that a slave has taken cannot be renewed, and the apps stop immediately', async () => {
+  await startKeeper();
+  await waitForRenewal(2);
   const { incarnation, counter } = await lease();
   const locks = createLocks(consul.client);
   const signal = AbortSignal.timeout(30_000);
@@ -91,9 +91,9 @@ it('that a slave has taken cannot be renewed: the apps stop, at once', async () 
   const lock = await locks.acquire('lock/app/a', holder, { wait: false, signal });
   const stopped = until(() => running.size === 0, 20_000);
   const fence = { holder: 'node1', incarnation, counter, notBefore: 0 };
-  const taking = takeLease({ kv, memory: { lease: () => undefined }, node: 'node2' }, lock, fence, signal);
-  // Whether the next renewal or the slave comes first is chance: one of both is refused.
-  await taking.then(
+  const takeover = takeLease({ kv, memory: { lease: () => undefined }, node: 'node2' }, lock, fence, signal);
+  // The next renewal races with the slave, and exactly one of them is rejected.
+  await takeover.then(
     () => stopped,
     (thrown: unknown) => expect(thrown).toMatchObject({ code: 'refused' }),
   );
@@ -101,12 +101,12 @@ it('that a slave has taken cannot be renewed: the apps stop, at once', async () 
   await until(() => running.has('a'), 20_000);
 });
 
-it('outlives the peer: the next one goes on with it, and no app stops', async () => {
-  const first = await keep();
-  await isRenewed(2);
+it('a restarted peer continues the lease without stopping any app', async () => {
+  const first = await startKeeper();
+  await waitForRenewal(2);
   await first.close();
   expect(await lease()).toMatchObject({ guarded: false, apps: ['a'] });
-  await keep();
+  await startKeeper();
   await until(async () => (await lease()).guarded, 10_000);
   expect(running).toEqual(new Set(['a']));
 });

@@ -25,11 +25,14 @@ const lost: Situation = {
 
 describe('the slave takes over', () => {
   it.each<[string, Partial<Situation>]>([
-    ['from a master that is lost', {}],
-    ['with data as old as it may be', { volumes: [{ volume: 'db', age: 3_600_000 }] }],
-    ['what has no volumes', { volumes: [] }],
-    ['when the master was there just so long', { lease: { ...lease, seenAfter: UNGUARDED_AFTER } }],
-  ])('%s', (_what, more) => {
+    ['from a lost master', {}],
+    ['with a replica of exactly the maximum age', { volumes: [{ volume: 'db', age: 3_600_000 }] }],
+    ['an app without volumes', { volumes: [] }],
+    [
+      'if the master outlived its last renewal by exactly the limit',
+      { lease: { ...lease, seenAfter: UNGUARDED_AFTER } },
+    ],
+  ])('%s', (_label, more) => {
     expect(decide({ ...lost, ...more })).toEqual({ verdict: 'take over' });
     expect(hindrance({ ...lost, ...more })).toBeUndefined();
   });
@@ -37,65 +40,69 @@ describe('the slave takes over', () => {
 
 describe('the slave waits', () => {
   it.each<[string, Partial<Situation>, string]>([
-    ['for Consul', { consulAnswers: false }, 'Consul is unreachable'],
-    ['for a node that Consul does not know', { state: undefined }, 'node1 is not a Consul member'],
+    ['while Consul is unreachable', { consulAnswers: false }, 'Consul is unreachable'],
+    ['if the master is not a Consul member', { state: undefined }, 'node1 is not a Consul member'],
     ['while the master is alive', { state: 'alive' }, 'node1 is alive'],
     [
-      'while a peer reaches the master',
+      'while another peer can reach the master',
       { reachedBy: ['node2', 'node3'] },
       'node2, node3 can still reach node1, although Consul reports it as failed',
     ],
     [
-      'until it is worth to begin',
+      'until the head start before the failover delay',
       { lease: { ...lease, silentFor: 5_999 } },
       'node1 has been unreachable for 5 s of the required 10 s',
     ],
     [
-      'as long as the app says',
+      'for the failover delay that the app specifies',
       { after: 60_000, lease: { ...lease, silentFor: 30_000 } },
       'node1 has been unreachable for 30 s of the required 1 min',
     ],
-  ])('%s', (_what, more, why) => {
+  ])('%s', (_label, more, why) => {
     expect(decide({ ...lost, ...more })).toEqual({ verdict: 'wait', why });
   });
 });
 
-describe('people decide', () => {
+describe('the slave leaves the decision to an operator', () => {
   it.each<[string, Partial<Situation>, string]>([
-    ['when the master has left', { state: 'left' }, 'node1 was removed from the cluster deliberately'],
     [
-      'without a lease',
+      'if the master has left the cluster',
+      { state: 'left' },
+      'node1 was removed from the cluster deliberately',
+    ],
+    [
+      'if the master has no lease',
       { lease: undefined },
       'node1 has no lease, so it might not stop the app when it is cut off',
     ],
     [
-      'when the lease is about others',
+      'if the lease does not cover the app',
       { lease: { ...lease, covers: false } },
       'the lease of node1 does not cover the app',
     ],
     [
-      'when the peer was stopped on purpose',
+      "if the master's peer was stopped deliberately",
       { lease: { ...lease, guarded: false } },
       'the peer of node1 was stopped deliberately, so the app may still be running there',
     ],
     [
-      'when this node has just started',
+      'if this node has not seen a renewal since it started',
       { lease: { ...lease, hasChanged: false } },
       "this node has not seen node1 renew its lease: this node's peer started after the last renewal",
     ],
     [
-      'when the peer died before the node',
+      "if the master's peer died before its node",
       { lease: { ...lease, seenAfter: 7_000 } },
       'node1 was still alive 7 s after its last lease renewal, so only its peer may have failed and the app may still be running there',
     ],
     [
-      'when another operation is in the way',
+      'if an unfinished operation ran on an unreachable node',
       { unfinishedOn: 'node3' },
       'an unfinished operation has run steps on node3, which is unreachable',
     ],
-    ['without a replica', { volumes: [{ volume: 'db', age: null }] }, 'volume db has no replica'],
+    ['if a volume has no replica', { volumes: [{ volume: 'db', age: null }] }, 'volume db has no replica'],
     [
-      'with old data',
+      'if a replica is too old',
       {
         volumes: [
           { volume: 'db', age: 7_200_000 },
@@ -104,13 +111,13 @@ describe('people decide', () => {
       },
       'the replica of volume db is 2 h old, and the limit is 1 h; volume files has no replica',
     ],
-  ])('%s', (_what, more, why) => {
+  ])('%s', (_label, more, why) => {
     expect(decide({ ...lost, ...more })).toEqual({ verdict: 'refuse', why });
     expect(hindrance({ ...lost, ...more })).toBe(why);
   });
 });
 
-describe('before the master is lost', () => {
+describe('while the master is alive, failoverObstacle reports', () => {
   const alive: Situation = {
     ...lost,
     state: 'alive',
@@ -119,30 +126,28 @@ describe('before the master is lost', () => {
   };
 
   it.each<[string, Partial<Situation>, string | undefined]>([
-    ['nothing stands in the way', {}, undefined],
-    ['old data does', { volumes: [{ volume: 'db', age: null }] }, 'volume db has no replica'],
+    ['nothing if a failover would succeed', {}, undefined],
+    ['a missing replica', { volumes: [{ volume: 'db', age: null }] }, 'volume db has no replica'],
     [
-      'a peer that was stopped does',
+      'a peer that was stopped deliberately',
       { lease: { ...lease, guarded: false, silentFor: 60_000 } },
       'the peer of node1 was stopped deliberately, so the app may still be running there',
     ],
     [
-      'a peer that is gone does',
+      'a peer that no longer renews its lease',
       { lease: { ...lease, silentFor: 11_000 } },
       'node1 is alive, but does not renew its lease',
     ],
-  ])('%s', (_what, more, why) => {
+  ])('%s', (_label, more, why) => {
     expect(hindrance({ ...alive, ...more })).toBe(why);
   });
 });
 
-/**
- * Every combination of what a slave may see, against the conditions as the documentation has them.
- */
-it('takes over where all conditions hold, and nowhere else', () => {
+/** Compares every combination of inputs with the conditions in the documentation. */
+it('the slave takes over if and only if all conditions hold', () => {
   const both = [true, false];
   let takeovers = 0;
-  for (const consulAnswers of both)
+  for (const isConsulReachable of both)
     for (const state of ['alive', 'failed', 'left', undefined] as const)
       for (const reachedBy of [[], ['node3']])
         for (const covers of both)
@@ -152,18 +157,18 @@ it('takes over where all conditions hold, and nowhere else', () => {
                 for (const seenAfter of [0, UNGUARDED_AFTER, UNGUARDED_AFTER + 1])
                   for (const unfinishedOn of [undefined, 'node3'])
                     for (const age of [null, 0, 3_600_000, 3_600_001]) {
-                      const its = { covers, guarded, hasChanged, silentFor, seenAfter };
+                      const leaseState = { covers, guarded, hasChanged, silentFor, seenAfter };
                       const { verdict } = decide({
                         ...lost,
-                        consulAnswers,
+                        consulAnswers: isConsulReachable,
                         state,
                         reachedBy,
                         unfinishedOn,
-                        lease: its,
+                        lease: leaseState,
                         volumes: [{ volume: 'db', age }],
                       });
-                      const may =
-                        consulAnswers &&
+                      const isAllowed =
+                        isConsulReachable &&
                         state === 'failed' &&
                         reachedBy.length === 0 &&
                         covers &&
@@ -174,21 +179,21 @@ it('takes over where all conditions hold, and nowhere else', () => {
                         unfinishedOn === undefined &&
                         age !== null &&
                         age <= 3_600_000;
-                      expect(verdict === 'take over').toBe(may);
-                      if (may) takeovers += 1;
+                      expect(verdict === 'take over').toBe(isAllowed);
+                      if (isAllowed) takeovers += 1;
                     }
   expect(takeovers).toBe(2 * 2 * 2);
 });
 
-describe('the bounds', () => {
-  it('leave room for two renewals that fail before anything stops', () => {
+describe('the lease timing', () => {
+  it('allows two failed renewals before any app stops', () => {
     expect(RENEW_EVERY + 2 * RENEWAL_DEADLINE).toBeLessThan(STOP_AFTER);
   });
 
-  it('end what runs before the slave may begin', () => {
+  it("kills the master's containers before the slave may start", () => {
     for (let age = 0; age <= KILL_AFTER + 2_000; age += 100) {
-      const ends = Math.max(age, STOP_AFTER) + graceAt(Math.max(age, STOP_AFTER)) * 1000;
-      if (age <= KILL_AFTER) expect(ends).toBeLessThanOrEqual(KILL_AFTER + 1_000);
+      const stoppedAt = Math.max(age, STOP_AFTER) + graceAt(Math.max(age, STOP_AFTER)) * 1000;
+      if (age <= KILL_AFTER) expect(stoppedAt).toBeLessThanOrEqual(KILL_AFTER + 1_000);
       else expect(graceAt(age)).toBe(0);
     }
     expect(KILL_AFTER + 1_000).toBeLessThan(SHORTEST_AFTER);

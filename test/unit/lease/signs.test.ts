@@ -8,55 +8,55 @@ const entries = (more: Partial<Lease> = {}) => [
 ];
 
 let now = 0;
-let signs: Signs;
+let observer: Signs;
 beforeEach(() => {
   now = 1_000;
-  signs = createSigns(() => now);
+  observer = createSigns(() => now);
 });
 
-describe('a lease', () => {
-  it('is silent since it was seen to change', () => {
-    signs.leases(entries());
+describe('an observed lease', () => {
+  it('reports the time since its last observed renewal', () => {
+    observer.leases(entries());
     now = 3_000;
-    expect(signs.of('node1')).toEqual({ lease, silentFor: 2_000, hasChanged: false, seenAfter: 0 });
-    signs.leases(entries({ counter: 2 }));
+    expect(observer.of('node1')).toEqual({ lease, silentFor: 2_000, hasChanged: false, seenAfter: 0 });
+    observer.leases(entries({ counter: 2 }));
     now = 3_500;
-    expect(signs.of('node1')).toMatchObject({ silentFor: 500, hasChanged: true });
+    expect(observer.of('node1')).toMatchObject({ silentFor: 500, hasChanged: true });
   });
 
-  it('is renewed by another life of the peer too', () => {
-    signs.leases(entries());
+  it('is also renewed by a new incarnation of the peer', () => {
+    observer.leases(entries());
     now = 3_000;
-    signs.leases(entries({ incarnation: 'b' }));
-    expect(signs.of('node1')).toMatchObject({ silentFor: 0, hasChanged: true });
+    observer.leases(entries({ incarnation: 'b' }));
+    expect(observer.of('node1')).toMatchObject({ silentFor: 0, hasChanged: true });
   });
 
-  it('is not renewed by who takes it', () => {
-    signs.leases(entries());
+  it('is not renewed by a node that takes it over', () => {
+    observer.leases(entries());
     now = 9_000;
-    signs.leases(entries({ taken_by: 'node2', takes: 1 }));
-    expect(signs.of('node1')).toMatchObject({ silentFor: 8_000, lease: { taken_by: 'node2' } });
+    observer.leases(entries({ taken_by: 'node2', takes: 1 }));
+    expect(observer.of('node1')).toMatchObject({ silentFor: 8_000, lease: { taken_by: 'node2' } });
   });
 
-  it('that is gone, or that nobody can read, is none', () => {
-    signs.leases(entries());
-    signs.leases([{ key: 'covey/lease/node1', value: '{' }]);
-    expect(signs.of('node1')).toBeUndefined();
-    signs.leases(entries());
-    signs.leases([]);
-    expect(signs.of('node1')).toBeUndefined();
+  it('is forgotten if it is deleted or unreadable', () => {
+    observer.leases(entries());
+    observer.leases([{ key: 'covey/lease/node1', value: '{' }]);
+    expect(observer.of('node1')).toBeUndefined();
+    observer.leases(entries());
+    observer.leases([]);
+    expect(observer.of('node1')).toBeUndefined();
     expect(parseLease('{"incarnation":"a"}')).toBeUndefined();
   });
 });
 
-it('a sign of life counts from the last renewal, and an older one takes nothing back', () => {
-  signs.leases(entries());
-  signs.alive('node1', 500);
-  expect(signs.of('node1')?.seenAfter).toBe(0);
-  signs.alive('node1', 8_000);
-  signs.alive('node1', 7_000);
-  signs.alive('node2', 9_000);
-  expect(signs.of('node1')?.seenAfter).toBe(7_000);
-  signs.leases(entries({ counter: 2 }));
-  expect(signs.of('node1')?.seenAfter).toBe(0);
+it('signs of life are measured from the last renewal, and an older one does not replace a newer one', () => {
+  observer.leases(entries());
+  observer.alive('node1', 500);
+  expect(observer.of('node1')?.seenAfter).toBe(0);
+  observer.alive('node1', 8_000);
+  observer.alive('node1', 7_000);
+  observer.alive('node2', 9_000);
+  expect(observer.of('node1')?.seenAfter).toBe(7_000);
+  observer.leases(entries({ counter: 2 }));
+  expect(observer.of('node1')?.seenAfter).toBe(0);
 });

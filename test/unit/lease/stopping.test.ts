@@ -4,8 +4,8 @@ import { createEnforcer } from '../../../src/lease/keeper.ts';
 import { stoppingBy } from '../../../src/lease/stopping.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 
-/** Stops apps of which these containers are there, by project. */
-function engine(states: Record<string, Record<string, Container['state']>>, failing: string[] = []) {
+/** Returns an app stopper on a fake Docker engine that has these containers, by project. */
+function stopperWith(states: Record<string, Record<string, Container['state']>>, failing: string[] = []) {
   const stopped: string[] = [];
   const errors: string[] = [];
   const stop = stoppingBy(
@@ -19,14 +19,14 @@ function engine(states: Record<string, Record<string, Container['state']>>, fail
         stopped.push(`${id} within ${graceSeconds}`);
       },
     },
-    { error: (_about: object, text: string) => errors.push(text) } as never,
+    { error: (_fields: object, text: string) => errors.push(text) } as never,
   );
   return { stop, stopped, errors };
 }
 
-describe('stopping', () => {
-  it('ends all that runs of the apps, and nothing else', async () => {
-    const { stop, stopped } = engine({
+describe('stopping apps', () => {
+  it('stops all active containers of the apps, and no others', async () => {
+    const { stop, stopped } = stopperWith({
       am1: { web: 'running', db: 'restarting', job: 'exited', next: 'created', old: 'paused' },
       bm1: { other: 'running' },
     });
@@ -35,8 +35,8 @@ describe('stopping', () => {
     expect(await stop(['c_m.1'], { graceSeconds: 2 })).toEqual({ ran: [], failed: [] });
   });
 
-  it('names what could not be stopped, which hinders no other', async () => {
-    const { stop, stopped, errors } = engine({ am1: { web: 'running' }, bm1: { bad: 'running' } }, [
+  it('reports the apps that could not be stopped, and still stops the others', async () => {
+    const { stop, stopped, errors } = stopperWith({ am1: { web: 'running' }, bm1: { bad: 'running' } }, [
       'bad',
       'cm1',
     ]);
@@ -53,7 +53,7 @@ describe('stopping', () => {
   });
 });
 
-it('a start ends when the lease is lost again, and the app is tried once more', async () => {
+it('a restart is aborted if the lease is lost again, and is retried later', async () => {
   let isRunning = true;
   const stop = async () => {
     const ran = isRunning ? ['a'] : [];

@@ -7,40 +7,40 @@ const RUNS = Number(process.env.COVEY_TAKEOVER_RUNS ?? 500);
 const seeds = (count: number) => Array.from({ length: count }, (_, index) => index + 1);
 
 /**
- * What may come one after the other, or at once. A peer that dies is started again within two
- * seconds, as Docker does it.
+ * Returns random faults, which may overlap. A dead peer restarts within two seconds, as under
+ * Docker.
  */
-function mishapsOf(seed: number): Mishap[] {
+function randomFaults(seed: number): Mishap[] {
   const random = seeded(seed * 7919);
-  const between = (least: number, most: number) => least + random() * (most - least);
+  const between = (min: number, max: number) => min + random() * (max - min);
   const kinds: readonly Mishap['kind'][] = ['partition', 'machine', 'peer', 'consul', 'stop'];
   return Array.from({ length: 1 + Math.floor(random() * 5) }, () => {
     const kind = kinds[Math.floor(random() * kinds.length)] ?? 'partition';
     const node = random() < 0.75 || kind === 'machine' ? 'node1' : 'node2';
-    const lasts = kind === 'peer' || kind === 'stop' ? between(200, 2_000) : between(500, 40_000);
-    return { kind, node, at: between(8_000, 60_000), for: lasts };
+    const durationMs = kind === 'peer' || kind === 'stop' ? between(200, 2_000) : between(500, 40_000);
+    return { kind, node, at: between(8_000, 60_000), for: durationMs };
   });
 }
 
 /**
- * The peer is restarted twice and its node cut off; before, meanwhile or after that Consul is what
- * it was beside the first or second peer.
+ * Returns a scenario in which the peer restarts twice and its node is then cut off. Before, during
+ * or after that, Consul is restored to a backup from the first or second incarnation.
  */
-function restoredOf(seed: number): Mishap[] {
+function restoreScenario(seed: number): Mishap[] {
   const random = seeded(seed * 7919);
-  const between = (least: number, most: number) => least + random() * (most - least);
-  const cut = between(26_000, 45_000);
-  const restored = between(cut - 6_000, cut + 25_000);
+  const between = (min: number, max: number) => min + random() * (max - min);
+  const cutOffAt = between(26_000, 45_000);
+  const restoredAt = between(cutOffAt - 6_000, cutOffAt + 25_000);
   const node = 'node1';
   return [
     { kind: 'peer', node, at: between(10_000, 14_000), for: between(200, 1_500) },
     { kind: random() < 0.5 ? 'peer' : 'stop', node, at: between(17_000, 21_000), for: between(200, 1_500) },
-    { kind: random() < 0.5 ? 'partition' : 'consul', node, at: cut, for: between(500, 30_000) },
-    { kind: 'backup', node, at: restored, for: restored - between(4_000, 16_000) },
+    { kind: random() < 0.5 ? 'partition' : 'consul', node, at: cutOffAt, for: between(500, 30_000) },
+    { kind: 'backup', node, at: restoredAt, for: restoredAt - between(4_000, 16_000) },
   ];
 }
 
-const lost = (kind: Mishap['kind'], at: number, more: Partial<Mishap> = {}): Mishap => ({
+const faultAt = (kind: Mishap['kind'], at: number, more: Partial<Mishap> = {}): Mishap => ({
   kind,
   node: 'node1',
   at,
@@ -48,29 +48,29 @@ const lost = (kind: Mishap['kind'], at: number, more: Partial<Mishap> = {}): Mis
   ...more,
 });
 
-describe('never', () => {
-  it('do two nodes run the app at once, whatever happens', { timeout: 600_000 }, async () => {
+describe('two nodes never run the app at the same time', () => {
+  it('under random faults', { timeout: 600_000 }, async () => {
     let takeovers = 0;
     for (const seed of seeds(RUNS)) {
-      const mishaps = mishapsOf(seed);
-      const { twoWritersAt, takenOverAt } = await simulateTakeover(seed, mishaps, 120_000);
+      const faults = randomFaults(seed);
+      const { twoWritersAt, takenOverAt } = await simulateTakeover(seed, faults, 120_000);
       if (takenOverAt !== undefined) takeovers += 1;
-      expect(twoWritersAt, `seed ${seed}: ${JSON.stringify(mishaps)}`).toBeUndefined();
+      expect(twoWritersAt, `seed ${seed}: ${JSON.stringify(faults)}`).toBeUndefined();
     }
-    // Else it would have shown nothing.
+    // Without enough takeovers, the test would show nothing.
     expect(takeovers).toBeGreaterThan(RUNS / 10);
   });
 
-  it('nor where Consul gets back a backup with the lease of an earlier peer', {
+  it('if Consul is restored from a backup with the lease of an earlier peer', {
     timeout: 600_000,
   }, async () => {
     const runs = Math.ceil(RUNS / 4);
     let takeovers = 0;
     for (const seed of seeds(runs)) {
-      const mishaps = restoredOf(seed);
-      const { twoWritersAt, takenOverAt } = await simulateTakeover(seed, mishaps, 120_000);
+      const faults = restoreScenario(seed);
+      const { twoWritersAt, takenOverAt } = await simulateTakeover(seed, faults, 120_000);
       if (takenOverAt !== undefined) takeovers += 1;
-      expect(twoWritersAt, `seed ${seed}: ${JSON.stringify(mishaps)}`).toBeUndefined();
+      expect(twoWritersAt, `seed ${seed}: ${JSON.stringify(faults)}`).toBeUndefined();
     }
     expect(takeovers).toBeGreaterThan(runs / 10);
   });
@@ -78,13 +78,13 @@ describe('never', () => {
 
 describe('the slave', () => {
   it.each<[string, Mishap['kind']]>([
-    ['whose machine is lost', 'machine'],
-    ['which is cut off', 'partition'],
-  ])('runs the app within 20 s of the loss of a master %s', async (_what, kind) => {
+    ['whose machine dies', 'machine'],
+    ['that is cut off from the network', 'partition'],
+  ])('runs the app within 20 s of the loss of a master %s', async (_label, kind) => {
     for (const seed of seeds(40)) {
       const at = 20_000 + seed * 37;
       const quiet = { slow: 0, lossy: 0 };
-      const { takenOverAt = 1e9, running } = await simulateTakeover(seed, [lost(kind, at)], 60_000, quiet);
+      const { takenOverAt = 1e9, running } = await simulateTakeover(seed, [faultAt(kind, at)], 60_000, quiet);
       expect(takenOverAt - at, `seed ${seed}`).toBeGreaterThan(5_000);
       expect(takenOverAt - at, `seed ${seed}`).toBeLessThan(20_000);
       expect(running).toEqual(['node2']);
@@ -92,31 +92,38 @@ describe('the slave', () => {
   });
 
   it.each<[string, Mishap[]]>([
-    ['whose peer alone dies', [lost('peer', 20_000)]],
-    ['which is lost for Consul only', [lost('consul', 20_000)]],
+    ['that loses only its peer', [faultAt('peer', 20_000)]],
+    ['that loses only its connection to Consul', [faultAt('consul', 20_000)]],
     [
-      'whose peer was stopped on purpose before',
-      [lost('stop', 20_000, { for: 60_000 }), lost('partition', 24_000)],
+      'whose peer was stopped deliberately beforehand',
+      [faultAt('stop', 20_000, { for: 60_000 }), faultAt('partition', 24_000)],
     ],
-    ['whose peer was gone for long before', [lost('peer', 20_000), lost('partition', 60_000)]],
-    ['which is cut off for seconds', [lost('partition', 20_000, { for: 4_000 })]],
-  ])('takes nothing over from a master %s', async (_what, mishaps) => {
+    [
+      'whose peer died long before the node was cut off',
+      [faultAt('peer', 20_000), faultAt('partition', 60_000)],
+    ],
+    ['that is cut off for only a few seconds', [faultAt('partition', 20_000, { for: 4_000 })]],
+  ])('does not take over from a master %s', async (_label, faults) => {
     for (const seed of seeds(20))
-      expect((await simulateTakeover(seed, mishaps, 100_000)).takenOverAt, `seed ${seed}`).toBeUndefined();
+      expect((await simulateTakeover(seed, faults, 100_000)).takenOverAt, `seed ${seed}`).toBeUndefined();
   });
 });
 
 describe('the master', () => {
-  it('runs its app again after it was cut off for less than the lease lasts', async () => {
+  it('restarts its app after a partition that is shorter than the failover delay', async () => {
     for (const seed of seeds(20)) {
-      const { running } = await simulateTakeover(seed, [lost('partition', 20_000, { for: 6_500 })], 60_000);
+      const { running } = await simulateTakeover(
+        seed,
+        [faultAt('partition', 20_000, { for: 6_500 })],
+        60_000,
+      );
       expect(running, `seed ${seed}`).toEqual(['node1']);
     }
   });
 
-  it('has its app go on while its peer is restarted', async () => {
+  it('leaves its app running while its peer restarts', async () => {
     for (const seed of seeds(20)) {
-      const { running } = await simulateTakeover(seed, [lost('stop', 20_000, { for: 20_000 })], 60_000);
+      const { running } = await simulateTakeover(seed, [faultAt('stop', 20_000, { for: 20_000 })], 60_000);
       expect(running, `seed ${seed}`).toEqual(['node1']);
     }
   });
