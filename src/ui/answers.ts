@@ -10,19 +10,19 @@ import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Desk } from './desk.ts';
 import { followed, live } from './live.ts';
 
-/** Longest request, in characters: a compose file is the longest that somebody types. */
-const LONGEST = 1_000_000;
+/** The largest input that a user enters is a compose file. */
+const MAX_BODY_CHARACTERS = 1_000_000;
 
 /**
- * So often a page hears of who answers it, in milliseconds, whether there is something to say or
- * not: a machine that is lost closes no connection.
+ * A streaming response sends an empty line at this interval, because the browser would not
+ * otherwise notice a dead machine.
  */
-const BEAT = 5_000;
+const HEARTBEAT_INTERVAL_MS = 5_000;
 
-/** Longest answer to who has no key, in milliseconds. */
-const GUESTS = 15_000;
+/** The timeout of a request that needs no key. */
+const PUBLIC_REQUEST_TIMEOUT_MS = 15_000;
 
-/** All that the pages consist of, in `dist/web`. */
+/** All files of the web UI in `dist/web`, with their content types. */
 const FILES: Readonly<Record<string, string>> = {
   'index.html': 'text/html; charset=utf-8',
   'main.js': 'text/javascript; charset=utf-8',
@@ -30,18 +30,18 @@ const FILES: Readonly<Record<string, string>> = {
   'look.css': 'text/css; charset=utf-8',
 };
 
-/** Where the page is; to the second a provider of logins leads. */
-const PLACES = ['/', '/signed-in'];
+/** The paths that serve `index.html`. A single sign-on provider redirects to the second. */
+const INDEX_PATHS = ['/', '/signed-in'];
 
 export interface Pages {
-  /** Another one where any of them is another one. A page that is open for weeks goes by it. */
+  /** A hash of all files. A tab that stays open for weeks uses it to detect an upgrade. */
   version: string;
-  /** By name, compressed: a phone gets a quarter. */
+  /** The gzipped files by name. Compression reduces the download to about a quarter. */
   files: ReadonlyMap<string, Buffer>;
 }
 
-/** In `index.html`, which tells the page its version. */
-const VERSION = 'VERSION_OF_PAGES';
+/** This text in `index.html` is replaced by the version. */
+const VERSION_PLACEHOLDER = 'VERSION_OF_PAGES';
 
 const HEADERS = {
   'content-security-policy':
@@ -56,22 +56,23 @@ const operationSchema = z.object({ method: z.string(), request: z.record(z.strin
 const idSchema = z.object({ id: z.string() });
 const followSchema = z.object({ app: z.string(), id: z.string() });
 
-/** What is answered to who has no key yet, by its path. */
+/** The handlers of API paths that need no key. */
 export type Guests = Readonly<Record<string, (request: object, signal: AbortSignal) => Promise<object>>>;
 
-/** A desk, as long as one request needs it. */
+/** A UI session, held for the duration of one request. */
 export interface OpenDesk extends Desk, Disposable {
-  /** Ends what the page follows. */
+  /** Aborts the streams of this session. */
   signal: AbortSignal;
-  /** Ends the session of who signs out. */
+  /** Signs the user out. */
   signOut?(signal: AbortSignal): Promise<void>;
 }
 
 /**
- * Answers browsers: with the pages, and for who has shown a key with what his desk says.
- * @param options.enter gives the desk for a key, and throws for one that is not good
- * @param options.refusal the status then: 401 where its user may sign in by another key, 403 where
- * he needs another page
+ * Returns the HTTP handler of the web UI. It serves the static files to anyone, and the API to
+ * clients with a valid key.
+ * @param options.authenticate returns the session for a key, and throws if the key is invalid
+ * @param options.deniedStatus the status for an invalid key: 401 if the user can sign in with
+ * another key, 403 if they must open another URL
  */
 export function createAnswers(options: {
   pages: () => Promise<Pages>;
@@ -79,110 +80,117 @@ export function createAnswers(options: {
   refusal: 401 | 403;
   guests?: (request: IncomingMessage) => Guests;
 }): (request: IncomingMessage, response: ServerResponse) => void {
-  const { pages, enter, refusal, guests = (): Guests => ({}) } = options;
+  const {
+    pages: assets,
+    enter: authenticate,
+    refusal: deniedStatus,
+    guests: publicHandlers = (): Guests => ({}),
+  } = options;
 
-  async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async function handleRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { pathname } = new URL(request.url ?? '/', 'http://localhost');
     if (pathname.startsWith('/api/')) {
-      // Only a page of ours can send this header: for another one the browser would ask first.
+      // Only the web UI can send this header. Another origin would need a CORS preflight.
       const key = request.headers['x-covey-key'];
       if (request.method !== 'POST') return void response.writeHead(405, HEADERS).end();
-      return await answerApi(pathname.slice('/api/'.length), String(key ?? ''), request, response);
+      return await handleApi(pathname.slice('/api/'.length), String(key ?? ''), request, response);
     }
-    const name = PLACES.includes(pathname) ? 'index.html' : pathname.slice(1);
-    const page = Object.hasOwn(FILES, name) ? (await pages()).files.get(name) : undefined;
-    if (page === undefined) return void response.writeHead(404, HEADERS).end();
-    const isPacked = /\bgzip\b/.test(String(request.headers['accept-encoding']));
-    const body = isPacked ? page : await promisify(gunzip)(page);
-    const about = { 'content-type': FILES[name], 'content-length': body.length };
-    const packed = isPacked ? { 'content-encoding': 'gzip' } : {};
-    response.writeHead(200, { ...HEADERS, ...about, ...packed }).end(body);
+    const name = INDEX_PATHS.includes(pathname) ? 'index.html' : pathname.slice(1);
+    const file = Object.hasOwn(FILES, name) ? (await assets()).files.get(name) : undefined;
+    if (file === undefined) return void response.writeHead(404, HEADERS).end();
+    const acceptsGzip = /\bgzip\b/.test(String(request.headers['accept-encoding']));
+    const body = acceptsGzip ? file : await promisify(gunzip)(file);
+    const contentHeaders = { 'content-type': FILES[name], 'content-length': body.length };
+    const encodingHeader = acceptsGzip ? { 'content-encoding': 'gzip' } : {};
+    response.writeHead(200, { ...HEADERS, ...contentHeaders, ...encodingHeader }).end(body);
   }
 
-  /** A line of JSON for each message, and one for an error. */
-  async function answerApi(
+  /** Responds with one line of JSON for each message, and one for an error. */
+  async function handleApi(
     path: string,
     key: string,
     request: IncomingMessage,
     response: ServerResponse,
   ): Promise<void> {
-    const line = (value: object) => response.write(`${JSON.stringify(value, withText)}\n`);
+    const writeLine = (value: object) => response.write(`${JSON.stringify(value, plainTextReplacer)}\n`);
     const type = { 'content-type': 'application/x-ndjson' };
-    const say = (thrown: unknown) => {
+    const writeError = (thrown: unknown) => {
       const { code, message, hint = '' } = asCoveyError(thrown);
-      line({ error: { code, message, hint } });
+      writeLine({ error: { code, message, hint } });
     };
-    const guest = guests(request);
-    const answerGuest = Object.hasOwn(guest, path) ? guest[path] : undefined;
-    if (answerGuest !== undefined) {
+    const handlers = publicHandlers(request);
+    const publicHandler = Object.hasOwn(handlers, path) ? handlers[path] : undefined;
+    if (publicHandler !== undefined) {
       response.writeHead(200, { ...HEADERS, ...type });
       await bodyOf(request)
-        .then((body) => answerGuest(body, AbortSignal.timeout(GUESTS)))
-        .then((reply) => line({ reply }), say);
+        .then((body) => publicHandler(body, AbortSignal.timeout(PUBLIC_REQUEST_TIMEOUT_MS)))
+        .then((reply) => writeLine({ reply }), writeError);
       return void response.end();
     }
     let opened: OpenDesk;
     try {
-      opened = enter(key, request);
+      opened = authenticate(key, request);
     } catch (thrown) {
       const { code } = asCoveyError(thrown);
-      const status = code === 'unavailable' ? 503 : code === 'refused' ? 429 : refusal;
+      const status = code === 'unavailable' ? 503 : code === 'refused' ? 429 : deniedStatus;
       response.writeHead(status, { ...HEADERS, ...type, connection: 'close' });
-      say(thrown);
+      writeError(thrown);
       return void response.end();
     }
-    using desk = opened;
-    const gone = new AbortController();
-    response.on('close', () => gone.abort());
-    // Who signs out may not go on by that, and hears that it is done all the same.
-    const signal = path === 'sign-out' ? gone.signal : AbortSignal.any([gone.signal, desk.signal]);
+    using session = opened;
+    const disconnected = new AbortController();
+    response.on('close', () => disconnected.abort());
+    // Signing out aborts the session's signal, but the response must still be delivered.
+    const signal =
+      path === 'sign-out' ? disconnected.signal : AbortSignal.any([disconnected.signal, session.signal]);
     response.writeHead(200, { ...HEADERS, ...type });
-    const beats = setInterval(() => response.write('\n'), BEAT);
+    const heartbeat = setInterval(() => response.write('\n'), HEARTBEAT_INTERVAL_MS);
     try {
       const body = await bodyOf(request);
-      const version = path === 'live' ? (await pages()).version : '';
-      for await (const reply of api(desk, path, body, signal, version)) {
-        if (gone.signal.aborted) return;
-        // A page that is asleep takes nothing: what it has not seen must not pile up here.
-        if (!line({ reply })) await once(response, 'drain', { signal }).catch(() => undefined); // it ends
+      const version = path === 'live' ? (await assets()).version : '';
+      for await (const reply of apiReplies(session, path, body, signal, version)) {
+        if (disconnected.signal.aborted) return;
+        // A suspended tab reads nothing, so wait instead of buffering its messages.
+        // The wait fails only if the response is closing.
+        if (!writeLine({ reply })) await once(response, 'drain', { signal }).catch(() => undefined);
       }
     } catch (thrown) {
-      if (!signal.aborted) say(thrown);
+      if (!signal.aborted) writeError(thrown);
     } finally {
-      clearInterval(beats);
+      clearInterval(heartbeat);
     }
     response.end();
   }
 
   return (request, response) => {
-    answer(request, response).catch((thrown: unknown) => {
-      // Nothing can be said any more where something has been.
+    handleRequest(request, response).catch((thrown: unknown) => {
+      // The status cannot be changed after the headers have been sent.
       if (response.headersSent) response.destroy();
       else response.writeHead(500, HEADERS).end(asCoveyError(thrown).message);
     });
   };
 }
 
-async function* api(
-  desk: OpenDesk,
+async function* apiReplies(
+  session: OpenDesk,
   path: string,
   request: object,
   signal: AbortSignal,
   version: string,
 ): AsyncGenerator<object, void, undefined> {
-  const { operations, terminals, ask } = desk;
+  const { operations, terminals, ask: call } = session;
   if (path === 'live') {
-    for await (const news of live(desk, signal)) yield { ...news, version };
+    for await (const update of live(session, signal)) yield { ...update, version };
     return;
   }
-  if (path === 'follow') return yield* followed(ask, followSchema.parse(request), signal);
+  if (path === 'follow') return yield* followed(call, followSchema.parse(request), signal);
   if (path === 'sign-out') {
-    await desk.signOut?.(signal);
+    await session.signOut?.(signal);
     return yield {};
   }
   if (path === 'begin') {
-    const { method, request: wanted } = operationSchema.parse(request);
-    return yield { id: operations.begin(method, wanted) };
+    const { method, request: operationRequest } = operationSchema.parse(request);
+    return yield { id: operations.begin(method, operationRequest) };
   }
   if (path === 'cancel' || path === 'forget') {
     const { id } = idSchema.parse(request);
@@ -194,25 +202,28 @@ async function* api(
     await terminals.type(request, signal);
     return yield {};
   }
-  for await (const reply of ask(path, request, signal)) yield path === 'Files' ? withBytes(reply) : reply;
+  for await (const reply of call(path, request, signal))
+    yield path === 'Files' ? withBase64Data(reply) : reply;
 }
 
-/** Parts of files are no text: in base64 they stay as they are. */
-const withBytes = (reply: { data?: unknown }) =>
+/** Encodes a chunk of a file as base64, because it may be binary. */
+const withBase64Data = (reply: { data?: unknown }) =>
   Buffer.isBuffer(reply.data) ? { data: reply.data.toString('base64') } : reply;
 
 /**
- * What a browser needs, from the folder in which it was made.
- * @throws CoveyError `not-found` where it is not there
+ * Reads and compresses the built files of the web UI.
+ * @throws CoveyError `not-found` if they cannot be read
  */
-export async function readPages(folder: URL): Promise<Pages> {
-  const pack = promisify(gzip);
+export async function readPages(directory: URL): Promise<Pages> {
+  const compress = promisify(gzip);
   try {
     const names = Object.keys(FILES);
-    const files = await Promise.all(names.map((name) => readFile(new URL(name, folder), 'utf8')));
+    const files = await Promise.all(names.map((name) => readFile(new URL(name, directory), 'utf8')));
     const version = createHash('sha256').update(files.join()).digest('hex').slice(0, 12);
-    const packed = await Promise.all(files.map((text) => pack(text.replace(VERSION, version))));
-    return { version, files: new Map(packed.map((file, at) => [names[at] ?? '', file])) };
+    const compressed = await Promise.all(
+      files.map((text) => compress(text.replace(VERSION_PLACEHOLDER, version))),
+    );
+    return { version, files: new Map(compressed.map((file, index) => [names[index] ?? '', file])) };
   } catch (cause) {
     throw new CoveyError('not-found', `Cannot read the files of the web UI: ${String(cause)}.`, {
       cause,
@@ -222,15 +233,20 @@ export async function readPages(folder: URL): Promise<Pages> {
 }
 
 async function bodyOf(request: IncomingMessage): Promise<object> {
-  if (Number(request.headers['content-length'] ?? Number.NaN) <= LONGEST) {
+  if (Number(request.headers['content-length'] ?? Number.NaN) <= MAX_BODY_CHARACTERS) {
     const body: unknown = JSON.parse(await text(request));
     if (typeof body === 'object' && body !== null) return body;
   }
-  throw new CoveyError('invalid', `The request body must be a JSON object of at most ${LONGEST} characters.`);
+  throw new CoveyError(
+    'invalid',
+    `The request body must be a JSON object of at most ${MAX_BODY_CHARACTERS} characters.`,
+  );
 }
 
-/** Bytes are text here: lines of logs. Of a terminal's colours nothing is left. */
-function withText(this: Record<string, unknown>, key: string, value: unknown): unknown {
+/**
+ * A JSON replacer that decodes buffers, such as log lines, as UTF-8, and strips terminal colors.
+ */
+function plainTextReplacer(this: Record<string, unknown>, key: string, value: unknown): unknown {
   const original = this[key];
   const text = Buffer.isBuffer(original) ? original.toString('utf8') : value;
   return typeof text === 'string' && text.includes('\u001b') ? stripVTControlCharacters(text) : text;

@@ -8,37 +8,37 @@ import { drill, drillSteps } from '../workflows/drill.ts';
 import { createOperations, type Operations } from './operations.ts';
 import { createTerminals, type Terminals } from './terminals.ts';
 
-/** What the pages ask of the cluster: the answers of one call, one or many. */
-type Ask = (method: string, request: object, signal: AbortSignal) => AsyncIterable<object>;
+/** Calls an RPC by name for the web UI. Yields its one response, or all messages of its stream. */
+type CallByName = (method: string, request: object, signal: AbortSignal) => AsyncIterable<object>;
 
-/** What is done for the pages of one user. */
+/** The server-side state of one user's web UI. */
 export interface Desk {
-  ask: Ask;
+  ask: CallByName;
   operations: Operations;
   terminals: Terminals;
 }
 
-/** Where the cluster is asked, as that user. */
+/** Provides connections to the cluster, authenticated as that user. */
 export interface Peers {
   connection(): Promise<Connection>;
-  /** It does not answer: the next call may look for another peer. */
+  /** Reports an unresponsive connection, so that the next call may use another peer. */
   leave(connection: Connection): void;
 }
 
-/** @param assertOpen throws where nothing more may begin */
+/** @param assertOpen throws if no new operation may start */
 export function createDesk(peers: Peers, assertOpen: () => void = () => undefined): Desk {
   const stream = (method: string, request: object, signal: AbortSignal) =>
-    streamOf<Progress>(peers, operationBy(method), request, signal);
+    streamReplies<Progress>(peers, operationMethod(method), request, signal);
   const calls: ClusterCalls = {
     ask: async <Reply>(method: string, request: object, signal: AbortSignal) => {
-      const [reply] = await Array.fromAsync(asked(peers, method, request, signal));
+      const [reply] = await Array.fromAsync(callByName(peers, method, request, signal));
       return reply as Reply;
     },
     deploy: (request, signal) => stream('Deploy', request, signal),
   };
   let isDrilling = false;
-  /** One at a time: the requests of all come from this machine. */
-  async function* drillAlone(request: object, signal: AbortSignal) {
+  /** Allows only one drill at a time, because the load of all drills comes from this machine. */
+  async function* runExclusiveDrill(request: object, signal: AbortSignal) {
     if (isDrilling) {
       throw new CoveyError('refused', 'Another drill is already running from this machine.', {
         hint: 'Wait until it has finished, then try again.',
@@ -53,17 +53,17 @@ export function createDesk(peers: Peers, assertOpen: () => void = () => undefine
   }
   return {
     ask: async function* (method, request, signal) {
-      // These are made of other operations: no peer plans them.
+      // Drains and drills are composed of other operations, so no peer can plan them.
       if (method === 'Plan' && 'drain' in request)
         yield { plan: (await planDrainOperation(calls, Object(request.drain), signal)).plan, warnings: [] };
       else if (method === 'Plan' && 'drill' in request)
         yield { plan: (await drillSteps(calls, Object(request.drill), signal)).plan, warnings: [] };
-      else yield* asked(peers, method, request, signal);
+      else yield* callByName(peers, method, request, signal);
     },
     operations: createOperations((method, request, signal) => {
       assertOpen();
       if (method === 'Drain') return runDrainOperation(calls, request, signal);
-      if (method === 'Drill') return drillAlone(request, signal);
+      if (method === 'Drill') return runExclusiveDrill(request, signal);
       return stream(method, request, signal);
     }),
     terminals: createTerminals(async function* (inputs, signal) {
@@ -76,7 +76,7 @@ export function createDesk(peers: Peers, assertOpen: () => void = () => undefine
 type Methods = Record<string, Method<object, object> & { responseStream: boolean }>;
 const methods = clusterMethods as unknown as Methods;
 
-/** What the pages do, and what they ask: no more, whoever may speak for them. */
+/** The web UI may use only these operations and calls, regardless of the user's role. */
 const OPERATIONS = ['Deploy', 'Destroy', 'Snapshot', 'Restore', 'Rollback', 'Migrate', 'Backup'];
 const CALLS = [
   ...['WhoAmI', 'Apps', 'Nodes', 'Loads', 'Traffic', 'Status', 'Watch', 'History'],
@@ -84,10 +84,12 @@ const CALLS = [
   ...['Users', 'SetUser', 'RemoveUser', 'Tokens', 'MakeToken', 'RemoveToken'],
 ];
 
-/** For one answer, in milliseconds. A plan fetches the repository, which may be a large one. */
+/**
+ * The timeout of a unary call, in milliseconds. A plan fetches the repository, which may be large.
+ */
 const deadlineOf = (name: string) => (name === 'Plan' ? 15 * 60_000 : 60_000);
 
-function operationBy(name: string): Method<object, Progress> {
+function operationMethod(name: string): Method<object, Progress> {
   const method = OPERATIONS.includes(name) ? methods[name] : undefined;
   if (method) return method as Method<object, Progress>;
   throw new CoveyError('invalid', `The web UI does not support the operation ${name}.`, {
@@ -95,7 +97,7 @@ function operationBy(name: string): Method<object, Progress> {
   });
 }
 
-async function* asked(
+async function* callByName(
   peers: Peers,
   name: string,
   request: object,
@@ -103,7 +105,7 @@ async function* asked(
 ): AsyncGenerator<object> {
   const method = CALLS.includes(name) ? methods[name] : undefined;
   if (method === undefined) throw new CoveyError('invalid', `The web UI does not support the call ${name}.`);
-  if (method.responseStream) return yield* streamOf(peers, method, request, signal);
+  if (method.responseStream) return yield* streamReplies(peers, method, request, signal);
   const connection = await peers.connection();
   try {
     yield await connection.call(method, request, { signal, deadline: deadlineOf(name) });
@@ -113,7 +115,7 @@ async function* asked(
   }
 }
 
-async function* streamOf<Reply extends object>(
+async function* streamReplies<Reply extends object>(
   peers: Peers,
   method: Method<object, Reply>,
   request: object,

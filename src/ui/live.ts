@@ -4,58 +4,58 @@ import { createWatched } from '../lib/watched.ts';
 import type { Desk } from './desk.ts';
 import { type Operation, told } from './operations.ts';
 
-/** Until the cluster is watched again after an error, in milliseconds. */
-const AGAIN = 1_000;
+/** The delay before watching the cluster again after an error. */
+const WATCH_RETRY_MS = 1_000;
 
-/** What changes within so many milliseconds is told together: a build says a lot. */
-const TOGETHER = 150;
+/** Changes within this interval are sent together, because a build produces many. */
+const BATCH_INTERVAL_MS = 150;
 
 /**
- * The operations of these pages, and how often something has happened in the cluster: then pages
- * ask anew. Of both only the newest waits for a page that is slow.
+ * Yields the session's operations and a counter of cluster changes. The web UI reloads its data
+ * when the counter increases. A slow browser receives only the latest state.
  */
-export async function* live({ ask, operations: { all } }: Desk, signal: AbortSignal) {
-  const ended = new AbortController();
-  const until = AbortSignal.any([signal, ended.signal]);
-  const news = createWatched({ changes: 0, operations: all.get() });
+export async function* live({ ask: call, operations: { all } }: Desk, signal: AbortSignal) {
+  const finished = new AbortController();
+  const until = AbortSignal.any([signal, finished.signal]);
+  const state = createWatched({ changes: 0, operations: all.get() });
   const watch = async () => {
     while (!until.aborted) {
       try {
-        for await (const _ of ask('Watch', {}, until))
-          news.set({ ...news.get(), changes: news.get().changes + 1 });
-      } catch {} // what a page asks next says why
-      await sleep(AGAIN, until);
+        for await (const _ of call('Watch', {}, until))
+          state.set({ ...state.get(), changes: state.get().changes + 1 });
+      } catch {} // The web UI's next call reports the cause.
+      await sleep(WATCH_RETRY_MS, until);
     }
   };
   const follow = async () => {
-    for await (const operations of all.changes(until)) news.set({ ...news.get(), operations });
+    for await (const operations of all.changes(until)) state.set({ ...state.get(), operations });
   };
   void watch();
   void follow();
   try {
-    for await (const now of news.changes(until)) {
-      yield now;
-      await sleep(TOGETHER, until);
+    for await (const current of state.changes(until)) {
+      yield current;
+      await sleep(BATCH_INTERVAL_MS, until);
     }
-    // The last word: how what was waited for has ended.
-    yield { ...news.get(), operations: all.get() };
+    // Send the final state, so that the browser sees how the awaited operations finished.
+    yield { ...state.get(), operations: all.get() };
   } finally {
-    ended.abort();
+    finished.abort();
   }
 }
 
 /**
- * An operation that somebody else may have asked for, as it gets on. Ends as the operation does,
- * also with its error.
+ * Yields the progress of an operation that any user may have started. Finishes with the operation,
+ * and throws its error if it fails.
  */
 export async function* followed(
-  ask: Desk['ask'],
+  call: Desk['ask'],
   { app, id }: { app: string; id: string },
   signal: AbortSignal,
 ): AsyncGenerator<Operation> {
-  let now: Operation = { id, method: '', request: {}, begun: 0, steps: {}, output: [], warnings: [] };
-  for await (const progress of ask('Steps', { app, id }, signal)) {
-    now = told(now, progress as Progress);
-    yield now;
+  let current: Operation = { id, method: '', request: {}, begun: 0, steps: {}, output: [], warnings: [] };
+  for await (const progress of call('Steps', { app, id }, signal)) {
+    current = told(current, progress as Progress);
+    yield current;
   }
 }

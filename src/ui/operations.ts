@@ -9,52 +9,53 @@ import { readProgressWarning } from '../lib/warnings.ts';
 import { createWatched, type Watched } from '../lib/watched.ts';
 import type { Load } from '../workflows/drill.ts';
 
-/** An operation that a page has asked for, as far as it has got. */
+/**
+ * The current state of an operation that was started from the web UI. It is sent to the browser.
+ */
 export interface Operation {
   id: string;
   method: string;
   request: object;
-  /** Unix milliseconds. */
+  /** The start time, in Unix milliseconds. */
   begun: number;
   ended?: number;
   plan?: Plan;
-  /** The last word of each step, by its id. */
+  /** The latest progress of each step, by step ID. */
   steps: Record<string, StepProgress>;
-  /** What its steps wrote last, the newest last. */
+  /** The last lines of the steps' output, oldest first. */
   output: string[];
   warnings: Problem[];
   outcome?: Outcome;
-  /** Of a drill. */
+  /** The request statistics, if the operation is a drill. */
   load?: Load;
   error?: { code: string; message: string; hint: string };
 }
 
-/** What an operation says; `load` replaces what was said of it before. */
-type Said = Progress & { load?: Load };
+/** A progress message of an operation. Each `load` replaces the previous one. */
+type UiProgress = Progress & { load?: Load };
 
-/** Lines of a build that are kept of each operation: its end tells why it failed. */
-const LINES = 200;
-/** Of those that have ended so many are kept. */
-const KEPT = 20;
+/** Only the end of the output is retained, because it explains why a build failed. */
+const MAX_OUTPUT_LINES = 200;
+const MAX_FINISHED_OPERATIONS = 20;
 
 /**
- * Operations that go on whether a page looks or not: a peer undoes what nobody waits for, so this
- * process waits for them.
+ * Operations that continue even if no browser is connected. A peer undoes an operation whose caller
+ * disconnects, so this process stays connected as the caller.
  */
 export interface Operations {
   all: Watched<readonly Operation[]>;
-  /** Gives its id. */
+  /** Starts an operation and returns its ID. */
   begin(method: string, request: object): string;
-  /** Gives one up: the peer undoes it, or finishes it if it has committed. */
+  /** Cancels an operation. The peer undoes it, or finishes it if it has committed. */
   cancel(id: string): void;
-  /** Tells no more of one that has ended. */
+  /** Removes a finished operation from the list. */
   forget(id: string): void;
-  /** Resolves once none is under way. */
+  /** Resolves once no operation is running. */
   done(): Promise<void>;
 }
 
 export function createOperations(
-  run: (method: string, request: object, signal: AbortSignal) => AsyncIterable<Said>,
+  run: (method: string, request: object, signal: AbortSignal) => AsyncIterable<UiProgress>,
 ): Operations {
   const all = createWatched<readonly Operation[]>([]);
   const running = new Map<string, { controller: AbortController; end: Promise<void> }>();
@@ -76,16 +77,16 @@ export function createOperations(
   return {
     all,
     begin: (method, request) => {
-      // Peers know it by this id too, and do it once however often they are asked.
+      // This is also the request ID, so peers run the operation only once even if it is sent again.
       const id = randomUUID();
-      const wanted = { ...request, requestId: id };
-      const past = all.get().filter(({ ended }) => ended !== undefined);
-      const others = all.get().filter((each) => !past.slice(0, -KEPT).includes(each));
+      const identified = { ...request, requestId: id };
+      const finished = all.get().filter(({ ended }) => ended !== undefined);
+      const others = all.get().filter((each) => !finished.slice(0, -MAX_FINISHED_OPERATIONS).includes(each));
       const fresh = { id, method, request, begun: Date.now(), steps: {}, output: [], warnings: [] };
       all.set([...others, fresh]);
       const controller = new AbortController();
-      // Some end before they are noted here: the call is refused at once.
-      const end = follow(id, method, wanted, controller.signal).finally(() => running.delete(id));
+      // A call may fail immediately, but `finally` still runs only after the entry is added.
+      const end = follow(id, method, identified, controller.signal).finally(() => running.delete(id));
       running.set(id, { controller, end });
       return id;
     },
@@ -102,15 +103,15 @@ export function createOperations(
   };
 }
 
-/** The operation with one more thing that it says. */
-export function told(operation: Operation, said: Said): Operation {
-  const { plan, step, outcome, load } = said;
-  const warning = readProgressWarning(said);
+/** Returns the operation with one more progress message applied. */
+export function told(operation: Operation, progress: UiProgress): Operation {
+  const { plan, step, outcome, load } = progress;
+  const warning = readProgressWarning(progress);
   return {
     ...operation,
     ...(plan && { plan }),
     ...(step && { steps: { ...operation.steps, [step.id]: step } }),
-    ...(step?.detail && { output: [...operation.output, step.detail].slice(-LINES) }),
+    ...(step?.detail && { output: [...operation.output, step.detail].slice(-MAX_OUTPUT_LINES) }),
     ...(warning && { warnings: [...operation.warnings, warning] }),
     ...(outcome && { outcome }),
     ...(load && { load }),

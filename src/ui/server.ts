@@ -6,38 +6,39 @@ import { CoveyError } from '../lib/errors.ts';
 import { createAnswers, readPages } from './answers.ts';
 import type { Desk } from './desk.ts';
 
-/** Longest wait for pages at the end, in milliseconds. */
-const LAST_WORDS = 1_000;
+/** How long the server waits for browsers to read their final responses when it closes. */
+const CLOSE_TIMEOUT_MS = 1_000;
 
 export interface UiServer {
   port: number;
-  /** Tells the pages what they do not know yet, and ends. */
+  /** Sends the final state to connected browsers, and closes the server. */
   close(): Promise<void>;
 }
 
 /**
- * Serves the pages on loopback: for who knows the key alone, since each account of the machine
- * reaches the port, and each page that its user opens.
- * @param folder with the pages
- * @throws CoveyError `not-found` where that has none, `unavailable` where the port is taken
+ * Serves the web UI on loopback. The API requires the key, because every local account and every
+ * website that the user opens can reach the port.
+ * @param directory contains the built web UI
+ * @throws CoveyError `not-found` if the files are missing, `unavailable` if the port is in use
  */
 export async function serveUi(
-  { desk, key, folder }: { desk: Desk; key: string; folder: URL },
+  { desk: session, key, folder: directory }: { desk: Desk; key: string; folder: URL },
   port: number,
 ): Promise<UiServer> {
-  const pages = await readPages(folder);
+  const assets = await readPages(directory);
   const closing = new AbortController();
-  const own = Buffer.from(key);
-  const enter = (given: string) => {
-    const said = Buffer.from(given);
-    if (said.length !== own.length || !timingSafeEqual(said, own))
+  const expected = Buffer.from(key);
+  const authenticate = (presentedKey: string) => {
+    const presented = Buffer.from(presentedKey);
+    if (presented.length !== expected.length || !timingSafeEqual(presented, expected))
       throw new CoveyError('denied', 'This key belongs to another `covey ui` process.');
-    return { ...desk, signal: closing.signal, [Symbol.dispose]: () => undefined };
+    return { ...session, signal: closing.signal, [Symbol.dispose]: () => undefined };
   };
-  const answers = createAnswers({ pages: async () => pages, enter, refusal: 403 });
+  const handleRequest = createAnswers({ pages: async () => assets, enter: authenticate, refusal: 403 });
   const server = createServer((request, response) => {
-    // A name of somebody else's that leads here would make his pages ours.
-    if (/^(127\.0\.0\.1|localhost)(:\d+)?$/.test(request.headers.host ?? '')) answers(request, response);
+    // Prevents DNS rebinding, in which a foreign host name resolves to this server.
+    if (/^(127\.0\.0\.1|localhost)(:\d+)?$/.test(request.headers.host ?? ''))
+      handleRequest(request, response);
     else response.writeHead(421).end();
   });
   await new Promise<void>((resolve, reject) => {
@@ -55,9 +56,10 @@ export async function serveUi(
     port: (server.address() as AddressInfo).port,
     close: async () => {
       closing.abort();
-      const closed = once(server, 'close', { signal: AbortSignal.timeout(LAST_WORDS) });
+      const closed = once(server, 'close', { signal: AbortSignal.timeout(CLOSE_TIMEOUT_MS) });
       server.close();
-      await closed.catch(() => server.closeAllConnections()); // who reads no more is not waited for
+      // Do not wait for a browser that has stopped reading.
+      await closed.catch(() => server.closeAllConnections());
     },
   };
 }

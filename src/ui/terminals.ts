@@ -6,21 +6,23 @@ import type { ExecInput } from '../generated/covey/v1/ExecInput.ts';
 import type { ExecOutput__Output as ExecOutput } from '../generated/covey/v1/ExecOutput.ts';
 import { CoveyError } from '../lib/errors.ts';
 
-/** The best shell that the container has. */
+/** Runs bash if the container has it, and sh otherwise. */
 const SHELL = ['sh', '-c', 'exec "$(command -v bash || command -v sh)"'];
 
 const size = z.object({ rows: z.int(), columns: z.int() });
 const startSchema = z.object({ app: z.string(), container: z.string(), node: z.string(), size });
 const inputSchema = z.object({ id: z.string(), typed: z.string().optional(), size: size.optional() });
 
-/** What a page is told: first by which name it may type, then what comes, and how it has ended. */
-type Told = { id: string } | { bytes: string } | { exitCode: number };
+/** The messages to the browser: first the terminal's ID, then its output, then the exit code. */
+type TerminalMessage = { id: string } | { bytes: string } | { exitCode: number };
 
-/** Shells in containers, each for as long as its page listens. */
+/** Interactive shells in containers. Each runs for as long as its browser stays connected. */
 export interface Terminals {
-  /** `bytes` are in base64: any part of a character may be the last. */
-  open(request: object, signal: AbortSignal): AsyncGenerator<Told, void, undefined>;
-  /** What is typed, or another size. Resolves once there is room for more. */
+  /**
+   * Starts a shell. `bytes` is in base64, because a chunk may stop in the middle of a character.
+   */
+  open(request: object, signal: AbortSignal): AsyncGenerator<TerminalMessage, void, undefined>;
+  /** Sends input or a new size. Resolves once the terminal can accept more. */
   type(request: object, signal: AbortSignal): Promise<void>;
 }
 
@@ -41,12 +43,12 @@ export function createTerminals(
         environment: ['TERM=xterm-256color'],
       };
       const id = randomUUID();
-      const keys = new PassThrough({ objectMode: true });
-      keys.write({ start });
-      open.set(id, keys);
+      const inputQueue = new PassThrough({ objectMode: true });
+      inputQueue.write({ start });
+      open.set(id, inputQueue);
       const inputs = (ended: AbortSignal) => {
-        ended.addEventListener('abort', () => keys.destroy(), { once: true });
-        return keys as AsyncIterable<ExecInput>;
+        ended.addEventListener('abort', () => inputQueue.destroy(), { once: true });
+        return inputQueue as AsyncIterable<ExecInput>;
       };
       try {
         yield { id };
@@ -56,19 +58,19 @@ export function createTerminals(
         }
       } finally {
         open.delete(id);
-        keys.destroy();
+        inputQueue.destroy();
       }
     },
     type: async (request, signal) => {
       const { id, typed, size: resize } = inputSchema.parse(request);
-      const keys = open.get(id);
-      if (keys === undefined) {
+      const inputQueue = open.get(id);
+      if (inputQueue === undefined) {
         throw new CoveyError('not-found', 'This terminal is closed.', { hint: 'Open a new terminal.' });
       }
       const input = resize ? { resize } : { stdin: Buffer.from(typed ?? '') };
-      // Where it ends meanwhile nobody reads the rest.
-      if (!keys.write(input))
-        await Promise.race([once(keys, 'drain', { signal }), once(keys, 'close', { signal })]);
+      // If the terminal closes in the meantime, it never drains.
+      if (!inputQueue.write(input))
+        await Promise.race([once(inputQueue, 'drain', { signal }), once(inputQueue, 'close', { signal })]);
     },
   };
 }
