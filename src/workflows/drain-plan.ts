@@ -2,8 +2,8 @@ import type { App__Output as App } from '../generated/covey/v1/App.ts';
 import type { Node__Output as Node } from '../generated/covey/v1/Node.ts';
 import { CoveyError } from '../lib/errors.ts';
 
-/** Master and slave of an app; empty: none. */
-interface Place {
+/** The master and slave of an app. An empty string means none. */
+interface Placement {
   master: string;
   slave: string;
 }
@@ -12,72 +12,74 @@ export interface Move {
   app: string;
   repo: string;
   branch: string;
-  from: Place;
-  to: Place;
+  from: Placement;
+  to: Placement;
 }
 
 export interface DrainPlan {
-  /** By name. */
+  /** Sorted by app name. */
   moves: Move[];
   /** Apps that keep their replica on the node. */
   replicas: string[];
-  /** Apps with services on the node by the label covey.nodes: no move takes these from it. */
+  /** Apps with services on the node because of the `covey.nodes` label. No move affects those. */
   services: string[];
-  /** Apps of which nobody knows where they are, with what is wrong with their records. */
+  /** Apps whose records are unreadable, so that their placement is unknown. */
   unreadable: { app: string; error: string }[];
 }
 
-interface Wanted {
+interface DrainSpec {
   node: string;
-  /** Where those go that have no living slave; empty: to the node that has the fewest. */
+  /** The target for apps without a live slave. If empty, the node with the fewest apps is used. */
   to: string;
-  /** The node is to leave: it keeps no replica either. */
+  /** Also moves the replicas, because the node is to leave the cluster. */
   replicas: boolean;
 }
 
-type Known = Pick<App, 'name' | 'repo' | 'branch' | 'master' | 'slave' | 'error' | 'quorum' | 'even'> &
-  Spread;
-/** Which nodes have services of an app that runs on several. */
-interface Spread {
+type AppSummary = Pick<App, 'name' | 'repo' | 'branch' | 'master' | 'slave' | 'error' | 'quorum' | 'even'> &
+  MultiNodeApp;
+/** The nodes that run services of a multi-node app. */
+interface MultiNodeApp {
   name: string;
   balanced: readonly { node: string; members: readonly { service: string }[] }[];
 }
-type Member = Pick<Node, 'name' | 'state' | 'version' | 'masters' | 'slaves'>;
+type NodeSummary = Pick<Node, 'name' | 'state' | 'version' | 'masters' | 'slaves'>;
 
 /**
- * Where the apps of a node go: to their slave, which has their data. The others go to one node that
- * is named, or each to the one that has the fewest by then.
- * @throws CoveyError `not-found` and `refused` for a node that is none or not alive, `invalid`
+ * Plans the moves that drain a node. An app moves to its slave, which has its data. Apps without a
+ * live slave move to the specified node, or else each to the node that has the fewest apps by then.
+ * @throws CoveyError `not-found` for an unknown node, `refused` for one that is not alive,
+ * `invalid`
  */
 export function planDrain(
-  wanted: Wanted,
-  { apps, nodes }: { apps: readonly Known[]; nodes: readonly Member[] },
+  spec: DrainSpec,
+  { apps, nodes }: { apps: readonly AppSummary[]; nodes: readonly NodeSummary[] },
 ): DrainPlan {
-  const { node, to, replicas } = wanted;
-  assertDrainable(wanted, nodes);
+  const { node, to, replicas } = spec;
+  assertDrainable(spec, nodes);
   assertSpared(node, { apps, nodes });
   const isAlive = (name: string) => nodes.some((each) => each.name === name && each.state === 'alive');
-  const loads = loadsOf(nodes, node);
+  const loads = trackLoads(nodes, node);
   const sorted = apps.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   const readable = sorted.filter(({ error }) => error === '');
-  // What runs alike on several nodes and decides by majority gains nothing by another master.
-  const own = readable.filter(({ master, even }) => master === node && !even);
-  const kept = readable.filter(({ slave }) => slave === node);
-  // Those whose target is given come first: the others are spread over what is left.
+  // An app that consists only of quorum services gains nothing from another master.
+  const mastered = readable.filter(({ master, even }) => master === node && !even);
+  const replicated = readable.filter(({ slave }) => slave === node);
+  // Assign the apps with a fixed target first, so that the others are spread over the remaining
+  // capacity.
   const masters = new Map<string, string>();
-  for (const { name, slave } of own) if (isAlive(slave)) masters.set(name, loads.give(slave));
-  for (const { name } of own.filter((app) => !masters.has(app.name))) {
+  for (const { name, slave } of mastered) if (isAlive(slave)) masters.set(name, loads.assign(slave));
+  for (const { name } of mastered.filter((app) => !masters.has(app.name))) {
     const master = to === '' ? loads.idlest('masters') : to;
-    if (master === undefined) throw nowhere();
-    masters.set(name, loads.give(master));
+    if (master === undefined) throw noTargetError();
+    masters.set(name, loads.assign(master));
   }
-  const slaveOf = (master: string, { slave }: Known): string => {
+  const slaveOf = (master: string, { slave }: AppSummary): string => {
     if (slave === '') return '';
     if (!replicas) return node;
     const other = loads.idlest('slaves', master);
-    return other === undefined ? '' : loads.give(other, 'slaves');
+    return other === undefined ? '' : loads.assign(other, 'slaves');
   };
-  const moved = [...own, ...(replicas ? kept : [])].map((app): Move => {
+  const moved = [...mastered, ...(replicas ? replicated : [])].map((app): Move => {
     const { name, repo, branch } = app;
     const master = masters.get(name) ?? app.master;
     const from = { master: app.master, slave: app.slave };
@@ -85,31 +87,34 @@ export function planDrain(
   });
   return {
     moves: moved.toSorted((a, b) => (a.app < b.app ? -1 : 1)),
-    replicas: replicas ? [] : kept.map(({ name }) => name),
+    replicas: replicas ? [] : replicated.map(({ name }) => name),
     services: servicesOn(node, readable),
     unreadable: sorted.filter(({ error }) => error !== '').map(({ name, error }) => ({ app: name, error })),
   };
 }
 
-/** Names of the apps that have services on the node as on others, in order. */
-export function servicesOn(node: string, apps: readonly Spread[]): string[] {
+/** Returns the sorted names of the multi-node apps that have services on the node. */
+export function servicesOn(node: string, apps: readonly MultiNodeApp[]): string[] {
   const found = apps.filter(({ balanced }) => balanced.some((each) => each.node === node));
   return found.map(({ name }) => name).toSorted();
 }
 
-/** What the other nodes carry. One whose peer is silent is chosen only where it is named. */
-function loadsOf(nodes: readonly Member[], drained: string) {
+/**
+ * Tracks the number of apps on the other nodes. A node whose peer is unreachable is never chosen
+ * automatically.
+ */
+function trackLoads(nodes: readonly NodeSummary[], drained: string) {
   const loads = nodes
     .filter(({ name, state, version }) => name !== drained && state === 'alive' && version !== '')
     .map(({ name, masters, slaves }) => ({ name, masters, slaves }));
   return {
-    /** The node gets one more. */
-    give: (node: string, role: 'masters' | 'slaves' = 'masters'): string => {
+    /** Counts one more app for the node, and returns the node. */
+    assign: (node: string, role: 'masters' | 'slaves' = 'masters'): string => {
       const load = loads.find(({ name }) => name === node);
       if (load) load[role] += 1;
       return node;
     },
-    /** Who has the fewest apps in the role; undefined where there is none but `other`. */
+    /** Returns the least loaded node for the role, or undefined if there is none except `other`. */
     idlest: (role: 'masters' | 'slaves', other = ''): string | undefined => {
       const weight = ({ masters, slaves }: (typeof loads)[number]) =>
         role === 'masters' ? masters : masters + slaves;
@@ -121,7 +126,7 @@ function loadsOf(nodes: readonly Member[], drained: string) {
   };
 }
 
-function memberOf(name: string, nodes: readonly Member[]): Member {
+function memberOf(name: string, nodes: readonly NodeSummary[]): NodeSummary {
   const member = nodes.find((each) => each.name === name);
   if (member) return member;
   throw new CoveyError('not-found', `There is no node ${name}.`, {
@@ -129,7 +134,7 @@ function memberOf(name: string, nodes: readonly Member[]): Member {
   });
 }
 
-function assertDrainable({ node, to }: Wanted, nodes: readonly Member[]): void {
+function assertDrainable({ node, to }: DrainSpec, nodes: readonly NodeSummary[]): void {
   for (const name of to === '' ? [node] : [node, to]) {
     const member = memberOf(name, nodes);
     if (member.state === 'alive') continue;
@@ -148,23 +153,27 @@ function assertDrainable({ node, to }: Wanted, nodes: readonly Member[]): void {
 }
 
 /**
- * @throws CoveyError `refused` where the node has a member of a service that has none to spare,
- *   `not-found`
+ * Checks that all quorum services can do without the node.
+ * @throws CoveyError `refused` if the node runs a member that a service needs, `not-found`
  */
 export function assertSpared(
   node: string,
-  { apps, nodes }: { apps: readonly Pick<Known, 'name' | 'balanced' | 'quorum'>[]; nodes: readonly Member[] },
+  {
+    apps,
+    nodes,
+  }: { apps: readonly Pick<AppSummary, 'name' | 'balanced' | 'quorum'>[]; nodes: readonly NodeSummary[] },
 ): void {
   memberOf(node, nodes);
   for (const { name, balanced, quorum } of apps) {
-    const its = balanced.find((each) => each.node === node)?.members ?? [];
-    const short = quorum.find(
-      ({ service, well, needed }) => well <= needed && its.some((member) => member.service === service),
+    const membersOnNode = balanced.find((each) => each.node === node)?.members ?? [];
+    const atRisk = quorum.find(
+      ({ service, well: healthy, needed }) =>
+        healthy <= needed && membersOnNode.some((member) => member.service === service),
     );
-    if (short === undefined) continue;
-    const { service, members, well } = short;
+    if (atRisk === undefined) continue;
+    const { service, members, well: healthy } = atRisk;
     const hint = `Run \`covey app ${name}\` to find the unhealthy members, and fix them first.`;
-    if (well === 1)
+    if (healthy === 1)
       throw new CoveyError(
         'refused',
         `${node} runs the last healthy member of service ${service} of ${name} (${members} members in total). This member may have the only complete copy of the data.`,
@@ -172,13 +181,13 @@ export function assertSpared(
       );
     throw new CoveyError(
       'refused',
-      `${node} runs one of the last ${well} healthy members of service ${service} of ${name} (${members} members in total). Without this member, the service cannot accept writes.`,
+      `${node} runs one of the last ${healthy} healthy members of service ${service} of ${name} (${members} members in total). Without this member, the service cannot accept writes.`,
       { hint },
     );
   }
 }
 
-function nowhere(): CoveyError {
+function noTargetError(): CoveyError {
   return new CoveyError('refused', 'No other node is available to run the apps.', {
     hint: 'Run `covey nodes` and check that another node is alive and that its peer is reachable.',
   });

@@ -65,14 +65,14 @@ const drainRequestSchema = z.object({
  * @throws CoveyError as `planDrain`
  */
 export async function planDrainOperation(
-  { ask }: Pick<ClusterCalls, 'ask'>,
+  { ask: call }: Pick<ClusterCalls, 'ask'>,
   request: object,
   signal: AbortSignal,
 ): Promise<{ plan: Plan; moves: readonly Move[] }> {
   const { node, ...options } = drainRequestSchema.parse(request);
   const [{ apps }, { nodes }] = await Promise.all([
-    ask<AppsReply>('Apps', {}, signal),
-    ask<NodesReply>('Nodes', {}, signal),
+    call<AppsReply>('Apps', {}, signal),
+    call<NodesReply>('Nodes', {}, signal),
   ]);
   const { moves, replicas, services, unreadable } = planDrain({ node, ...options }, { apps, nodes });
   const notDrained = (subject: string, apps: readonly string[], reason: string) =>

@@ -8,92 +8,93 @@ import { CoveyError } from '../lib/errors.ts';
 /** Requests per second. */
 export const DEFAULT_DRILL_RATE = 50;
 
-/** One thing that is done to the app, and what became of the requests that began meanwhile. */
+/** One operation of a drill, with the statistics of the requests that started during it. */
 export interface Phase extends Summary {
   phase: 'redeploy' | 'there' | 'back';
-  /** Where the app is after it. */
+  /** The app's master after this phase. */
   master: string;
-  /** Empty: none. */
+  /** Empty if the app has no slave. */
   slave: string;
   state: 'planned' | 'done' | 'failed';
-  /** Of the operation, the wait for the lock included. */
+  /** The duration of the operation, including the wait for the lock. */
   operationMs: number;
-  /** Of volumes, from node to node. */
+  /** The volume data that was transferred between nodes. */
   sentBytes: number;
 }
 
-/** A drill, before it and after it; with `--json` as it is. */
+/** The plan and the result of a drill. `--json` prints this object. */
 export interface Drill {
   app: string;
   sites: string[];
-  /** Requests a second, over all sites and nodes. */
+  /** Requests per second, across all sites and nodes. */
   rate: number;
-  /** Under the load alone, before anything is done. */
+  /** The baseline: the statistics under load before the first operation. */
   before: Summary;
   phases: Phase[];
   all: Summary;
-  /** By the nodes that requests went through. */
+  /** The statistics for each node that requests were sent through. */
   nodes: { node: string; requests: number; failed: number }[];
   failures: Failure[];
 }
 
-interface Wanted {
-  /** Where it is moved; empty: to its slave, else to the node that runs the fewest apps. */
+interface DrillSpec {
+  /**
+   * The node to move to. If empty, it is the app's slave, or else the node with the fewest apps.
+   */
   to: string;
   redeployOnly: boolean;
 }
 
-type Known = Pick<App, 'name' | 'master' | 'slave'>;
-type Member = Pick<Node, 'name' | 'state' | 'version' | 'masters'>;
+type AppSummary = Pick<App, 'name' | 'master' | 'slave'>;
+type NodeSummary = Pick<Node, 'name' | 'state' | 'version' | 'masters'>;
 
-const NOTHING: Summary = { requests: 0, failed: 0, retried: 0, p99Ms: 0, longestMs: 0 };
+const EMPTY_SUMMARY: Summary = { requests: 0, failed: 0, retried: 0, p99Ms: 0, longestMs: 0 };
 
 /**
- * What is done to the app, at the commit that runs: it is deployed again where it is, moved, and
- * moved back.
- * @throws CoveyError `invalid`, `not-found` and `refused` for where it cannot go
+ * Plans the phases of a drill, all at the running commit: redeploy in place, move, and move back.
+ * @throws CoveyError `invalid`, `not-found` or `refused` if there is no valid target node
  */
 export function planDrill(
-  app: Known,
-  { to, redeployOnly }: Wanted,
-  nodes: readonly Member[],
+  app: AppSummary,
+  { to, redeployOnly }: DrillSpec,
+  nodes: readonly NodeSummary[],
 ): Pick<Drill, 'before' | 'phases' | 'all' | 'nodes'> {
   const { master, slave } = app;
-  const phase = (name: Phase['phase'], place: Pick<Phase, 'master' | 'slave'>): Phase => ({
+  const phase = (name: Phase['phase'], placement: Pick<Phase, 'master' | 'slave'>): Phase => ({
     phase: name,
-    ...place,
+    ...placement,
     state: 'planned',
     operationMs: 0,
     sentBytes: 0,
-    ...NOTHING,
+    ...EMPTY_SUMMARY,
   });
-  const living = nodes.filter(({ state }) => state === 'alive');
+  const liveNodes = nodes.filter(({ state }) => state === 'alive');
   const phases = [phase('redeploy', { master, slave })];
   if (!redeployOnly) {
-    const there = to === '' ? elsewhere(app, living) : named(to, app, nodes);
-    // As in a move: the old master takes the place of a slave that becomes the master.
-    phases.push(phase('there', { master: there, slave: slave === there ? master : slave }));
+    const target = to === '' ? chooseTarget(app, liveNodes) : validateTarget(to, app, nodes);
+    // As in a move, the old master becomes the slave if the slave becomes the master.
+    phases.push(phase('there', { master: target, slave: slave === target ? master : slave }));
     phases.push(phase('back', { master, slave }));
   }
   return {
-    before: NOTHING,
+    before: EMPTY_SUMMARY,
     phases,
-    all: NOTHING,
-    nodes: living.map(({ name }) => ({ node: name, requests: 0, failed: 0 })),
+    all: EMPTY_SUMMARY,
+    nodes: liveNodes.map(({ name }) => ({ node: name, requests: 0, failed: 0 })),
   };
 }
 
-function elsewhere({ name, master, slave }: Known, living: readonly Member[]): string {
-  const others = living.filter((each) => each.name !== master && each.version !== '');
-  const idlest = others.toSorted((a, b) => a.masters - b.masters || (a.name < b.name ? -1 : 1));
-  const chosen = others.find((each) => each.name === slave) ?? idlest[0];
+function chooseTarget({ name, master, slave }: AppSummary, liveNodes: readonly NodeSummary[]): string {
+  const others = liveNodes.filter((each) => each.name !== master && each.version !== '');
+  const byLoad = others.toSorted((a, b) => a.masters - b.masters || (a.name < b.name ? -1 : 1));
+  const chosen = others.find((each) => each.name === slave) ?? byLoad[0];
   if (chosen) return chosen.name;
   throw new CoveyError('refused', `Cannot move ${name}: no other node is available.`, {
     hint: 'Run `covey nodes` to check the nodes, or use `--redeploy-only` to skip the move.',
   });
 }
 
-function named(to: string, { name, master }: Known, nodes: readonly Member[]): string {
+function validateTarget(to: string, { name, master }: AppSummary, nodes: readonly NodeSummary[]): string {
   const member = nodes.find((each) => each.name === to);
   if (!member)
     throw new CoveyError('not-found', `There is no node ${to}.`, {
@@ -110,9 +111,12 @@ function named(to: string, { name, master }: Known, nodes: readonly Member[]): s
   });
 }
 
-/** @throws CoveyError `refused` for an app that no visitor reaches */
-export function drillable(app: App, wanted: string | undefined): Site[] {
-  const sites = sitesOf(app.urls, wanted);
+/**
+ * Returns the sites that a drill sends requests to.
+ * @throws CoveyError `refused` if the app has no such site or is in maintenance
+ */
+export function drillable(app: App, path: string | undefined): Site[] {
+  const sites = sitesOf(app.urls, path);
   if (sites.length === 0) {
     throw new CoveyError('refused', `${app.name} has no site that the drill can send requests to.`, {
       hint: 'Run the drill on an app whose CADDYFILE has a hostname as its site address.',
@@ -124,7 +128,7 @@ export function drillable(app: App, wanted: string | undefined): Site[] {
   });
 }
 
-/** Each site by each node that is alive. */
+/** Returns a target for each combination of a site and a live node. */
 export function targetsOf(planned: Drill, sites: readonly Site[], nodes: readonly Node[]): Target[] {
   const through = nodes.filter(({ name }) => planned.nodes.some(({ node }) => node === name));
   return through.flatMap(({ name, address }) =>

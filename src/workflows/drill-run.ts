@@ -7,50 +7,50 @@ import { joinSentences, singleLine } from '../lib/output-block.ts';
 import { sleepOrThrow } from '../lib/sleep.ts';
 import type { Drill, Phase } from './drill-plan.ts';
 
-/** Who does a drill, and tells of it. */
+/** The front end of a drill, which runs its operations and displays its progress. */
 export interface Driller {
   signal: AbortSignal;
-  /** Deploys the app so; gives how many bytes of volumes went from node to node. */
+  /** Runs a deploy, and returns the bytes of volume data that were transferred between nodes. */
   deploy(request: object): Promise<number>;
-  /** The node that the app is on now. */
+  /** Returns the app's current master. */
   master(): Promise<string>;
-  /** The app is about to go there; `home`: since the drill has failed. */
-  onPhase(about: { phase: Phase['phase'] | 'home'; master: string }): void;
+  /** Called before each phase. `home` is the move back after a failed drill. */
+  onPhase(next: { phase: Phase['phase'] | 'home'; master: string }): void;
   onSample?(sample: Sample): void;
 }
 
-/** So long the load goes on after an operation: what goes wrong just after it belongs to it. */
-const AFTER = 1_000;
+/** Failures within this time after an operation are attributed to that operation. */
+const COOLDOWN_MS = 1_000;
 
-/** How long the load is on the app before anything is done to it: what it does by itself shows. */
-const BEFORE = 2_000;
+/** The load runs for this long before the first operation, to measure the app's baseline. */
+const BASELINE_MS = 2_000;
 
 /**
- * Does all phases under load, and fills in what became of them. One that fails is the last.
- * @returns why it ended early, if it did
+ * Runs all phases under load, and writes the results into `drill`. Stops at the first failed phase.
+ * @returns the error that stopped the drill, if any
  */
 export async function runDrill(
   drill: Drill,
-  { app, lanes, driller }: { app: App; lanes: readonly Lane[]; driller: Driller },
+  { app, lanes, driller: driver }: { app: App; lanes: readonly Lane[]; driller: Driller },
 ): Promise<CoveyError | undefined> {
-  const { signal } = driller;
+  const { signal } = driver;
   const { phases, rate } = drill;
   const recorder = newRecorder(drill.nodes.map(({ node }) => node));
   const onSample = (sample: Sample) => {
     recorder.add(sample);
-    driller.onSample?.(sample);
+    driver.onSample?.(sample);
   };
-  const load = startLoad({ lanes, rate, onSample }, BEFOREHAND);
+  const load = startLoad({ lanes, rate, onSample }, BASELINE_PHASE);
   let failure: CoveyError | undefined;
   try {
     await load.underWay(signal);
-    await sleepOrThrow(BEFORE, signal); // time itself is meant: see BEFORE
-    assertCarried(recorder.summary(BEFOREHAND), rate);
+    await sleepOrThrow(BASELINE_MS, signal); // The delay is the measurement period.
+    assertBaselineHealthy(recorder.summary(BASELINE_PHASE), rate);
     for (const phase of phases) {
       load.mark(phase.phase);
-      driller.onPhase(phase);
-      await runPhase(phase, app, driller);
-      await sleepOrThrow(AFTER, signal); // time itself is meant: see AFTER
+      driver.onPhase(phase);
+      await runPhase(phase, app, driver);
+      await sleepOrThrow(COOLDOWN_MS, signal); // The delay is the measurement period.
     }
   } catch (thrown) {
     failure = asCoveyError(signal.aborted ? signal.reason : thrown);
@@ -59,7 +59,7 @@ export async function runDrill(
   }
   for (const phase of phases) Object.assign(phase, recorder.summary(phase.phase));
   Object.assign(drill, {
-    before: recorder.summary(BEFOREHAND),
+    before: recorder.summary(BASELINE_PHASE),
     all: recorder.summary(),
     nodes: recorder.nodes(),
     failures: recorder.failures(),
@@ -67,10 +67,10 @@ export async function runDrill(
   return failure;
 }
 
-const BEFOREHAND = 'before';
+const BASELINE_PHASE = 'before';
 
-/** What the load itself breaks is not to be blamed on what is done under it. */
-function assertCarried({ requests, failed }: Summary, rate: number): void {
+/** Failures that the load alone causes must not be attributed to the operations. */
+function assertBaselineHealthy({ requests, failed }: Summary, rate: number): void {
   if (failed === 0) return;
   throw new CoveyError(
     'refused',
@@ -81,60 +81,61 @@ function assertCarried({ requests, failed }: Summary, rate: number): void {
   );
 }
 
-async function runPhase(phase: Phase, app: App, driller: Driller): Promise<void> {
-  const begun = performance.now();
+async function runPhase(phase: Phase, app: App, driver: Driller): Promise<void> {
+  const startedAt = performance.now();
   phase.state = 'failed';
   try {
-    // What the drill has begun it also ends, whoever else has got hold of the app in between.
-    phase.sentBytes = await deploy(app, phase, phase.phase !== 'redeploy', driller);
+    // Moves wait for the lock, so that the drill finishes even if another operation intervenes.
+    phase.sentBytes = await deploy(app, phase, phase.phase !== 'redeploy', driver);
     phase.state = 'done';
   } finally {
-    phase.operationMs = Math.round(performance.now() - begun);
+    phase.operationMs = Math.round(performance.now() - startedAt);
   }
 }
 
-/** A deploy of the commit that runs; how much of volumes went from node to node. */
+/** Deploys the running commit, and returns the bytes of volume data that were transferred. */
 const deploy = (
   { repo, branch }: App,
   { master, slave }: Pick<App, 'master' | 'slave'>,
   wait: boolean,
-  driller: Driller,
-): Promise<number> => driller.deploy({ repo, branch, master, slave, wait, sameCommit: true });
+  driver: Driller,
+): Promise<number> => driver.deploy({ repo, branch, master, slave, wait, sameCommit: true });
 
 /**
- * After a drill that ended early: the app goes back to where it was, once, unless somebody gave the
- * drill up.
- * @returns the failure, with how the app comes back where it may not be there
+ * Makes one attempt to move the app back after a failed drill, unless the drill was aborted.
+ * @returns the failure, with a hint on how to move the app back if it may still be elsewhere
  */
 export async function bringHome(
   { phases }: Drill,
   app: App,
   failure: CoveyError,
-  driller: Driller,
+  driver: Driller,
 ): Promise<CoveyError> {
   const { name, master, slave } = app;
   if (!phases.some(({ phase, state }) => phase !== 'redeploy' && state !== 'planned')) return failure;
-  const how = `covey move ${name} --to ${master} ${slave === '' ? '--no-slave' : `--slave ${slave}`} --same-commit`;
-  // What is being undone now ends later than this command.
-  if (driller.signal.aborted)
-    return advised(failure, `Run \`covey app ${name}\`. If the app is not on ${master}, run \`${how}\`.`);
+  const moveCommand = `covey move ${name} --to ${master} ${slave === '' ? '--no-slave' : `--slave ${slave}`} --same-commit`;
+  // The undo of the aborted operation will finish after this command has exited.
+  if (driver.signal.aborted)
+    return withHint(
+      failure,
+      `Run \`covey app ${name}\`. If the app is not on ${master}, run \`${moveCommand}\`.`,
+    );
   try {
-    if ((await driller.master()) === master) return failure;
-    driller.onPhase({ phase: 'home', master });
-    await deploy(app, app, true, driller);
+    if ((await driver.master()) === master) return failure;
+    driver.onPhase({ phase: 'home', master });
+    await deploy(app, app, true, driver);
     return failure;
   } catch (thrown) {
-    return advised(
+    return withHint(
       failure,
       joinSentences([
         `Cannot move ${name} back to ${master}: ${singleLine(asCoveyError(thrown).message)}`,
-        `Run \`${how}\` to retry.`,
+        `Run \`${moveCommand}\` to retry.`,
       ]),
     );
   }
 }
 
-function advised({ code, message, hint }: CoveyError, advice: string): CoveyError {
-  // Why the drill ended early.
+function withHint({ code, message, hint }: CoveyError, advice: string): CoveyError {
   return new CoveyError(code, message, { hint: hint === undefined ? advice : `${hint} ${advice}` });
 }

@@ -16,28 +16,28 @@ import { DEFAULT_DRILL_RATE, type Drill, drillable, planDrill, targetsOf } from 
 import { bringHome, type Driller, runDrill } from './drill-run.ts';
 import { planWarnings, warned } from './warnings.ts';
 
-/** Between two looks at how it goes, in milliseconds. */
-const LOOK = 1_000;
+/** The interval between progress updates, and the initial width of a bucket. */
+const UPDATE_INTERVAL_MS = 1_000;
 
-/** So many numbers there are at most: then each is of twice the time. */
-const MOST = 240;
+/** If a series would have more buckets than this, their width is doubled. */
+const MAX_BUCKETS = 240;
 
-const wanted = z.object({ app: z.string().min(1) });
+const drillRequestSchema = z.object({ app: z.string().min(1) });
 
-/** How requests fared while something was done: a number for each `span` milliseconds. */
+/** Request statistics over time, in buckets of `span` milliseconds. It is sent to the browser. */
 export interface Load {
   span: number;
   requests: number[];
   failed: number[];
-  /** Of those that began then, in milliseconds. */
+  /** The longest wait of the requests that started in each bucket, in milliseconds. */
   longest: number[];
 }
 
-/** The same with one more request. */
+/** Returns the series with one more request added. */
 export function loaded(load: Load, sample: Pick<Sample, 'at' | 'wait' | 'problem'>): Load {
   const { at, wait, problem } = sample;
   const index = Math.floor(at / load.span);
-  if (index >= MOST) return loaded(halved(load), sample);
+  if (index >= MAX_BUCKETS) return loaded(mergeBuckets(load), sample);
   const grown = (numbers: readonly number[]) =>
     Array.from({ length: Math.max(numbers.length, index + 1) }, (_, each) => numbers[each] ?? 0);
   const [requests, failed, longest] = [grown(load.requests), grown(load.failed), grown(load.longest)];
@@ -47,9 +47,9 @@ export function loaded(load: Load, sample: Pick<Sample, 'at' | 'wait' | 'problem
   return { span: load.span, requests, failed, longest };
 }
 
-function halved({ span, requests, failed, longest }: Load): Load {
+function mergeBuckets({ span, requests, failed, longest }: Load): Load {
   const pairs = (numbers: readonly number[], join: (a: number, b: number) => number) =>
-    numbers.flatMap((each, at) => (at % 2 === 0 ? [join(each, numbers[at + 1] ?? 0)] : []));
+    numbers.flatMap((each, index) => (index % 2 === 0 ? [join(each, numbers[index + 1] ?? 0)] : []));
   const add = (a: number, b: number) => a + b;
   return {
     span: span * 2,
@@ -59,16 +59,22 @@ function halved({ span, requests, failed, longest }: Load): Load {
   };
 }
 
-/** What it would do, and whether its user may: that is asked before any request is sent. */
-export async function drillSteps({ ask }: Pick<ClusterCalls, 'ask'>, request: object, signal: AbortSignal) {
-  const { app: name } = wanted.parse(request);
+/**
+ * Plans a drill as an operation. It also checks that the user may deploy, before any load is sent.
+ */
+export async function drillSteps(
+  { ask: call }: Pick<ClusterCalls, 'ask'>,
+  request: object,
+  signal: AbortSignal,
+) {
+  const { app: name } = drillRequestSchema.parse(request);
   const [{ app }, { nodes }] = await Promise.all([
-    ask<AppReply & { app: App }>('App', { app: name }, signal),
-    ask<NodesReply>('Nodes', {}, signal),
+    call<AppReply & { app: App }>('App', { app: name }, signal),
+    call<NodesReply>('Nodes', {}, signal),
   ]);
   const sites = drillable(app, undefined);
   const { repo, branch } = app;
-  await ask('Plan', { deploy: { repo, branch, sameCommit: true } }, signal);
+  await call('Plan', { deploy: { repo, branch, sameCommit: true } }, signal);
   const drill: Drill = {
     app: name,
     sites: sites.map(urlOf),
@@ -97,24 +103,24 @@ export async function drillSteps({ ask }: Pick<ClusterCalls, 'ask'>, request: ob
   return { plan, drill, app, targets: targetsOf(drill, sites, nodes) };
 }
 
-/** What `covey drill` does, and each second how the requests fare. */
+/** Runs a drill like `covey drill`, and yields its progress and request statistics every second. */
 export async function* drill(
   calls: ClusterCalls,
   request: object,
   signal: AbortSignal,
 ): AsyncGenerator<Progress & { load?: Load }> {
-  const said = (progress: Partial<Progress> & { load?: Load }) => progress as Progress;
+  const asProgress = (progress: Partial<Progress> & { load?: Load }) => progress as Progress;
   const { plan, drill, app, targets } = await drillSteps(calls, request, signal);
-  yield said({ plan });
+  yield asProgress({ plan });
   const lanes = await lanesOf(targets, { signal });
-  let load: Load = { span: LOOK, requests: [], failed: [], longest: [] };
+  let load: Load = { span: UPDATE_INTERVAL_MS, requests: [], failed: [], longest: [] };
   let detail = '';
   let current = '';
-  const driller: Driller = {
+  const driver: Driller = {
     signal,
-    deploy: async (asked) => {
+    deploy: async (deployRequest) => {
       let sent = 0;
-      for await (const { step, outcome } of calls.deploy(asked, signal)) {
+      for await (const { step, outcome } of calls.deploy(deployRequest, signal)) {
         if (step) detail = `${step.title} on ${step.node}`;
         sent = outcome?.sentBytes ?? sent;
       }
@@ -131,28 +137,28 @@ export async function* drill(
       load = loaded(load, sample);
     },
   };
-  const stepsNow = () =>
+  const stepUpdates = () =>
     drill.phases.flatMap(({ phase, master, state }) => {
-      const isRunning = phase === current && !isOver;
+      const isRunning = phase === current && !isFinished;
       if (state === 'planned' && !isRunning) return [];
-      const now = isRunning ? 'RUNNING' : state === 'done' ? 'DONE' : 'FAILED';
+      const stepState = isRunning ? 'RUNNING' : state === 'done' ? 'DONE' : 'FAILED';
       const { title = '' } = plan.steps.find(({ id }) => id === phase) ?? {};
-      const step = { id: phase, node: master, title, state: now, detail: isRunning ? detail : '' };
-      return [said({ step: step as StepProgress })];
+      const step = { id: phase, node: master, title, state: stepState, detail: isRunning ? detail : '' };
+      return [asProgress({ step: step as StepProgress })];
     });
-  let isOver = false;
-  const running = runDrill(drill, { app, lanes, driller }).finally(() => {
-    isOver = true;
+  let isFinished = false;
+  const running = runDrill(drill, { app, lanes, driller: driver }).finally(() => {
+    isFinished = true;
   });
-  while (!isOver) {
-    await Promise.race([running, sleep(LOOK)]); // time itself is meant: see LOOK
-    yield* stepsNow();
-    yield said({ load });
+  while (!isFinished) {
+    await Promise.race([running, sleep(UPDATE_INTERVAL_MS)]); // The delay is the update interval.
+    yield* stepUpdates();
+    yield asProgress({ load });
   }
   const failure = await running;
   for (const { atMs, node, way, problem } of drill.failures) {
     const message = `A request through ${node} (${way}) failed after ${(atMs / 1000).toFixed(1)} s: ${problem}.`;
     yield warned(drill.app, createWarning('drill-request-failed', { node, message }));
   }
-  if (failure) throw await bringHome(drill, app, failure, driller);
+  if (failure) throw await bringHome(drill, app, failure, driver);
 }

@@ -3,44 +3,48 @@ import type { DeployRequest__Output as DeployRequest } from '../generated/covey/
 import type { MigrateRequest__Output as MigrateRequest } from '../generated/covey/v1/MigrateRequest.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 
-/** The calls that a try-out is made of. Errors: theirs. */
+/** The RPCs that create a preview. Their errors are passed on. */
 export interface TryOutCalls {
-  /** Gives the name of the app. */
+  /** Returns the name of the deployed app. */
   deploy(request: DeployRequest): Promise<string>;
   follow(app: string): Promise<unknown>;
   migrate(request: MigrateRequest): Promise<unknown>;
 }
 
 export interface TryOut {
-  /** What is copied. */
+  /** The app to copy. */
   of: { name: string; repo: string; master: string; slave: string; volumes: readonly string[] };
   branch: string;
-  /** What stands before its hosts. Empty: it is made of the branch. */
+  /** The prefix of the preview's host names. If empty, it is derived from the branch. */
   label: string;
-  /** When it goes, in unix milliseconds; 0: it stays. */
+  /** The expiry in Unix milliseconds, or 0 for none. */
   until: number;
-  /** Undefined: where it is, or at first where the data of `of` is. */
+  /**
+   * If undefined, an existing preview stays on its node, and a new one runs on the source's slave,
+   * or else on its master.
+   */
   master: string | undefined;
-  /** Otherwise it is there, and has data of its own. */
+  /** False if the preview already exists and has its own data. */
   isNew: boolean;
-  /** False: a new one begins with empty volumes. */
+  /** If false, a new preview starts with empty volumes. */
   data: boolean;
   wait: boolean;
 }
 
 /**
- * A deploy of the branch, then what is pushed to it, then the data of the app. Gives the name of
- * the copy. Where the data fails it runs all the same: the error says how to bring that later.
+ * Deploys the branch as a preview, follows the branch, and copies the app's data. Returns the
+ * preview's name. If the copy fails, the preview keeps running, and the error explains how to copy
+ * the data later.
  */
-export async function makeTryOut(calls: TryOutCalls, wanted: TryOut): Promise<string> {
-  const { of, branch, label, until, isNew, data, wait } = wanted;
-  const master = wanted.master ?? (isNew ? of.slave || of.master : '');
-  const made = await calls.deploy({
-    repo: of.repo,
+export async function makeTryOut(calls: TryOutCalls, spec: TryOut): Promise<string> {
+  const { of: source, branch, label, until, isNew, data, wait } = spec;
+  const master = spec.master ?? (isNew ? source.slave || source.master : '');
+  const name = await calls.deploy({
+    repo: source.repo,
     branch,
     master,
     slave: '',
-    trial: { of: of.name, label, until },
+    trial: { of: source.name, label, until },
     update: false,
     sameCommit: false,
     newestImages: false,
@@ -49,16 +53,16 @@ export async function makeTryOut(calls: TryOutCalls, wanted: TryOut): Promise<st
     planOnly: false,
     requestId: randomUUID(),
   });
-  await calls.follow(made);
-  if (isNew && data && of.volumes.length > 0) await bringData(calls, of.name, made, wait);
-  return made;
+  await calls.follow(name);
+  if (isNew && data && source.volumes.length > 0) await copyData(calls, source.name, name, wait);
+  return name;
 }
 
-async function bringData(calls: TryOutCalls, from: string, to: string, wait: boolean): Promise<void> {
-  const named = (name: string) => ({ name, repo: '', branch: '' });
-  const how = { noUpdate: false, wait, planOnly: false, requestId: randomUUID() };
+async function copyData(calls: TryOutCalls, from: string, to: string, wait: boolean): Promise<void> {
+  const byName = (name: string) => ({ name, repo: '', branch: '' });
+  const options = { noUpdate: false, wait, planOnly: false, requestId: randomUUID() };
   try {
-    await calls.migrate({ source: named(from), target: named(to), ...how });
+    await calls.migrate({ source: byName(from), target: byName(to), ...options });
   } catch (cause) {
     const { code, message } = asCoveyError(cause);
     throw new CoveyError(

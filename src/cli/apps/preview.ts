@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import { parseInterval } from '../../lib/durations.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { makeTryOut } from '../../workflows/preview.ts';
+import { makeTryOut, type TryOut } from '../../workflows/preview.ts';
 import { findDeployedApp } from '../names/resolve.ts';
 import { operate } from '../operate.ts';
 import { APP } from '../options.ts';
@@ -25,7 +25,7 @@ interface Options {
   name?: string;
   for: string;
   master?: string;
-  /** False with --no-data. */
+  /** False with `--no-data`. */
   data: boolean;
   wait?: boolean;
 }
@@ -50,51 +50,51 @@ export function preview(): Command {
     .option('--wait', 'wait if another operation has locked the app or the preview, instead of failing')
     .addHelpText('after', help)
     .action(async (name: string, branch: string, options: Options, command: Command) => {
-      const time = parseInterval(options.for);
+      const lifetimeMs = parseInterval(options.for);
       await withPeer(command, async (session) => {
         const app = await findDeployedApp(name, session);
-        const before = (await appsNow(session)).find(
+        const existing = (await listApps(session)).find(
           (each) => each.repo === app.repo && each.branch === branch,
         );
-        if ((options.master ?? before?.master ?? (app.slave || app.master)) === app.master)
-          await warnOfSharedNode(app, session);
-        const wanted = {
+        if ((options.master ?? existing?.master ?? (app.slave || app.master)) === app.master)
+          await warnAboutSharedNode(app, session);
+        const spec: TryOut = {
           of: app,
           branch,
           label: options.name ?? '',
-          until: time === 0 ? 0 : Date.now() + time,
+          until: lifetimeMs === 0 ? 0 : Date.now() + lifetimeMs,
           master: options.master,
-          isNew: !before,
+          isNew: !existing,
           data: options.data,
           wait: options.wait ?? false,
         };
         const { connection, signal } = session;
-        const made = await makeTryOut(
+        const previewName = await makeTryOut(
           {
             deploy: async (request) =>
               (await operate(session, clusterMethods.Deploy, request)).outcome?.app ?? '',
-            follow: (copy) => connection.call(clusterMethods.Follow, { app: copy }, { signal }),
+            follow: (name) => connection.call(clusterMethods.Follow, { app: name }, { signal }),
             migrate: (request) => operate(session, clusterMethods.Migrate, request),
           },
-          wanted,
+          spec,
         );
-        await tell(made, session);
+        await printPreview(previewName, session);
       });
     });
 }
 
-async function warnOfSharedNode({ name, master }: App, { json, shorten }: Session): Promise<void> {
+async function warnAboutSharedNode({ name, master }: App, { json, shorten }: Session): Promise<void> {
   const warning = `The preview runs on ${master}, the master of ${name}, and shares its CPUs, memory and disk. Use \`--master\` to choose another node.`;
   if (json) printJson({ warning });
   else print(plain(`warning: ${await shorten(warning)}`));
 }
 
-const appsNow = async ({ connection, signal }: Session): Promise<App[]> =>
+const listApps = async ({ connection, signal }: Session): Promise<App[]> =>
   (await connection.call(clusterMethods.Apps, {}, { signal })).apps;
 
-/** Where it is, and until when. */
-async function tell(name: string, session: Session): Promise<void> {
-  const app = (await appsNow(session)).find((each) => each.name === name);
+/** Prints the preview's URLs and its expiry. */
+async function printPreview(name: string, session: Session): Promise<void> {
+  const app = (await listApps(session)).find((each) => each.name === name);
   if (session.json || !app) return;
   for (const url of app.urls) print(plain(url));
   const until = app.trial?.until;

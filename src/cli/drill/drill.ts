@@ -27,12 +27,12 @@ interface Options {
   rate?: number;
   path?: string;
   expect?: string;
-  timeout?: Span;
+  timeout?: Timeout;
   plan?: boolean;
   yes?: boolean;
 }
 
-interface Span {
+interface Timeout {
   text: string;
   ms: number;
 }
@@ -58,7 +58,7 @@ Examples:
   covey drill shop --redeploy-only --expect 'Our shop' --yes`;
 
 export function drill(): Command {
-  const drill = new Command('drill')
+  const drillCommand = new Command('drill')
     .description('count failed requests during a test redeploy and move')
     .argument('<app>', APP)
     .option('--to <node>', 'move the app to this node (default: its slave, or else another live node)')
@@ -66,17 +66,17 @@ export function drill(): Command {
     .option(
       '--rate <n>',
       `send this many requests per second, at most ${MOST_PER_SECOND} (default: ${DEFAULT_DRILL_RATE})`,
-      rate,
+      parseRate,
     )
-    .option('--path <path>', "request this path (default: the path in the site's address)", path)
+    .option('--path <path>', "request this path (default: the path in the site's address)", parsePath)
     .option('--expect <text>', 'require this text in each response, instead of an identical body')
-    .option('--timeout <time>', 'abort the drill after this time, such as 30m (default: 1h)', span)
+    .option('--timeout <time>', 'abort the drill after this time, such as 30m (default: 1h)', parseTimeout)
     .option('--plan', PLAN)
     .option('--yes', YES)
     .addHelpText('after', help)
     .action(async (name: string, options: Options, command: Command) => {
       const { plan: planOnly = false, yes = false } = options;
-      const { timeout = { text: '1h', ms: HOUR } } = options;
+      const { timeout = { text: '1h', ms: HOUR_MS } } = options;
       assertAnswerable({ plan: planOnly, yes });
       await withPeer(command, async (session) => {
         const { connection, signal, json } = session;
@@ -96,20 +96,20 @@ export function drill(): Command {
         if (planOnly || (!yes && !(await confirmed('Start the drill?', session)))) return;
         const targets = targetsOf(planned, sites, nodes);
         const lanes = await lanesOf(targets, { text: options.expect, signal });
-        await withinTime(timeout, session, async (limited) => {
-          const driller = drillerOf(app.name, await session.shorten(app.name), limited);
-          const failure = await runDrill(planned, { app, lanes, driller });
+        await withTimeout(timeout, session, async (limited) => {
+          const driver = createCliDriver(app.name, await session.shorten(app.name), limited);
+          const failure = await runDrill(planned, { app, lanes, driller: driver });
           if (planned.all.failed > 0) process.exitCode = problems;
           if (json) printJson(planned);
           else print(`\n${reportText(planned)}`);
-          if (failure) throw await bringHome(planned, app, failure, driller);
+          if (failure) throw await bringHome(planned, app, failure, driver);
         });
       });
     });
-  return addFormerOption(drill, '--longest', '--timeout');
+  return addFormerOption(drillCommand, '--longest', '--timeout');
 }
 
-const drillerOf = (name: string, shortName: string, session: Session): Driller => ({
+const createCliDriver = (name: string, shortName: string, session: Session): Driller => ({
   signal: session.signal,
   deploy: async (request) => {
     const { connection, signal } = session;
@@ -118,48 +118,48 @@ const drillerOf = (name: string, shortName: string, session: Session): Driller =
   },
   master: async () => (await findDeployedApp(name, session)).master,
   onPhase: ({ phase, master }) => {
-    const where = {
+    const activity = {
       redeploy: 'redeploying on',
       there: 'moving to',
       back: 'moving back to',
       home: 'returning to',
     }[phase];
-    if (!session.json) print(`\n${shortName}: ${where} ${master}`);
+    if (!session.json) print(`\n${shortName}: ${activity} ${master}`);
   },
 });
 
-async function withinTime(
-  { text, ms }: Span,
+async function withTimeout(
+  { text, ms }: Timeout,
   session: Session,
   work: (session: Session) => Promise<void>,
 ): Promise<void> {
-  const late = new AbortController();
+  const expired = new AbortController();
   const error = new CoveyError('timeout', `The drill did not finish within ${text}.`, {
     hint: 'Increase `--timeout`. A move takes as long as the initial copy of the volumes.',
   });
-  const timer = setTimeout(() => late.abort(error), ms);
+  const timer = setTimeout(() => expired.abort(error), ms);
   try {
-    await work({ ...session, signal: AbortSignal.any([session.signal, late.signal]) });
+    await work({ ...session, signal: AbortSignal.any([session.signal, expired.signal]) });
   } finally {
     clearTimeout(timer);
   }
 }
 
-const HOUR = 3_600_000;
+const HOUR_MS = 3_600_000;
 
-function span(text: string): Span {
+function parseTimeout(text: string): Timeout {
   const ms = parseInterval(text);
-  if (ms > 0 && ms <= 24 * HOUR) return { text, ms };
+  if (ms > 0 && ms <= 24 * HOUR_MS) return { text, ms };
   throw new InvalidArgumentError('Expected a duration of at most one day.');
 }
 
-function rate(text: string): number {
+function parseRate(text: string): number {
   const value = count(text);
   if (value <= MOST_PER_SECOND) return value;
   throw new InvalidArgumentError(`Expected at most ${MOST_PER_SECOND}.`);
 }
 
-function path(text: string): string {
+function parsePath(text: string): string {
   if (/^\/[!-~]*$/.test(text)) return text;
   throw new InvalidArgumentError(
     'Expected a path that starts with "/". Percent-encode spaces and non-ASCII characters.',

@@ -158,15 +158,15 @@ function planText({ node, moves, replicas, services, failed }: DrainReport): str
 }
 
 function resultText({ node, moves, services, moved, failed }: DrainReport): string {
-  const counted = `\nMoved ${moved.length} of ${moves.length} apps off ${node}.`;
-  const stay = [
+  const summary = `\nMoved ${moved.length} of ${moves.length} apps off ${node}.`;
+  const remainingServices = [
     `${node} is not empty. It runs services with the \`covey.nodes\` label for: ${services.join(', ')}`,
     'These services stay until the node is removed, or until you deploy with a label that excludes it.',
   ];
   return [
-    counted,
+    summary,
     ...failed.map(({ app, message }) => `  ${app}: ${plain(message)}`),
-    ...(services.length === 0 ? [] : stay),
+    ...(services.length === 0 ? [] : remainingServices),
   ].join('\n');
 }
 

@@ -25,79 +25,83 @@ const three = [node('n1', 5), node('n2', 2), node('n3', 1)];
 
 const plan = (apps: AnApp[], nodes = three, more: { to?: string; replicas?: boolean } = {}) =>
   planDrain({ node: 'n1', to: '', replicas: false, ...more }, { apps, nodes });
-/** "app: master/slave" after it. */
-const places = (...args: Parameters<typeof plan>) =>
+/** Returns each app's planned placement as "app: master/slave". */
+const placements = (...args: Parameters<typeof plan>) =>
   plan(...args).moves.map(({ app: name, to }) => `${name}: ${to.master}/${to.slave}`);
 
-describe('the apps of a node', () => {
+describe('the apps of a drained node', () => {
   it.each<[string, AnApp, string]>([
-    ['go to their slave, and leave the replica behind', app('a', 'n1', 'n2'), 'a: n2/n1'],
-    ['go to the node with the fewest where they have none', app('a', 'n1'), 'a: n3/'],
-    ['and where it is dead, whose place the node takes', app('a', 'n1', 'n4'), 'a: n3/n1'],
-  ])('%s', (_, given, place) => {
+    ['move to their slave, and the drained node becomes the slave', app('a', 'n1', 'n2'), 'a: n2/n1'],
+    ['move to the node with the fewest apps if they have no slave', app('a', 'n1'), 'a: n3/'],
+    [
+      'move to the node with the fewest apps if their slave is dead, and the drained node replaces that slave',
+      app('a', 'n1', 'n4'),
+      'a: n3/n1',
+    ],
+  ])('%s', (_, given, placement) => {
     const nodes = [...three, node('n4', 0, 0, 'failed')];
-    expect(places([given], nodes)).toEqual([place]);
+    expect(placements([given], nodes)).toEqual([placement]);
     expect(plan([given], nodes).moves).toMatchObject([
       { repo: given.repo, branch: 'master', from: { master: 'n1', slave: given.slave } },
     ]);
   });
 
-  it('go to the node that is named where they have no living slave', () => {
+  it('move to the specified node if they have no live slave', () => {
     const apps = [app('a', 'n1'), app('b', 'n1', 'n3')];
-    expect(places(apps, three, { to: 'n2' })).toEqual(['a: n2/', 'b: n3/n1']);
+    expect(placements(apps, three, { to: 'n2' })).toEqual(['a: n2/', 'b: n3/n1']);
   });
 
-  it('are spread over the others, by name, with those that go to their slaves counted first', () => {
+  it('are spread over the other nodes in name order, after counting the moves to slaves', () => {
     const apps = ['a', 'b', 'c', 'd'].map((name) => app(name, 'n1')).concat(app('z', 'n1', 'n3'));
-    expect(places(apps)).toEqual(['a: n2/', 'b: n3/', 'c: n2/', 'd: n3/', 'z: n3/n1']);
+    expect(placements(apps)).toEqual(['a: n2/', 'b: n3/', 'c: n2/', 'd: n3/', 'z: n3/n1']);
   });
 
-  it('are not given to a node whose peer does not answer, unless it has their replica', () => {
+  it('do not move to a node whose peer is unreachable, unless it is their slave', () => {
     const nodes = [...three, node('n4', 0, 0, 'alive', '')];
-    expect(places([app('a', 'n1'), app('b', 'n1', 'n4')], nodes)).toEqual(['a: n3/', 'b: n4/n1']);
+    expect(placements([app('a', 'n1'), app('b', 'n1', 'n4')], nodes)).toEqual(['a: n3/', 'b: n4/n1']);
   });
 });
 
-describe('the replicas of a node', () => {
+describe('the replicas on a drained node', () => {
   const apps = [app('a', 'n2', 'n1'), app('b', 'n1', 'n2'), app('c', 'n2', 'n3'), app('d', 'n1')];
 
-  it('stay, and their apps are named', () => {
+  it('stay by default, and their apps are listed', () => {
     expect(plan(apps)).toMatchObject({ moves: [{ app: 'b' }, { app: 'd' }], replicas: ['a'] });
   });
 
-  it('go to other nodes where it is to leave, those of apps that leave it too', () => {
-    expect(places(apps, three, { replicas: true })).toEqual(['a: n2/n3', 'b: n2/n3', 'd: n3/']);
+  it('move to other nodes with the replicas option, including those of the moved apps', () => {
+    expect(placements(apps, three, { replicas: true })).toEqual(['a: n2/n3', 'b: n2/n3', 'd: n3/']);
     expect(plan(apps, three, { replicas: true }).replicas).toEqual([]);
   });
 
-  it('end where there is no other node', () => {
-    expect(places(apps.slice(0, 2), three.slice(0, 2), { replicas: true })).toEqual(['a: n2/', 'b: n2/']);
+  it('are dropped if there is no other node', () => {
+    expect(placements(apps.slice(0, 2), three.slice(0, 2), { replicas: true })).toEqual(['a: n2/', 'b: n2/']);
   });
 });
 
-it('services that run there as on other nodes are named, and moved by nothing', () => {
+it('multi-node services on a drained node are listed but not moved', () => {
   const apps = [app('c', 'n1', '', '', ['n1', 'n2']), app('b', 'n2', '', '', ['n2', 'n3'])];
-  const further = app('a', 'n2', '', '', ['n2', 'n1']);
-  const { moves, services } = plan([...apps, further], three, { replicas: true });
+  const another = app('a', 'n2', '', '', ['n2', 'n1']);
+  const { moves, services } = plan([...apps, another], three, { replicas: true });
   expect(moves.map((move) => move.app)).toEqual(['c']);
   expect(services).toEqual(['a', 'c']);
 });
 
-describe('a service whose members decide by majority', () => {
+describe('a quorum service', () => {
   const members = [{ service: 'db' }];
-  const db = (well: number, { here = members, even = true } = {}): AnApp => ({
+  const db = (healthy: number, { here = members, even = true } = {}): AnApp => ({
     ...app('db', 'n1'),
     balanced: [{ node: 'n1', members: here }, ...['n2', 'n3'].map((node) => ({ node, members }))],
-    quorum: [{ service: 'db', members: 3, well, needed: 2 }],
+    quorum: [{ service: 'db', members: 3, well: healthy, needed: 2 }],
     even,
   });
 
-  it('stays where it is, with a master that does no more than the others', () => {
+  it('is not moved if the app has only quorum services', () => {
     expect(plan([db(3)])).toMatchObject({ moves: [], services: ['db'] });
     expect(plan([db(3, { even: false })]).moves).toHaveLength(1);
   });
 
-  it('keeps a node that it can go without, or whose member is the one that is not well', () => {
+  it("blocks the drain if it needs the node's member for its majority", () => {
     expect(() => plan([db(2)])).toThrow(
       expect.objectContaining({
         code: 'refused',
@@ -107,7 +111,7 @@ describe('a service whose members decide by majority', () => {
     expect(plan([db(2, { here: [] })]).moves).toEqual([]);
   });
 
-  it('keeps the node that has the last member that is well', () => {
+  it('blocks the drain if the node runs its last healthy member', () => {
     expect(() => plan([db(1)])).toThrow(
       expect.objectContaining({
         code: 'refused',
@@ -119,7 +123,7 @@ describe('a service whose members decide by majority', () => {
   });
 });
 
-it('an app whose record cannot be read is named', () => {
+it('an app with an unreadable record is listed and not moved', () => {
   expect(plan([app('a', '', '', 'not JSON')])).toEqual({
     moves: [],
     replicas: [],
@@ -128,17 +132,17 @@ it('an app whose record cannot be read is named', () => {
   });
 });
 
-describe('is refused:', () => {
+describe('planDrain rejects', () => {
   const dead = [node('n1', 1, 0, 'failed'), node('n2')];
   it.each<[string, Parameters<typeof plan>, object]>([
-    ['a node that is none', [[], []], { code: 'not-found', message: 'There is no node n1.' }],
+    ['an unknown node', [[], []], { code: 'not-found', message: 'There is no node n1.' }],
     [
-      'one that is dead',
+      'a dead node',
       [[], dead],
       { code: 'refused', message: 'n1 is not alive: its state in Consul is "failed".' },
     ],
     [
-      'a target that is dead',
+      'a dead target',
       [[], [node('n1'), node('n2', 0, 0, 'left')], { to: 'n2' }],
       {
         code: 'refused',
@@ -147,7 +151,7 @@ describe('is refused:', () => {
       },
     ],
     [
-      'itself as the target',
+      'the drained node as the target',
       [[], three, { to: 'n1' }],
       { code: 'invalid', message: 'Cannot drain n1 to itself.' },
     ],
@@ -161,7 +165,7 @@ describe('is refused:', () => {
   });
 });
 
-it('whatever there is, nothing stays on the node, nobody is both master and slave, and who is dead gets nothing', () => {
+it('for any cluster, no app stays on the node, no node has both roles, and no dead node gets an app', () => {
   const names = ['n1', 'n2', 'n3', 'n4'];
   const anApp = fc.record({ master: fc.constantFrom(...names), slave: fc.constantFrom('', ...names) });
   const states = fc.array(fc.constantFrom('alive', 'failed'), { minLength: 2, maxLength: 2 });
@@ -175,7 +179,7 @@ it('whatever there is, nothing stays on the node, nobody is both master and slav
           .filter(({ master, slave }) => master !== slave)
           .map(({ master, slave }, index) => app(`a${String(index).padStart(2, '0')}`, master, slave));
         const nodes = [node('n1'), node('n2'), node('n3', 0, 0, third), node('n4', 0, 0, fourth)];
-        const { moves, replicas: kept } = plan(apps, nodes, { replicas });
+        const { moves, replicas: remaining } = plan(apps, nodes, { replicas });
         const alive = nodes.filter(({ state }) => state === 'alive').map(({ name }) => name);
         for (const { from, to } of moves) {
           expect(to.master).not.toBe('n1');
@@ -187,7 +191,9 @@ it('whatever there is, nothing stays on the node, nobody is both master and slav
           else expect(to.slave).toBe(from.slave === '' ? '' : 'n1');
         }
         const touched = apps.filter(({ master, slave }) => master === 'n1' || slave === 'n1');
-        expect([...moves.map((move) => move.app), ...kept].sort()).toEqual(touched.map(({ name }) => name));
+        expect([...moves.map((move) => move.app), ...remaining].sort()).toEqual(
+          touched.map(({ name }) => name),
+        );
       },
     ),
   );

@@ -6,7 +6,10 @@ import { planDrainOperation, runDrainOperation } from '../../../src/workflows/dr
 
 const { signal } = new AbortController();
 
-/** A cluster whose deploys move apps, but for those that `fails` names. `wiki` moves meanwhile. */
+/**
+ * A fake cluster in which the deploys of the apps in `fails` fail. During the drain, another user
+ * moves `wiki`.
+ */
 function cluster(fails: readonly string[] = [], hint = '') {
   const app = (name: string, master: string, slave: string, error = '') => ({
     name,
@@ -22,11 +25,11 @@ function cluster(fails: readonly string[] = [], hint = '') {
     ...[app('blog', 'n1', 'n2'), app('shop', 'n1', ''), app('wiki', 'n1', 'n2')],
     ...[app('mail', 'n2', 'n1'), app('odd', '', '', 'it cannot be read')],
   ];
-  const nodes = ['n1', 'n2', 'n3'].map((name, at) => ({
+  const nodes = ['n1', 'n2', 'n3'].map((name, index) => ({
     name,
     state: 'alive',
     version: '1',
-    masters: 3 - at,
+    masters: 3 - index,
     slaves: 0,
   }));
   const requests: Record<string, unknown>[] = [];
@@ -44,7 +47,7 @@ function cluster(fails: readonly string[] = [], hint = '') {
   return { calls, requests };
 }
 
-test('a drain shows first what goes where, and what stays', async () => {
+test('the plan of a drain lists the moves and warns about apps that stay', async () => {
   const { calls, requests } = cluster();
   const { plan } = await planDrainOperation(calls, { node: 'n1' }, signal);
   expect(plan.steps.map(({ title, node }) => `${title} -> ${node}`)).toEqual([
@@ -64,11 +67,11 @@ test('a drain shows first what goes where, and what stays', async () => {
   expect(requests).toEqual([]);
 });
 
-test('apps move one after the other, but what somebody else has moved; a failure keeps none back', async () => {
+test('a drain moves apps in order, skips an app that was moved meanwhile, and continues after a failure', async () => {
   const { calls, requests } = cluster(['shop']);
-  const told: Progress[] = [];
+  const updates: Progress[] = [];
   const draining = (async () => {
-    for await (const progress of runDrainOperation(calls, { node: 'n1' }, signal)) told.push(progress);
+    for await (const progress of runDrainOperation(calls, { node: 'n1' }, signal)) updates.push(progress);
   })();
   await expect(draining).rejects.toMatchObject({
     message: '1 of 3 apps are still on n1.',
@@ -78,13 +81,13 @@ test('apps move one after the other, but what somebody else has moved; a failure
     { repo: 'https://h/blog', master: 'n2', slave: 'n1', sameCommit: true },
     { repo: 'https://h/shop', master: 'n3', slave: '' },
   ]);
-  const last = new Map(told.flatMap(({ step }) => (step ? [[step.id, step.state]] : [])));
+  const last = new Map(updates.flatMap(({ step }) => (step ? [[step.id, step.state]] : [])));
   expect([...last]).toEqual([
     ['blog', 'DONE'],
     ['shop', 'FAILED'],
     ['wiki', 'DONE'],
   ]);
-  expect(told.flatMap(({ warning }) => warning || [])).toEqual(['shop is not moved: no way to git.']);
+  expect(updates.flatMap(({ warning }) => warning || [])).toEqual(['shop is not moved: no way to git.']);
 });
 
 test('the warning about a failed move includes its hint', async () => {

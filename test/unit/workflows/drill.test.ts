@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
 import { type Load, loaded } from '../../../src/workflows/drill.ts';
 
-const nothing: Load = { span: 1_000, requests: [], failed: [], longest: [] };
+const empty: Load = { span: 1_000, requests: [], failed: [], longest: [] };
 
-test('requests are counted by the second in which they began, in whatever order they end', () => {
+test('requests are counted in the second in which they started, whatever order they finish in', () => {
   const samples = [
     { at: 2_100, wait: 30 },
     { at: 0, wait: 2_500.4, problem: 'no answer' },
     { at: 999, wait: 4 },
   ];
-  expect(samples.reduce(loaded, nothing)).toEqual({
+  expect(samples.reduce(loaded, empty)).toEqual({
     span: 1_000,
     requests: [2, 0, 1],
     failed: [1, 0, 0],
@@ -17,8 +17,8 @@ test('requests are counted by the second in which they began, in whatever order 
   });
 });
 
-test('a drill of hours has no more numbers than one of minutes, and loses no request', () => {
-  let load = nothing;
+test('a drill of several hours has at most 240 buckets and loses no request', () => {
+  let load = empty;
   for (let at = 0; at < 3 * 3_600_000; at += 1_000)
     load = loaded(load, { at, wait: at / 1_000, ...(at % 5_000 === 0 && { problem: 'no' }) });
   expect(load.span).toBe(64_000);

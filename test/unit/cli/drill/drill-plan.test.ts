@@ -12,27 +12,37 @@ const three = [node('n1', 5), node('n2', 2), node('n3', 1)];
 
 const plan = (slave: string, { to = '', redeployOnly = false, nodes = three } = {}) =>
   planDrill({ name: 'shop', master: 'n1', slave }, { to, redeployOnly }, nodes);
-/** "phase: master/slave". */
+/** Returns each phase as "phase: master/slave". */
 const phases = (...args: Parameters<typeof plan>) =>
   plan(...args).phases.map(({ phase, master, slave }) => `${phase}: ${master}/${slave}`);
 
-describe('an app', () => {
+describe('planDrill', () => {
   test.each<[string, string, Parameters<typeof plan>[1], string]>([
-    ['goes to its slave, which changes places with its master', 'n2', {}, 'n2/n1'],
-    ['goes to the node with the fewest apps where it has none', '', {}, 'n3/'],
-    ['goes to the node that is named, and keeps its slave', 'n2', { to: 'n3' }, 'n3/n2'],
-    ['and where its slave is dead', 'n4', { nodes: [...three, node('n4', 0, 'failed')] }, 'n3/n4'],
-    ['never goes where no peer answers', '', { nodes: [...three, node('n0', 0, 'alive', '')] }, 'n3/'],
+    ['moves the app to its slave, which swaps roles with the master', 'n2', {}, 'n2/n1'],
+    ['moves an app without a slave to the node with the fewest apps', '', {}, 'n3/'],
+    ['moves the app to the specified node and retains its slave', 'n2', { to: 'n3' }, 'n3/n2'],
+    [
+      'moves the app to the node with the fewest apps if its slave is dead',
+      'n4',
+      { nodes: [...three, node('n4', 0, 'failed')] },
+      'n3/n4',
+    ],
+    [
+      'never chooses a node whose peer is unreachable',
+      '',
+      { nodes: [...three, node('n0', 0, 'alive', '')] },
+      'n3/',
+    ],
   ])('%s', (_, slave, more, there) => {
     expect(phases(slave, more)).toEqual([`redeploy: n1/${slave}`, `there: ${there}`, `back: n1/${slave}`]);
   });
 
-  test('stays where it is where that is asked for', () => {
+  test('plans only the redeploy with redeployOnly', () => {
     expect(phases('n2', { redeployOnly: true })).toEqual(['redeploy: n1/n2']);
     expect(phases('', { redeployOnly: true, nodes: [node('n1')] })).toEqual(['redeploy: n1/']);
   });
 
-  test('is asked for through the nodes that are alive', () => {
+  test('sends requests only through live nodes', () => {
     const nodes = [...three, node('n4', 0, 'failed')];
     expect(plan('', { nodes }).nodes.map((each) => each.node)).toEqual(['n1', 'n2', 'n3']);
   });
@@ -45,12 +55,12 @@ describe('an app', () => {
     ],
     ['shop already runs on n1.', { to: 'n1' }],
     ['Cannot move shop: no other node is available.', { nodes: [node('n1')] }],
-  ])('%s', (message, more) => {
+  ])('fails with: %s', (message, more) => {
     expect(() => plan('', more)).toThrow(message);
   });
 });
 
-describe('the text', () => {
+describe('the output of a drill', () => {
   const drill = {
     app: 'shop',
     sites: ['http://shop.lab/', 'https://shop.lab/'],
@@ -59,7 +69,7 @@ describe('the text', () => {
     ...plan('n2'),
   };
 
-  test('tells before what will be done', () => {
+  test('lists the load and the steps in the plan', () => {
     expect(planText(drill)).toBe(
       [
         'shop: send 50 requests per second to http://shop.lab/ and https://shop.lab/ through n1, n2 and n3 during these steps:',
@@ -70,7 +80,7 @@ describe('the text', () => {
     );
   });
 
-  test('tells after it what became of it', () => {
+  test('lists the statistics and the failures in the report', () => {
     const [redeploy, there, back] = drill.phases;
     if (!redeploy || !there || !back) throw new Error('three phases');
     const counts = { requests: 500, failed: 0, retried: 1, p99Ms: 12, longestMs: 1900 };
