@@ -18,8 +18,12 @@ export function createReloadThrottle(clock: Clock = systemClock): ReloadThrottle
   return {
     turn: async (outdated) => {
       // A timer may fire slightly early.
-      for (let left = pausedUntil - clock.now(); left > 0; left = pausedUntil - clock.now()) {
-        await clock.sleep(Math.ceil(left), outdated);
+      for (
+        let remainingMs = pausedUntil - clock.now();
+        remainingMs > 0;
+        remainingMs = pausedUntil - clock.now()
+      ) {
+        await clock.sleep(Math.ceil(remainingMs), outdated);
         if (outdated.aborted)
           throw new CoveyError(
             'cancelled',

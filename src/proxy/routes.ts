@@ -14,44 +14,45 @@ import type { Replica } from './replicas.ts';
 import { createStandIns } from './stand-in-states.ts';
 import type { StandIn } from './stand-ins.ts';
 
-/** Keeps the node's proxies in step with what the records say. */
+/** Keeps this node's proxies in sync with the app records. */
 export interface Routes {
-  /** Takes new sources; the newest wins. */
+  /** Applies new sources. They supersede any that are still being applied. */
   update(sources: Sources): void;
-  /** Applies the present view again: a proxy was started. */
+  /** Applies the current view again. Call it after a proxy has started. */
   again(): void;
   /**
-   * Says what this node knows better than an app's record, and resolves once it is served. @throws
-   * the signal's reason
+   * Overrides an app's record with this node's more recent balancing state, and resolves once the
+   * proxies serve it.
+   * @throws the signal's reason
    */
   balance(app: string, state: BalanceState | undefined, signal: AbortSignal): Promise<void>;
   /**
-   * Says what stands in for containers of an app, and resolves once that is served. @throws the
-   * signal's reason
+   * Sets the replacement containers of an app, and resolves once the proxies serve them.
+   * @throws the signal's reason
    */
   standIn: StandIn;
-  /** Takes the containers of this node, as they are now. */
+  /** Updates the list of this node's containers. */
   containers(containers: readonly Replica[]): void;
-  /** The newest view, or what was remembered before the first. */
+  /** Returns the newest view, or the stored one from the last run until the first update. */
   view(): View | undefined;
   progress(): Progress;
-  /** Resolves once nothing is applied any more, after the signal. */
+  /** After the signal has aborted, resolves once the last update of the proxies has finished. */
   idle(): Promise<void>;
 }
 
-/** How far the proxies have come. */
+/** How up to date the proxies are. */
 interface Progress {
-  /** Whether any view has been applied since the start. */
+  /** Whether any view has been applied since the peer started. */
   hasApplied: boolean;
   /**
-   * Since when the newest view waits, in unix ms; each that is applied meanwhile begins it anew.
-   * Undefined: it does not.
+   * Since when the proxies have lagged behind the newest view, in Unix milliseconds. Applying an
+   * intermediate view resets it. It is undefined if the proxies are up to date.
    */
   behindSince: number | undefined;
 }
 
-/** Waits between two tries while a proxy does not answer, in milliseconds. */
-const RETRY = { first: 200, longest: 5_000 };
+/** The backoff between attempts while a proxy is unreachable, in milliseconds. */
+const RETRY_BACKOFF = { first: 200, longest: 5_000 };
 
 export function createRoutes(deps: {
   node: string;
@@ -60,9 +61,9 @@ export function createRoutes(deps: {
   lastKnown: LastKnown;
   logger: Logger;
   signal: AbortSignal;
-  /** What this node knew when it last ran: it is not applied, since the proxies have it. */
+  /** The view from this node's last run. It is not applied, because the proxies already have it. */
   remembered?: View | undefined;
-  /** There are other records, or they are served now. */
+  /** Called when the view changes, and when a view has been applied. */
   onChange?: () => void;
 }): Routes {
   const { applier, served, lastKnown, logger, signal, onChange } = deps;
@@ -71,7 +72,7 @@ export function createRoutes(deps: {
   const states = createBalanceStates(deps.node);
   const standIns = createStandIns(deps.node);
   const revisions = createRevisions();
-  /** The newest view, and what aborts when there is another one. */
+  /** The newest view, with a controller that aborts when another view supersedes it. */
   const newest = createWatched<{ view: View | undefined; outdated: AbortController }>({
     view: undefined,
     outdated: new AbortController(),
@@ -79,9 +80,9 @@ export function createRoutes(deps: {
   const logFilter = createLogFilter();
   let progress: Progress = { hasApplied: false, behindSince: undefined };
 
-  const attempt = async (view: View, ended: AbortSignal): Promise<boolean> => {
+  const attempt = async (view: View, superseded: AbortSignal): Promise<boolean> => {
     try {
-      const quarantines = await applier.apply(view, signal, ended);
+      const quarantines = await applier.apply(view, signal, superseded);
       served.applied(view, quarantines);
       revisions.applied(view);
       progress = { hasApplied: true, behindSince: view === newest.get().view ? undefined : Date.now() };
@@ -91,15 +92,16 @@ export function createRoutes(deps: {
           logger.error({ app, part }, `The configuration of ${app} is in quarantine: ${error}`);
       return true;
     } catch (thrown) {
-      if (!ended.aborted) logger.warn(`Cannot apply the routes, will retry: ${asCoveyError(thrown).message}`);
+      if (!superseded.aborted)
+        logger.warn(`Cannot apply the routes, will retry: ${asCoveyError(thrown).message}`);
       return false;
     }
   };
 
-  async function apply(view: View, ended: AbortSignal): Promise<void> {
-    for (let failures = 1; !ended.aborted; failures++) {
-      if (await attempt(view, ended)) return;
-      await sleep(backoffDelay(failures, RETRY), ended);
+  async function apply(view: View, superseded: AbortSignal): Promise<void> {
+    for (let failures = 1; !superseded.aborted; failures++) {
+      if (await attempt(view, superseded)) return;
+      await sleep(backoffDelay(failures, RETRY_BACKOFF), superseded);
     }
   }
 
@@ -112,9 +114,9 @@ export function createRoutes(deps: {
     const view = states.added(standIns.added(base));
     revisions.mark(view);
     progress = { ...progress, behindSince: progress.behindSince ?? Date.now() };
-    const before = newest.get();
+    const previous = newest.get();
     newest.set({ view, outdated: new AbortController() });
-    before.outdated.abort();
+    previous.outdated.abort();
     onChange?.();
   };
 
@@ -123,8 +125,8 @@ export function createRoutes(deps: {
     if (view) push(view);
   };
 
-  /** Resolves once this node serves what it knows now. */
-  const changed = async (until: AbortSignal): Promise<void> => {
+  /** Rebuilds the view, and resolves once the proxies serve it. */
+  const pushAndWait = async (until: AbortSignal): Promise<void> => {
     revisions.begin();
     pushAgain();
     await revisions.served(until);
@@ -145,14 +147,14 @@ export function createRoutes(deps: {
     },
     balance: async (app, state, until) => {
       states.set(app, state);
-      await changed(until);
+      await pushAndWait(until);
     },
-    standIn: async (app, those, until) => {
-      standIns.set(app, those);
-      await changed(until);
+    standIn: async (app, replacements, until) => {
+      standIns.set(app, replacements);
+      await pushAndWait(until);
     },
-    containers: (now) => {
-      standIns.see(now);
+    containers: (containers) => {
+      standIns.see(containers);
       remembered = remembered && standIns.added(remembered);
       const { view: current } = newest.get();
       if (current === undefined) return;

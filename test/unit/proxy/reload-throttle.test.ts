@@ -10,21 +10,21 @@ const forever = new AbortController().signal;
 
 function setUp() {
   const { clock, advance } = fakeClock();
-  const pace = createReloadThrottle(clock);
+  const throttle = createReloadThrottle(clock);
   const turns: number[] = [];
-  const take = async (signal = forever) => {
-    await pace.turn(signal);
+  const reload = async (signal = forever) => {
+    await throttle.turn(signal);
     turns.push(clock.now());
-    pace.rest(1_000);
+    throttle.rest(1_000);
   };
-  return { clock, advance, pace, turns, take };
+  return { clock, advance, pace: throttle, turns, take: reload };
 }
 
-describe('a pace', () => {
-  it('lets the first begin at once, and the next when there was rest', async () => {
-    const { turns, take, advance } = setUp();
-    await take();
-    const second = take();
+describe('the reload throttle', () => {
+  it('allows the first reload immediately, and the next after the pause', async () => {
+    const { turns, take: reload, advance } = setUp();
+    await reload();
+    const second = reload();
     await advance(999);
     expect(turns).toEqual([0]);
     await advance(1);
@@ -32,72 +32,72 @@ describe('a pace', () => {
     expect(turns).toEqual([0, 1_000]);
   });
 
-  it('does not keep back what comes after the rest', async () => {
-    const { turns, take, advance } = setUp();
-    await take();
+  it('does not delay a reload that comes after the pause', async () => {
+    const { turns, take: reload, advance } = setUp();
+    await reload();
     await advance(5_000);
-    await take();
+    await reload();
     expect(turns).toEqual([0, 5_000]);
   });
 
-  it('waits on where a timer fires a moment early', async () => {
+  it('keeps waiting if a timer fires slightly early', async () => {
     let time = 0;
     const pauses: number[] = [];
-    const pace = createReloadThrottle({
+    const throttle = createReloadThrottle({
       now: () => time,
       sleep: async (ms) => {
         pauses.push(ms);
         time += ms - 0.5;
       },
     });
-    pace.rest(10);
-    await pace.turn(forever);
+    throttle.rest(10);
+    await throttle.turn(forever);
     expect(time).toBeGreaterThanOrEqual(10);
     expect(pauses).toEqual([10, 1]);
   });
 
-  it('ends the wait with the signal, and keeps the turn for who comes next', async () => {
-    const { turns, take, advance } = setUp();
-    await take();
+  it('cancels a wait on abort, without delaying the next reload', async () => {
+    const { turns, take: reload, advance } = setUp();
+    await reload();
     const newer = new AbortController();
-    const waiting = take(newer.signal);
-    const refused = expect(waiting).rejects.toMatchObject({
+    const waiting = reload(newer.signal);
+    const cancelled = expect(waiting).rejects.toMatchObject({
       code: 'cancelled',
       message: 'A newer proxy configuration replaced this one before it was loaded.',
     });
     await advance(400);
     newer.abort();
-    await refused;
-    const next = take();
+    await cancelled;
+    const next = reload();
     await advance(600);
     await next;
     expect(turns).toEqual([0, 1_000]);
   });
 
-  it('lets begin what may, also if it is outdated already', async () => {
-    const { turns, take } = setUp();
-    await take(AbortSignal.abort());
+  it('ignores an aborted signal if no pause is active', async () => {
+    const { turns, take: reload } = setUp();
+    await reload(AbortSignal.abort());
     expect(turns).toEqual([0]);
-    await expect(take(AbortSignal.abort())).rejects.toMatchObject({ code: 'cancelled' });
+    await expect(reload(AbortSignal.abort())).rejects.toMatchObject({ code: 'cancelled' });
   });
 });
 
-describe('routes with a pace', () => {
-  it('are at most one a second, the first at once, the newest at the end, and never kept back for longer', async () => {
+describe('throttled routes', () => {
+  it('apply the first view immediately, then at most one per second, and delay no change for longer', async () => {
     const gaps = fc.array(fc.integer({ min: 1, max: 700 }), { minLength: 1, maxLength: 30 });
     await fc.assert(
       fc.asyncProperty(gaps, async (pauses) => {
-        const { clock, advance, pace } = setUp();
-        const done: { at: number; generation: number }[] = [];
-        const ending = new AbortController();
+        const { clock, advance, pace: throttle } = setUp();
+        const applied: { at: number; generation: number }[] = [];
+        const controller = new AbortController();
         const lines: string[] = [];
         const routes = createRoutes({
           node: 'n1',
           applier: {
             apply: async ({ apps }, signal, outdated = signal) => {
-              await pace.turn(outdated);
-              done.push({ at: clock.now(), generation: apps[0]?.index ?? 0 });
-              pace.rest(1_000);
+              await throttle.turn(outdated);
+              applied.push({ at: clock.now(), generation: apps[0]?.index ?? 0 });
+              throttle.rest(1_000);
               return [];
             },
             forget: () => undefined,
@@ -105,26 +105,26 @@ describe('routes with a pace', () => {
           served: createServed(),
           lastKnown: { load: async () => undefined, save: async () => undefined },
           logger: createLogger({ level: 'info' }, { write: (line) => lines.push(line) }),
-          signal: ending.signal,
+          signal: controller.signal,
         });
-        const came: number[] = [];
+        const updatedAt: number[] = [];
         for (const [index, gap] of pauses.entries()) {
-          came.push(clock.now());
+          updatedAt.push(clock.now());
           const app = { key: 'app/foo', value: '{}', modifyIndex: index + 1 };
           routes.update({ apps: [app], maintenance: [], members: [] });
           await advance(gap);
         }
         await advance(1_000);
-        ending.abort();
-        expect(done[0]).toEqual({ at: 0, generation: 1 });
-        expect(done.at(-1)?.generation).toBe(pauses.length);
-        for (const [index, { at }] of done.entries())
-          if (index > 0) expect(at - (done[index - 1]?.at ?? 0)).toBeGreaterThanOrEqual(1_000);
-        for (const [index, at] of came.entries()) {
-          const first = done.find(({ generation }) => generation > index);
+        controller.abort();
+        expect(applied[0]).toEqual({ at: 0, generation: 1 });
+        expect(applied.at(-1)?.generation).toBe(pauses.length);
+        for (const [index, { at }] of applied.entries())
+          if (index > 0) expect(at - (applied[index - 1]?.at ?? 0)).toBeGreaterThanOrEqual(1_000);
+        for (const [index, at] of updatedAt.entries()) {
+          const first = applied.find(({ generation }) => generation > index);
           expect((first?.at ?? Number.POSITIVE_INFINITY) - at).toBeLessThanOrEqual(1_000);
         }
-        // to be replaced by something newer is no fault
+        // A superseded view is not an error.
         expect(lines).toEqual([]);
       }),
       { numRuns: 30 },

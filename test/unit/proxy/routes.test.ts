@@ -21,7 +21,7 @@ const sources = (index: number): Sources => ({
 });
 const generation = ({ apps }: View) => apps[0]?.index ?? 0;
 
-/** Routes over an applier that does as it is told. */
+/** Creates routes with a fake applier that the test controls through `state`. */
 function setUp() {
   const controller = new AbortController();
   onTestFinished(() => controller.abort());
@@ -50,8 +50,8 @@ function setUp() {
   };
   const lastKnown: LastKnown = {
     load: async () => undefined,
-    save: async (given) => {
-      saved.push(given);
+    save: async (update) => {
+      saved.push(update);
       await state.saving();
     },
   };
@@ -67,7 +67,7 @@ describe('routes', () => {
     expect(setUp().routes.view()).toBeUndefined();
   });
 
-  it('give up what they apply once it is not the newest view any more', async () => {
+  it('abort applying a view when a newer one arrives', async () => {
     const { routes, state, applied, reached } = setUp();
     state.hangs = true;
     routes.update(sources(7));
@@ -78,7 +78,7 @@ describe('routes', () => {
     expect(applied).toEqual([7, 8]);
   });
 
-  it('apply the sources, tell what is served, and keep them on disk', async () => {
+  it('apply the sources, report the served generation, and save the sources to disk', async () => {
     const { routes, served, saved, reached } = setUp();
     routes.update(sources(7));
     expect(await reached(7)).toBe('');
@@ -87,7 +87,7 @@ describe('routes', () => {
     expect(saved).toEqual([sources(7)]);
   });
 
-  it('serve on where the disk is full, and say so', async () => {
+  it('keep serving and log an error if the disk is full', async () => {
     const { routes, state, log, reached } = setUp();
     state.saving = async () => {
       throw new CoveyError('failed', 'no space left');
@@ -101,7 +101,7 @@ describe('routes', () => {
     );
   });
 
-  it('try again until the proxy answers', async () => {
+  it('retry until the proxy is reachable', async () => {
     const { routes, state, applied, log, reached } = setUp();
     state.down = true;
     routes.update(sources(7));
@@ -113,42 +113,42 @@ describe('routes', () => {
     );
   });
 
-  /** Lets some tries fail, after which the next one is 800 ms away. */
-  const failFor = async ({ state, applied, routes }: ReturnType<typeof setUp>) => {
+  /** Makes three attempts fail, so that the next retry is 800 ms away. */
+  const failThreeTimes = async ({ state, applied, routes }: ReturnType<typeof setUp>) => {
     state.down = true;
     routes.update(sources(7));
     await vi.waitFor(() => expect(applied).toHaveLength(3), { timeout: 5_000 });
     state.down = false;
   };
 
-  it('take what is new at once, however long the next try would be away', async () => {
-    const all = setUp();
-    await failFor(all);
-    const began = performance.now();
-    all.routes.update(sources(8));
-    await all.reached(8);
-    expect(performance.now() - began).toBeLessThan(400);
-    expect(all.applied).toEqual([7, 7, 7, 8]);
+  it('apply a new view immediately, even during a backoff', async () => {
+    const context = setUp();
+    await failThreeTimes(context);
+    const startedAt = performance.now();
+    context.routes.update(sources(8));
+    await context.reached(8);
+    expect(performance.now() - startedAt).toBeLessThan(400);
+    expect(context.applied).toEqual([7, 7, 7, 8]);
   });
 
-  it('are applied anew at once when a proxy has started', async () => {
-    const all = setUp();
-    await failFor(all);
-    const began = performance.now();
-    all.routes.again();
-    await all.reached(7);
-    expect(performance.now() - began).toBeLessThan(400);
-    expect(all.state.forgotten).toBe(1);
+  it('are reapplied immediately when a proxy has started', async () => {
+    const context = setUp();
+    await failThreeTimes(context);
+    const startedAt = performance.now();
+    context.routes.again();
+    await context.reached(7);
+    expect(performance.now() - startedAt).toBeLessThan(400);
+    expect(context.state.forgotten).toBe(1);
   });
 
-  it('do nothing for a proxy that starts before there is a view', () => {
+  it('apply nothing if a proxy starts before there is a view', () => {
     const { routes, applied, state } = setUp();
     routes.again();
     expect(applied).toEqual([]);
     expect(state.forgotten).toBe(1);
   });
 
-  it('log what is refused once, and again when it changes', async () => {
+  it('log a quarantine once, and again when its error changes', async () => {
     const { routes, state, log, reached } = setUp();
     const errors = () => log.filter(({ level }) => level === 'error').map(({ msg }) => msg);
     const prefix = 'The configuration of foo is in quarantine:';
@@ -164,7 +164,7 @@ describe('routes', () => {
     expect(errors()).toEqual([`${prefix} line 3`, `${prefix} line 4`]);
   });
 
-  it('stop with the signal, without a word', async () => {
+  it('apply and log nothing after the signal has aborted', async () => {
     const { routes, state, applied, log, controller } = setUp();
     state.down = true;
     controller.abort();
