@@ -59,7 +59,7 @@ async function measure(label: string, generateTraffic: () => Promise<unknown>): 
   for (let round = 0; round < ROUNDS; round += 1) {
     await generateTraffic();
     const from = await cpuTimesMs();
-    await traffic.look(signal);
+    await traffic.readLog(signal);
     const to = await cpuTimesMs();
     sums.peer += to.peer - from.peer;
     sums.docker += to.docker - from.docker;
@@ -83,7 +83,7 @@ try {
   const before = retainedBytes();
   for (let at = 0; at < SITES; at += 500) {
     await write(Array.from({ length: 500 }, (_, index) => line(`s${at + index}.example.com`)));
-    await traffic.look(signal);
+    await traffic.readLog(signal);
   }
   const perSite = (retainedBytes() - before) / SITES / 1024;
   process.stdout.write(`${markdown(['asked of the sites', 'peer', 'Docker'], [busy, quiet])}\n\n`);

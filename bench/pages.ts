@@ -18,7 +18,7 @@ const TYPED = 'site1234';
 
 const cluster = madeUpCluster({ nodes: 47, apps: 1_995 });
 const ui = await serveUi(
-  { desk: deskOf(cluster, async function* () {}), key: KEY, folder: WEB_DIRECTORY },
+  { session: deskOf(cluster, async function* () {}), key: KEY, directory: WEB_DIRECTORY },
   0,
 );
 const browser = await puppeteer.launch({ executablePath: '/usr/bin/chromium', args: ['--no-sandbox'] });

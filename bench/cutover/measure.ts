@@ -29,7 +29,7 @@ export async function underLoad(
   signal: AbortSignal,
 ): Promise<Measured> {
   const lanes = await lanesOf(targets, { signal });
-  const ways = new Set(lanes.map(({ asker }) => asker.way));
+  const ways = new Set(lanes.map(({ client: asker }) => asker.way));
   const measured: Measured = { samples: [], durations: [], sentBytes: [] };
   const { samples, durations, sentBytes } = measured;
   const isEnough = () => {
@@ -38,7 +38,7 @@ export async function underLoad(
   };
   const load = startLoad({ lanes, rate, onSample: (sample) => samples.push(sample) }, 'bench');
   try {
-    await load.underWay(signal);
+    await load.waitForAllLanes(signal);
     while (!isEnough()) {
       const startedAt = performance.now();
       sentBytes.push((await run()).sentBytes);

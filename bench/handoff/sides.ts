@@ -40,7 +40,7 @@ export async function receiveSide(directory: string): Promise<void> {
   const tls = await material(directory, 'node2');
   const admit = async () => undefined;
   const receive = await openReceiver({ store, pins, guard, log: logger, admit, keys: tls });
-  const acceptor = acceptStreams({ name: volumeProtocol, take: receive, logger });
+  const acceptor = acceptStreams({ name: volumeProtocol, handle: receive, logger });
   const listener = await listen({
     host: '127.0.0.1',
     port: 0,

@@ -51,12 +51,12 @@ export interface TenantRule<Request, Answer> {
   /** @throws CoveyError `denied` if the request exceeds the tenant's limits */
   within?(request: Request, caller: Asking): void;
   /** Rewrites the request, so that enough of the response remains after filtering. */
-  ask?(request: Request): Request;
+  rewriteRequest?(request: Request): Request;
   /**
    * Returns the visible part of a response, or undefined to drop it. Without this function, the
    * tenant receives the full response.
    */
-  cut?(answer: Answer, view: Sight, request: Request): Answer | undefined;
+  filterResponse?(answer: Answer, view: Sight, request: Request): Answer | undefined;
 }
 
 /** An app, by name or by repository and branch. Omitted fields default to the preceding app's. */
@@ -259,29 +259,29 @@ export const RULES: { readonly [Name in Call]: Rule<Calls[Name]['request'], Call
     tenant: { about: byName, within: assertVolumeFiles },
   },
 
-  Apps: { does: 'list apps', staff: READERS, tenant: { ...noApps, cut: cutApps } },
+  Apps: { does: 'list apps', staff: READERS, tenant: { ...noApps, filterResponse: cutApps } },
   App: { does: 'inspect apps', staff: READERS, tenant: ownApp },
-  Releases: { does: 'list releases', staff: READERS, tenant: { about: byNameOrAll, cut: cutReleases } },
+  Releases: { does: 'list releases', staff: READERS, tenant: { about: byNameOrAll, filterResponse: cutReleases } },
   Outdated: {
     does: 'list outdated images',
     staff: READERS,
-    tenant: { about: byNameOrAll, cut: cutOutdated },
+    tenant: { about: byNameOrAll, filterResponse: cutOutdated },
   },
   Snapshots: { does: 'list snapshots', staff: READERS, tenant: ownApp },
   Steps: { does: 'view the progress of operations', staff: READERS, tenant: ownApp },
   Logs: { does: 'read logs', staff: READERS, tenant: ownApp },
-  Volumes: { does: 'list volumes', staff: READERS, tenant: { about: byNameOrAll, cut: cutVolumes } },
-  Nodes: { does: 'list nodes', staff: READERS, tenant: { ...noApps, cut: cutNodes } },
+  Volumes: { does: 'list volumes', staff: READERS, tenant: { about: byNameOrAll, filterResponse: cutVolumes } },
+  Nodes: { does: 'list nodes', staff: READERS, tenant: { ...noApps, filterResponse: cutNodes } },
   Traffic: { does: 'view traffic statistics', staff: READERS, tenant: ownApp },
   Loads: { does: 'view the load of nodes', staff: READERS },
-  Watch: { does: 'watch the cluster', staff: READERS, tenant: { about: byNameOrAll, cut: cutOccurrence } },
+  Watch: { does: 'watch the cluster', staff: READERS, tenant: { about: byNameOrAll, filterResponse: cutOccurrence } },
   History: {
     does: 'read the history',
     staff: READERS,
     tenant: {
       about: byNameOrAll,
-      ask: (request) => (request.app === '' && isValidLimit(request) ? { ...request, limit: MOST } : request),
-      cut: cutHistory,
+      rewriteRequest: (request) => (request.app === '' && isValidLimit(request) ? { ...request, limit: MOST } : request),
+      filterResponse: cutHistory,
     },
   },
   Events: {
@@ -289,11 +289,11 @@ export const RULES: { readonly [Name in Call]: Rule<Calls[Name]['request'], Call
     staff: READERS,
     tenant: {
       ...noApps,
-      ask: (request) => (isValidLimit(request) ? { ...request, limit: MOST } : request),
-      cut: cutEvents,
+      rewriteRequest: (request) => (isValidLimit(request) ? { ...request, limit: MOST } : request),
+      filterResponse: cutEvents,
     },
   },
-  Status: { does: 'view the status', staff: ALL_STAFF, tenant: { ...noApps, cut: cutStatus } },
+  Status: { does: 'view the status', staff: ALL_STAFF, tenant: { ...noApps, filterResponse: cutStatus } },
   RootCertificate: { does: 'download the root certificate', staff: READERS, tenant: noApps },
   WhoAmI: { does: 'view their own identity', staff: ALL_STAFF, tenant: noApps },
 
@@ -316,7 +316,7 @@ export const RULES: { readonly [Name in Call]: Rule<Calls[Name]['request'], Call
   Render: {
     does: 'view the proxy configuration',
     staff: WRITERS,
-    tenant: { about: byName, cut: cutRender },
+    tenant: { about: byName, filterResponse: cutRender },
   },
   Records: { does: 'compare records', staff: READERS },
   Doctor: { does: 'run diagnostics on nodes', staff: READERS },

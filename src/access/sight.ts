@@ -26,7 +26,7 @@ export interface Sight {
   /** Whether an app with this name belongs to another owner. */
   isForeign(app: string): boolean;
   /** Redacts the names of other owners' apps, and replaces node addresses with node names. */
-  text(text: string): string;
+  redact(text: string): string;
 }
 
 const OTHER_APP = 'another app';
@@ -56,7 +56,7 @@ export function createSight(tenant: string, { apps, nodes }: SeenCluster, reques
     apps: own,
     owns: (app) => app !== undefined && names.has(app),
     isForeign: (app) => others.some(({ name }) => name === app),
-    text: (text) =>
+    redact: (text) =>
       text.replace(pattern, (found: string, word: string) => {
         const replacement = words.get(word);
         return replacement === undefined || sent.includes(found) ? found : replacement;

@@ -84,12 +84,12 @@ export function createClusterBackups(deps: {
   kv: Pick<Kv, 'get' | 'list'>;
   vault: Pick<Vault, 'find' | 'open'>;
   restic: Restic;
-  where: Pick<BackupStore, 'open'>;
+  backupStore: Pick<BackupStore, 'open'>;
   /** A directory on an in-memory file system, because secrets are written to it. */
   memory: string;
   doubt: Doubt;
 }): ClusterBackups {
-  const { node, kv, vault, restic, where: backupStore, memory } = deps;
+  const { node, kv, vault, restic, backupStore, memory } = deps;
   const locked = keyedLock();
   const retention = createRetention(deps);
 

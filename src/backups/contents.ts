@@ -59,9 +59,9 @@ export interface ContentsDeps {
   store: Pick<Store, 'root' | 'snapshotPath' | 'snapshots'>;
   /** The directory that contains all release directories. */
   deployRoot: string;
-  certificates: Pick<CaddyStorage, 'certificates' | 'keep'>;
+  certificates: Pick<CaddyStorage, 'certificates' | 'store'>;
   restic: Restic;
-  where: Pick<BackupStore, 'open'>;
+  backupStore: Pick<BackupStore, 'open'>;
   /** A directory on an in-memory file system, because secrets are written to it. */
   memory: string;
   engine: Parameters<typeof createBackupImages>[0]['engine'];
@@ -132,7 +132,7 @@ export interface Contents {
 }
 
 export function createContents(deps: ContentsDeps): Contents {
-  const { node, kv, vault, store, deployRoot, certificates, restic, where: backupStore, memory } = deps;
+  const { node, kv, vault, store, deployRoot, certificates, restic, backupStore, memory } = deps;
   const workRoot = join(store.root, 'backups');
   const locked = keyedLock();
   const retention = createRetention(deps);
@@ -320,7 +320,7 @@ export function createContents(deps: ContentsDeps): Contents {
       }
       const certificatesJson = await readFile(join(directory, 'certificates.json'), 'utf8');
       for (const each of z.array(certificateSchema).parse(JSON.parse(certificatesJson)))
-        await certificates.keep(each);
+        await certificates.store(each);
       await loadRelease(
         repository,
         { id, release: basename(deployFolder(deployRoot, app, record)) },

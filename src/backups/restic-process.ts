@@ -94,8 +94,8 @@ export function redactSecrets({ password, credentials }: Repository, message: st
  * runs in a UTS namespace, under a host name that only this instance uses. Its `unlock` then
  * removes the locks of others only when they are 30 minutes old, and so does theirs.
  */
-export function createResticProcess(deps: { place: string; ssh: () => Promise<string> }): ResticProcess {
-  const { place: workDir, ssh } = deps;
+export function createResticProcess(deps: { workDir: string; ssh: () => Promise<string> }): ResticProcess {
+  const { workDir, ssh } = deps;
   const lockHost = `covey-${randomBytes(8).toString('hex')}-${hostname()
     .replace(/[^a-z0-9]/gi, '')
     .slice(0, 40)}`.replace(/-$/, '');

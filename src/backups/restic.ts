@@ -89,7 +89,7 @@ export interface Restic {
    * Yields the entries of a directory, or the bytes of a file, in a snapshot. Errors: `not-found`,
    * and `refused` for any other file type.
    */
-  look(
+  readPath(
     repository: Repository,
     input: { id: string; path: string },
     signal: AbortSignal,
@@ -178,16 +178,16 @@ const summarySchema = z.object({
  * @param isClockWrong while it returns true, no lock is removed
  */
 export function createRestic({
-  place: workDir,
+  workDir,
   ssh,
   isClockWrong = () => false,
 }: {
-  place: string;
+  workDir: string;
   ssh: () => Promise<string>;
   isClockWrong?: () => boolean;
 }): Restic {
-  const restic = createResticProcess({ place: workDir, ssh });
-  const files = createStoreFiles({ place: workDir, ssh });
+  const restic = createResticProcess({ workDir, ssh });
+  const files = createStoreFiles({ workDir, ssh });
   const withLock = createLockWaiter(restic, isClockWrong);
 
   const read = (repository: Repository, args: readonly string[], signal: AbortSignal, timeoutMs: number) =>
@@ -361,7 +361,7 @@ export function createRestic({
       });
     },
 
-    async *look(repository, input, signal) {
+    async *readPath(repository, input, signal) {
       const args = ['ls', '--json', input.id, input.path];
       const stdout = await read(repository, args, signal, 4 * QUERY_TIMEOUT_MS);
       const nodes = stdout.split('\n').flatMap((line) => readJson(line, nodeSchema) ?? []);

@@ -45,10 +45,10 @@ interface Expired {
 export function createRetention(deps: {
   kv: Pick<Kv, 'get'>;
   restic: Pick<Restic, 'list' | 'forget' | 'prune'>;
-  where: Pick<BackupStore, 'open'>;
+  backupStore: Pick<BackupStore, 'open'>;
   doubt: Doubt;
 }): Retention {
-  const { kv, restic, where: backupStore, doubt } = deps;
+  const { kv, restic, backupStore, doubt } = deps;
   /** By app, when a full store was last pruned for it, on the monotonic clock. */
   const prunedFor = new Map<string, number>();
 

@@ -39,10 +39,10 @@ function* randomMebibytes(bytes: number): Generator<Buffer> {
 }
 
 export function createStoreFiles({
-  place: workDir,
+  workDir,
   ssh,
 }: {
-  place: string;
+  workDir: string;
   ssh: () => Promise<string>;
 }): StoreFiles {
   /** Runs sftp commands in the repository. A command that starts with `-` may fail. */

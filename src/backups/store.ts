@@ -112,9 +112,9 @@ export function createBackupStore(deps: {
   kv: Pick<Kv, 'get' | 'cas'>;
   vault: Pick<Vault, 'find' | 'open' | 'set' | 'remove'>;
   restic: Restic;
-  place: string;
+  workDir: string;
 }): BackupStore {
-  const { node, kv, vault, restic, place: workDir } = deps;
+  const { node, kv, vault, restic, workDir } = deps;
 
   async function read(signal: AbortSignal) {
     const entry = await kv.get(BACKUP_STORE_KEY, { signal, consistent: true });

@@ -67,9 +67,9 @@ export function createUpkeep(deps: {
   kv: Pick<Kv, 'get' | 'put' | 'list'>;
   restic: Pick<Restic, 'check'>;
   retention: Pick<Retention, 'prune'>;
-  where: Pick<BackupStore, 'open'>;
+  backupStore: Pick<BackupStore, 'open'>;
 }): RunUpkeep {
-  const { node, kv, restic, retention, where: backupStore } = deps;
+  const { node, kv, restic, retention, backupStore } = deps;
 
   async function runIfDue(task: UpkeepTask, signal: AbortSignal): Promise<boolean> {
     // Another node may have finished the task a moment ago.

@@ -25,19 +25,19 @@ export async function ask<Request extends object, Reply>(
   format: (reply: Reply) => string,
   options: {
     /** If it returns true, the command exits with 1. Default: the reply lists a problem. */
-    isWrong?: (reply: Reply) => boolean;
+    hasProblems?: (reply: Reply) => boolean;
     /** In milliseconds, for calls that may take longer than the default deadline. */
     deadline?: number;
-    ownOnly?: boolean; // no fallback to other nodes' peers
+    localPeerOnly?: boolean; // no fallback to other nodes' peers
     lookup?: AppLookup;
     /** The text is a message and not a table, so the names in it are shortened. */
     isMessage?: boolean;
   } = {},
 ): Promise<void> {
   const {
-    isWrong: hasProblems = listsProblem,
+    hasProblems = listsProblem,
     deadline,
-    ownOnly: localPeerOnly = false,
+    localPeerOnly = false,
     isMessage = false,
   } = options;
   const isReadOnly = READ_ONLY.some((name) => clusterMethods[name].path === method.path);
@@ -53,7 +53,7 @@ export async function ask<Request extends object, Reply>(
     else if (text !== '') print(isMessage ? await session.shorten(text) : text);
     if (hasProblems(reply)) process.exitCode = problems;
   };
-  await withPeer(command, work, { ownOnly: localPeerOnly });
+  await withPeer(command, work, { localPeerOnly });
 }
 
 function listsProblem(reply: unknown): boolean {

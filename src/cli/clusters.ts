@@ -117,7 +117,7 @@ export async function chosenCluster(option?: string): Promise<string | undefined
 }
 
 async function defaultCluster(): Promise<KnownCluster | undefined> {
-  const { ownDir: dir } = loadCaller();
+  const { configDir: dir } = loadCaller();
   const name = dir === '' ? undefined : (await readIfThere(defaultClusterFile(dir)))?.trim();
   return name === undefined ? undefined : (await listClusters()).find((each) => each.name === name);
 }
@@ -137,7 +137,7 @@ export async function findCluster(name: string): Promise<KnownCluster> {
 }
 
 export async function listClusters(): Promise<KnownCluster[]> {
-  const { ownDir: dir } = loadCaller();
+  const { configDir: dir } = loadCaller();
   if (dir === '') return [];
   const names = await readdir(join(dir, 'clusters')).catch((thrown: unknown) => {
     if (hasCode(thrown, 'ENOENT')) return [];
@@ -169,7 +169,7 @@ export function folderOf(kind: 'clusters' | 'authorities', name: string): string
 const defaultClusterFile = (dir: string): string => join(dir, 'cluster');
 
 function coveyHomeDir(): string {
-  const dir = loadCaller().ownDir;
+  const dir = loadCaller().configDir;
   if (dir !== '') return dir;
   throw new CoveyError('invalid', 'Cannot locate the directory for saved clusters: `HOME` is not set.', {
     hint: 'Set `HOME`, or pass `--peer` and `--tls-dir` with each command.',

@@ -37,10 +37,10 @@ export async function operateBy<Request extends OperationRequest>(
   options: Asked & {
     question?: string | undefined;
     /** Returns request fields that pin the confirmed plan, whatever changed during the prompt. */
-    asShown?: (plan: Plan) => Partial<Request>;
+    pinToPlan?: (plan: Plan) => Partial<Request>;
   },
 ): Promise<void> {
-  const { plan = false, question, asShown: pinToPlan } = options;
+  const { plan = false, question, pinToPlan } = options;
   const yes = question === undefined || (options.yes ?? false);
   assertAnswerable({ plan, yes });
   await withPeer(command, async (session) => {

@@ -85,7 +85,7 @@ export async function accessOf(command: Command): Promise<Access> {
   const loadTokenKeys = async () =>
     await tokenKeys(options, {
       token: options.tlsDir === undefined ? environment.token : '',
-      kept: cluster?.by === 'token' && tlsDir === cluster.tlsDir ? tlsDir : undefined,
+      savedDir: cluster?.by === 'token' && tlsDir === cluster.tlsDir ? tlsDir : undefined,
       peers: async () => [...targets, ...(await others())],
     });
   return {
@@ -107,9 +107,9 @@ export async function accessOf(command: Command): Promise<Access> {
  */
 async function tokenKeys(
   options: GlobalOptions,
-  sources: { token: string; kept: string | undefined; peers: () => Promise<Target[]> },
+  sources: { token: string; savedDir: string | undefined; peers: () => Promise<Target[]> },
 ): Promise<Keys | undefined> {
-  const savedDir = sources.token === '' ? sources.kept : undefined;
+  const savedDir = sources.token === '' ? sources.savedDir : undefined;
   const token = savedDir === undefined ? sources.token : await readIfThere(join(savedDir, 'token'));
   if (!token || options.cert !== undefined) return undefined;
   const file = options.ca ?? (savedDir && join(savedDir, 'ca.pem'));

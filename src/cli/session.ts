@@ -30,7 +30,7 @@ const PROBE_TIMEOUT_MS = 5_000;
 export async function withPeer<T>(
   command: Command,
   work: (session: Session) => Promise<T>,
-  { limit: timeoutSignal, ownOnly: localPeerOnly = false }: { limit?: AbortSignal; ownOnly?: boolean } = {},
+  { timeoutSignal, localPeerOnly = false }: { timeoutSignal?: AbortSignal; localPeerOnly?: boolean } = {},
 ): Promise<T> {
   const json = isJson(command);
   const access = await accessOf(command);

@@ -67,7 +67,7 @@ async function serve(
   });
   const { operations } = uiSession;
   const key = randomBytes(24).toString('base64url');
-  const server = await serveUi({ desk: uiSession, key, folder: WEB_UI_DIR }, options.port);
+  const server = await serveUi({ session: uiSession, key, directory: WEB_UI_DIR }, options.port);
   // The key is in the fragment, which browsers never send to a server.
   const address = `http://127.0.0.1:${server.port}/#${key}`;
   if (options.isJson) printJson({ url: address });
@@ -149,7 +149,7 @@ function createPeers(access: Access, signal: AbortSignal): ClosablePeers {
       });
       return current;
     },
-    leave,
+    discard: leave,
     close: () => void current?.then((active) => active.close()).catch(() => undefined), // nothing to close
   };
 }

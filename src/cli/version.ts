@@ -39,7 +39,7 @@ export function versionCommand(): Command {
 async function fetchPeerVersions(command: Command): Promise<Pick<Versions, 'nodes' | 'problem'>> {
   const request = ({ connection, signal }: Session) => connection.call(clusterMethods.Nodes, {}, { signal });
   try {
-    const { nodes } = await withPeer(command, request, { limit: AbortSignal.timeout(PEERS_TIMEOUT_MS) });
+    const { nodes } = await withPeer(command, request, { timeoutSignal: AbortSignal.timeout(PEERS_TIMEOUT_MS) });
     return {
       nodes: nodes.map(({ name, version, commit, silent: isUnreachable }) =>
         isUnreachable ? { name, version: '', commit: '' } : { name, version, commit },

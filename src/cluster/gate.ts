@@ -32,13 +32,13 @@ interface Reconciled<E extends Entry = Entry> {
   apps: E[];
   disputes: Dispute[];
   /** The records that must be published so that the other nodes use them too. */
-  untold: UnpublishedRecord[];
+  unpublished: UnpublishedRecord[];
 }
 
 /** An authoritative record that Consul has neither under `app/` nor under `covey/known/`. */
 interface UnpublishedRecord extends Pick<Dispute, 'app' | 'known' | 'index'> {
   /** The index of the app's `covey/known/` key, or 0 if that key does not exist. */
-  beside: number;
+  lastKnownIndex: number;
 }
 
 /**
@@ -58,7 +58,7 @@ function reconcile<E extends Entry>(
     ...before.keys(),
     ...[...lastKnownEntries.keys()].map((app) => APP_PREFIX + app),
   ]);
-  const result: Reconciled<E> = { apps: [], disputes: [], untold: [] };
+  const result: Reconciled<E> = { apps: [], disputes: [], unpublished: [] };
   for (const key of keys) {
     const app = key.slice(APP_PREFIX.length);
     const consulEntry = inConsul.get(key);
@@ -87,11 +87,11 @@ function reconcile<E extends Entry>(
     const isPublished =
       source === 'known' && lastKnown && 'record' in lastKnown && lastKnown.instead === index;
     if (!isPublished)
-      result.untold.push({
+      result.unpublished.push({
         app,
         known: authoritative.value,
         index,
-        beside: lastKnownEntry?.modifyIndex ?? 0,
+        lastKnownIndex: lastKnownEntry?.modifyIndex ?? 0,
       });
   }
   if (result.disputes.length > 0) {
@@ -102,7 +102,7 @@ function reconcile<E extends Entry>(
 }
 
 /** Returns the writes that publish an app's state. They fail if Consul has changed meanwhile. */
-function publishWrites({ app, index, beside: lastKnownIndex }: UnpublishedRecord, known: Known): KvOp[] {
+function publishWrites({ app, index, lastKnownIndex }: UnpublishedRecord, known: Known): KvOp[] {
   const key = `${APP_PREFIX}${app}`;
   return [
     index === 0 ? { op: 'check-not-exists', key } : { op: 'check-index', key, index },
@@ -164,7 +164,7 @@ export function createGate(
   })();
 
   return ({ known = [], ...inConsul }) => {
-    const { apps, disputes, untold: unpublished } = reconcile({ apps: inConsul.apps, known }, last?.apps);
+    const { apps, disputes, unpublished } = reconcile({ apps: inConsul.apps, known }, last?.apps);
     const writes = unpublished.map((each) => () => publishRecord(each));
     const newer = isForgotten(inConsul, last) ? last : undefined;
     if (newer) writes.push(() => restoreMaintenance(inConsul, newer));
@@ -279,7 +279,7 @@ export function withKnown(
     signal?: AbortSignal,
   ): Promise<KvEntry[]> => {
     const inConsul = await read();
-    const { untold: unpublished } = reconcile<Entry>(inConsul, before);
+    const { unpublished } = reconcile<Entry>(inConsul, before);
     for (const each of unpublished) await publishLastKnown(kv, each, signal);
     // Read again: a rejected write was outdated, because an operation has written meanwhile.
     return reconcile(unpublished.length === 0 ? inConsul : await read()).apps;

@@ -34,7 +34,7 @@ export interface Caller {
   /** The state directory of this node's peer. It does not exist on a machine that is not a node. */
   readonly stateDir: string;
   /** The directory in which the CLI stores its cluster profiles. Empty if `HOME` is not set. */
-  readonly ownDir: string;
+  readonly configDir: string;
 }
 
 export function loadCaller(env: Record<string, string | undefined> = process.env): Caller {
@@ -44,7 +44,7 @@ export function loadCaller(env: Record<string, string | undefined> = process.env
     tlsDir: env.COVEY_TLS_DIR ?? '',
     token: env.COVEY_TOKEN ?? '',
     stateDir: env.COVEY_STATE || callerEnvironment.COVEY_STATE.fallback,
-    ownDir: env.HOME ? `${env.HOME}/.covey` : '',
+    configDir: env.HOME ? `${env.HOME}/.covey` : '',
   };
 }
 

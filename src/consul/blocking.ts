@@ -62,7 +62,7 @@ export async function* blockingQuery<T>(
             wait: `${WAIT_S}s`,
             ...(index === undefined ? { consistent: true } : { index, stale: true }),
           }),
-        { signal, timeoutMs: DEADLINE_MS, waits: true },
+        { signal, timeoutMs: DEADLINE_MS, isBlocking: true },
       );
       const value = read(response.body);
       if (failures > 0) onRecover?.();

@@ -59,7 +59,7 @@ export interface Claims {
    * Stores as done the events that the agent received before covey first ran on this node, except
    * those that are already stored. It has an effect only once per node.
    */
-  settleHistory(events: readonly ConsulEvent[], signal?: AbortSignal): Promise<void>;
+  markHistoryDone(events: readonly ConsulEvent[], signal?: AbortSignal): Promise<void>;
   /** Tries to claim an event. Claiming an event that this peer is running returns `mine` again. */
   claim(eventId: string, signal?: AbortSignal): Promise<Claim>;
   /** Records the final outcome. Throws `conflict` if another node has taken over the claim. */
@@ -102,7 +102,7 @@ export function createClaims(consul: ConsulClient, node: string): Claims {
   const timestamp = () => new Date().toISOString();
   const session = sharedSession(consul, claimSessionName(node));
 
-  const markHistoryDone: Claims['settleHistory'] = async (events, signal) => {
+  const markHistoryDone: Claims['markHistoryDone'] = async (events, signal) => {
     if (await kv.get(HISTORY_PREFIX + node, { signal, consistent: true })) return;
     for (const event of events)
       await storeIfAbsent(kv, event.id, { node, since: timestamp(), state: 'done', event }, signal);
@@ -179,7 +179,7 @@ export function createClaims(consul: ConsulClient, node: string): Claims {
         () => storeIfAbsent(kv, event.id, { node, since: timestamp(), state: 'queued', event }, signal),
         signal,
       ),
-    settleHistory: (events, signal) => retryWhileUnavailable(() => markHistoryDone(events, signal), signal),
+    markHistoryDone: (events, signal) => retryWhileUnavailable(() => markHistoryDone(events, signal), signal),
     claim: (eventId, signal) => retryWhileUnavailable(() => claim(eventId, signal), signal),
     finish: (eventId, outcome, signal, error) =>
       retryWhileUnavailable(() => finish(eventId, outcome, signal, error), signal),

@@ -48,7 +48,7 @@ export interface ConsulClient {
    */
   call(
     run: (options: CallOptions) => Promise<unknown>,
-    options?: { signal?: AbortSignal | undefined; timeoutMs?: number; waits?: boolean; urgent?: boolean },
+    options?: { signal?: AbortSignal | undefined; timeoutMs?: number; isBlocking?: boolean; urgent?: boolean },
   ): Promise<ConsulResponse>;
   /** A PUT whose path, query or body fields the library does not support. */
   putJson(

@@ -57,7 +57,7 @@ export interface Locks {
    * earlier holder and lower than that of the next one, which therefore takes precedence. Returns
    * undefined while `key` is locked.
    */
-  fenceOfNobody(key: string, signal: AbortSignal): Promise<number | undefined>;
+  fenceWithoutLock(key: string, signal: AbortSignal): Promise<number | undefined>;
 }
 
 export type AcquireLock = Locks['acquire'];
@@ -102,7 +102,7 @@ export function createLocks(consul: ConsulClient): Locks {
       const entry = await kv.get(key, { signal, consistent: true });
       return entry?.session === undefined ? undefined : (readHolder(entry.value) ?? 'unknown');
     },
-    fenceOfNobody: async (key, signal) => {
+    fenceWithoutLock: async (key, signal) => {
       const entry = await kv.get(key, { signal, consistent: true });
       // A release also raises the key's modifyIndex. A deleted key has no index, so create it.
       if (entry === undefined) return kv.cas(key, '', 0, signal);

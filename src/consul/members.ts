@@ -48,7 +48,7 @@ export interface Members {
    * Marks a failed member as `left`, which removes it from the quorum. With `forget`, the member is
    * also removed from the list.
    */
-  expel(node: string, options: { forget: boolean; signal: AbortSignal }): Promise<void>;
+  forceLeave(node: string, options: { forget: boolean; signal: AbortSignal }): Promise<void>;
 }
 
 const POLL_MS = 1000;
@@ -157,7 +157,7 @@ export function createMembers(consul: ConsulClient): Members {
       () => false, // Any error means that the agent can no longer be queried.
     );
 
-  const forceLeave: Members['expel'] = async (node, { forget, signal }) => {
+  const forceLeave: Members['forceLeave'] = async (node, { forget, signal }) => {
     const forgotten = await forgottenServers(await gossipMembers(signal), signal);
     const [address] = forgotten.find(([, { name }]) => name === node) ?? [];
     // The agent rejects force-leave for a node that it does not list.
@@ -170,7 +170,7 @@ export function createMembers(consul: ConsulClient): Members {
     await consul.putJson(path, undefined, { query: forget ? { prune: 'true' } : {}, signal });
   };
 
-  return { list, self, watch, leave, expel: forceLeave };
+  return { list, self, watch, leave, forceLeave };
 }
 
 function toMember({ Name, Addr, Status, Tags }: GossipMember): Member {

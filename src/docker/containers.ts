@@ -44,9 +44,9 @@ export interface Container {
    * The longest time from the start until the health check has a result, according to the
    * container's own settings. It is 0 without a health check.
    */
-  healthWithin: number;
+  healthTimeoutMs: number;
   /** How long the container may take to stop before it is killed. */
-  grace: number;
+  stopGraceSeconds: number;
   /** Present if it has `pre_stop` hooks. */
   hasPreStop?: true;
   /** Network -> IPv4 address, for networks with an address. Empty for a stopped container. */
@@ -132,8 +132,8 @@ export function readContainer(info: Docker.ContainerInspectInfo): Container {
     health: info.State.Health?.Status ?? 'none',
     complaint: lastHealthError(info.State.Health),
     member: parseMember(info.State.Health?.Log?.at(-1)),
-    healthWithin: healthWithin(info),
-    grace: graceOf(info),
+    healthTimeoutMs: healthWithin(info),
+    stopGraceSeconds: graceOf(info),
     ...(PRE_STOP_LABEL in labels && { hasPreStop: true }),
     networks: Object.fromEntries(joined.map(([name, { IPAddress }]) => [name, IPAddress])),
     hostNetwork: info.HostConfig.NetworkMode === 'host',

@@ -22,7 +22,7 @@ export interface Controls {
    * caller. Docker kills them when their grace period expires. A container is also included if
    * Docker's event history is too short to rule out a request, so stop each one again to be sure.
    */
-  ending(project: string, options?: CallOptions): Promise<string[]>;
+  stoppingContainers(project: string, options?: CallOptions): Promise<string[]>;
   /** Returns a running container's resource usage, or undefined if Docker cannot measure it. */
   usage(id: string, options?: CallOptions): Promise<Used | undefined>;
 }
@@ -33,7 +33,7 @@ export interface Used {
   /**
    * Bytes read from and written to disks since the start, or 0 if the kernel does not count them.
    */
-  moved: number;
+  diskBytes: number;
   /** Current memory usage in bytes, excluding the inactive page cache. */
   memory: number;
 }
@@ -99,7 +99,7 @@ export function controlCalls(docker: Docker, call: Call): Controls {
       );
     },
 
-    ending: (project, options) =>
+    stoppingContainers: (project, options) =>
       call(`list the stopping containers of project ${project}`, options, async (abortSignal) => {
         const label = [`com.docker.compose.project=${project}`];
         const listed = await docker.listContainers({ filters: { label, status: ['running'] }, abortSignal });

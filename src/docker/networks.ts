@@ -36,12 +36,12 @@ export interface Networks {
   /** Removes the networks of a compose project, except those with running containers. */
   removeNetworks(project: string, options?: CallOptions): Promise<void>;
   /** Returns network -> names of the containers that are attached, or will be when they start. */
-  joined(options?: CallOptions): Promise<Map<string, string[]>>;
+  containersByNetwork(options?: CallOptions): Promise<Map<string, string[]>>;
   /**
    * Creates a bridge network with the interface name `bridge`, unless the network exists. Fails if
    * no address pool is free.
    */
-  makeNetwork(name: string, options: CallOptions & { bridge: string }): Promise<void>;
+  createNetwork(name: string, options: CallOptions & { bridge: string }): Promise<void>;
   /** Returns the host's address on a bridge network, or undefined if there is no such network. */
   gateway(network: string, options?: CallOptions): Promise<string | undefined>;
   /** Removes a network, unless running containers are attached to it. */
@@ -120,7 +120,7 @@ export function networkCalls(docker: Docker, call: Call): Networks {
         await remove(Id, Name, options, [404, IN_USE_STATUS]);
     },
 
-    joined: (options) =>
+    containersByNetwork: (options) =>
       call('list containers', options, async (abortSignal) => {
         const found = new Map<string, string[]>();
         for (const { Names, NetworkSettings } of await docker.listContainers({ all: true, abortSignal }))
@@ -129,7 +129,7 @@ export function networkCalls(docker: Docker, call: Call): Networks {
         return found;
       }),
 
-    async makeNetwork(name, { bridge, ...options }) {
+    async createNetwork(name, { bridge, ...options }) {
       const found = await list({ name: [SHARED_NETWORK] }, options);
       const mtu = found.find(({ Name }) => Name === SHARED_NETWORK)?.Options?.[MTU_OPTION];
       const network = {

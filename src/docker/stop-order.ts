@@ -27,7 +27,7 @@ const DEFAULT_GRACE_SECONDS = 10;
  * Returns the extra seconds, beyond Docker's default grace period, that the containers may need to
  * stop in dependency order.
  */
-export function slowStop(containers: readonly (Stoppable & Pick<Container, 'grace'>)[]): number {
+export function slowStop(containers: readonly (Stoppable & Pick<Container, 'stopGraceSeconds'>)[]): number {
   const order = stopOrder(containers);
   const finishTimes = new Map<string, number>();
   const finishTimeOf = (id: string): number => {
@@ -35,7 +35,7 @@ export function slowStop(containers: readonly (Stoppable & Pick<Container, 'grac
     if (cached !== undefined) return cached;
     const extra = Math.max(
       0,
-      (containers.find((container) => container.id === id)?.grace ?? 0) - DEFAULT_GRACE_SECONDS,
+      (containers.find((container) => container.id === id)?.stopGraceSeconds ?? 0) - DEFAULT_GRACE_SECONDS,
     );
     const end = extra + Math.max(0, ...(order.get(id) ?? []).map(finishTimeOf));
     finishTimes.set(id, end);

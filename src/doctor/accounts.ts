@@ -3,7 +3,7 @@ import { type Check, checks, type Finding, ok, together, warning } from './check
 /** Reports what other local users of the machine can access. */
 export interface AccountSource {
   /** Returns the directories with the data and logs of apps, and their permission bits. */
-  folders(): Promise<readonly Place[]>;
+  directories(): Promise<readonly Place[]>;
   /** Returns the settings file, or undefined if there is none. */
   settings(): Promise<(Place & { text: string }) | undefined>;
   /**
@@ -31,7 +31,7 @@ export function accountChecks(source: AccountSource): Check[] {
     {
       accounts: async () =>
         together([
-          judgeFolders(await source.folders()),
+          judgeFolders(await source.directories()),
           judgeSettings(await source.settings()),
           judgeMount(await source.mount()),
         ]),

@@ -145,7 +145,7 @@ export function judgeRoots({ isSeen, own, agreed }: Roots): Finding {
 
 export interface GitSource {
   /** The directory with `id` and `known_hosts`. */
-  folder: string;
+  directory: string;
   /** Returns the permission bits of the SSH key, or undefined if there is no key. */
   keyMode(): Promise<number | undefined>;
   /** Returns the text of `known_hosts`, or undefined if the file is missing. */
@@ -153,8 +153,8 @@ export interface GitSource {
 }
 
 export function gitChecks(source: GitSource): Check[] {
-  return checks(`Run \`ls -l ${source.folder}\` to check the SSH files.`, {
-    git: async () => judgeGit(source.folder, await source.keyMode(), await source.knownHosts()),
+  return checks(`Run \`ls -l ${source.directory}\` to check the SSH files.`, {
+    git: async () => judgeGit(source.directory, await source.keyMode(), await source.knownHosts()),
   });
 }
 

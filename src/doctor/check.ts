@@ -32,11 +32,11 @@ export interface Check {
    * Runs the check. A thrown error becomes an error finding. The signal aborts on timeout or if the
    * caller cancels.
    */
-  look(signal: AbortSignal): Promise<Finding>;
+  run(signal: AbortSignal): Promise<Finding>;
 }
 
 /** Creates checks from functions by name. They share the hint for when a check fails to run. */
-export const checks = (hint: string, runners: Record<string, Check['look']>): Check[] =>
+export const checks = (hint: string, runners: Record<string, Check['run']>): Check[] =>
   Object.entries(runners).map(([name, run]) => ({ name, hint, look: run }));
 
 export const ok = (found: string): Finding => ({ state: 'ok', found, hint: '' });
@@ -92,7 +92,7 @@ async function runCheck(check: Check, signal: AbortSignal, timeoutMs: number): P
   const checkSignal = AbortSignal.any([signal, limit]);
   try {
     // A check that ignores its signal must not delay the other results.
-    return { check: name, ...(await Promise.race([check.look(checkSignal), aborted(checkSignal)])) };
+    return { check: name, ...(await Promise.race([check.run(checkSignal), aborted(checkSignal)])) };
   } catch (thrown) {
     const timeoutError = new CoveyError('timeout', `The check timed out after ${timeoutMs / 1000} s.`);
     const { message } = limit.aborted ? timeoutError : asCoveyError(thrown);

@@ -8,10 +8,10 @@ export interface StoreSource {
   /** Returns undefined if the store is not in a file, or the peer cannot see that file. */
   backingFile(): Promise<BackingFile | undefined>;
   /** Whether the store can receive incremental snapshots. See `canReceiveIncrements`. */
-  takesIncrements(): Promise<boolean>;
+  supportsIncremental(): Promise<boolean>;
   leftovers(signal: AbortSignal): Promise<readonly string[]>;
   /** Returns the leftovers that block a volume until they are removed manually. */
-  troubles(): Promise<readonly BlockingLeftover[]>;
+  blockingLeftovers(): Promise<readonly BlockingLeftover[]>;
 }
 
 /** The host's file that contains the store. Sizes are in bytes. */
@@ -40,9 +40,9 @@ export function storeChecks(source: StoreSource): Check[] {
     },
     'store space': async () => judgeSpace((await source.filesystem()) ?? { size: 0, free: 0 }),
     'store file': async () => checkBackingFile(await source.backingFile()),
-    'store subvolume': async () => judgeSubvolume(root, await source.takesIncrements()),
+    'store subvolume': async () => judgeSubvolume(root, await source.supportsIncremental()),
     'store leftovers': async (signal) => judgeLeftovers(root, await source.leftovers(signal)),
-    'store volumes': async () => judgeTroubles(await source.troubles()),
+    'store volumes': async () => judgeTroubles(await source.blockingLeftovers()),
   });
 }
 

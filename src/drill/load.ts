@@ -20,8 +20,8 @@ export interface LoadOptions {
   rate: number;
   onSample: (sample: Sample) => void;
   /** The time limit for each response. */
-  patience?: number;
-  mostWaiting?: number;
+  timeoutMs?: number;
+  maxPending?: number;
 }
 
 export interface Load {
@@ -31,7 +31,7 @@ export interface Load {
    * Resolves once a request has finished on each lane, successfully or not. Errors: the signal's
    * reason.
    */
-  underWay(signal: AbortSignal): Promise<void>;
+  waitForAllLanes(signal: AbortSignal): Promise<void>;
   /**
    * Stops sending, waits for the pending requests (or aborts them if `drop` is set), and closes the
    * lanes.
@@ -44,8 +44,8 @@ export function startLoad(options: LoadOptions, phase: string): Load {
     lanes,
     rate,
     onSample,
-    patience: timeoutMs = RESPONSE_TIMEOUT_MS,
-    mostWaiting: maxPending = MAX_PENDING_REQUESTS,
+    timeoutMs = RESPONSE_TIMEOUT_MS,
+    maxPending = MAX_PENDING_REQUESTS,
   } = options;
   const startedAt = performance.now();
   const pending = new Map<AbortController, Promise<void>>();
@@ -56,9 +56,9 @@ export function startLoad(options: LoadOptions, phase: string): Load {
   let count = 0;
 
   /** Sends one request. Returns whether it was retried and its problem, if it had one. */
-  const sendAndCompare = async ({ asker: client, expected }: Lane, { signal }: AbortController) => {
+  const sendAndCompare = async ({ client, expected }: Lane, { signal }: AbortController) => {
     try {
-      const { retried, ...response } = await client.ask(signal);
+      const { retried, ...response } = await client.send(signal);
       return { retried, problem: problemOf(response, expected) };
     } catch (thrown) {
       return { retried: false, problem: signal.aborted ? nothingCame(timeoutMs) : whatCame(thrown) };
@@ -86,7 +86,7 @@ export function startLoad(options: LoadOptions, phase: string): Load {
     const lane = lanes[count % lanes.length];
     count += 1;
     if (lane === undefined) return;
-    const labels = { phase: currentPhase, at, node: lane.asker.target.node, way: lane.asker.way };
+    const labels = { phase: currentPhase, at, node: lane.client.target.node, way: lane.client.way };
     if (pending.size >= maxPending)
       return onSample({
         ...labels,
@@ -112,7 +112,7 @@ export function startLoad(options: LoadOptions, phase: string): Load {
     mark: (next) => {
       currentPhase = next;
     },
-    underWay: async (signal) => {
+    waitForAllLanes: async (signal) => {
       signal.throwIfAborted();
       await unlessAborted(allLanesFinished.promise, signal);
     },
@@ -122,7 +122,7 @@ export function startLoad(options: LoadOptions, phase: string): Load {
       isDropped = drop;
       if (drop) for (const [controller] of remaining) controller.abort();
       await Promise.all(remaining.map(([, running]) => running));
-      for (const { asker: client } of lanes) client.close();
+      for (const { client } of lanes) client.close();
     },
   };
 }

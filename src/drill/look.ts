@@ -14,7 +14,7 @@ const PROBE_INTERVAL_MS = 1_100;
 
 /** A client for one site and node, and the response that it must receive. */
 export interface Lane {
-  readonly asker: Asker;
+  readonly client: Asker;
   readonly expected: Expected;
 }
 
@@ -29,8 +29,8 @@ export async function lanesOf(
   {
     text,
     signal,
-    apart: probeIntervalMs = PROBE_INTERVAL_MS,
-  }: { text?: string | undefined; signal: AbortSignal; apart?: number },
+    probeIntervalMs = PROBE_INTERVAL_MS,
+  }: { text?: string | undefined; signal: AbortSignal; probeIntervalMs?: number },
 ): Promise<Lane[]> {
   const clientsPerTarget = await Promise.all(targets.map((target) => createClients(target, signal)));
   const clients = clientsPerTarget.flat();
@@ -69,7 +69,7 @@ function probeAll(
   return Promise.all(
     clients.map(async (client) => ({
       client,
-      response: await runProbe(client.target, signal, (probeSignal) => client.ask(probeSignal)),
+      response: await runProbe(client.target, signal, (probeSignal) => client.send(probeSignal)),
     })),
   );
 }

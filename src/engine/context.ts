@@ -28,7 +28,7 @@ export interface EngineContext {
   logger: Logger;
   kv: Kv;
   acquire: AcquireLock;
-  fenceOfNobody: Locks['fenceOfNobody'];
+  fenceWithoutLock: Locks['fenceWithoutLock'];
   /** Returns all members that Consul lists, including failed ones. */
   members: () => Promise<Member[]>;
   peer: PeerClients;

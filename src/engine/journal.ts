@@ -68,7 +68,7 @@ export interface Journal {
    * Drops a prepared step that was undone. This is saved with the next write, which is safe because
    * a second undo is harmless.
    */
-  forget(step: Step): void;
+  dropPrepared(step: Step): void;
   /** Appends the plan's steps to the prepared ones, and updates the draft of the history entry. */
   plan(plan: Pick<Plan, 'operation' | 'steps'>, draft: OperationDraft): void;
   /** Marks the step as started, together with the `light` steps that directly follow it. */
@@ -98,7 +98,7 @@ export interface Journal {
    * the lock and the journal, so no other node knows which steps have started. Does nothing if
    * another operation has held the lock since. Returns whether it wrote.
    */
-  writeAnew(lock: Pick<Lock, 'key' | 'fence'>): Promise<boolean>;
+  rewriteIfLost(lock: Pick<Lock, 'key' | 'fence'>): Promise<boolean>;
 }
 
 /** Returns the steps after the commit that have not finished. */
@@ -233,7 +233,7 @@ export function journalOf(kv: Kv, guard: KvOp, app: string, start: Written): Jou
       await write({ ...current, steps, begun: steps.map(({ id }) => id) });
     },
     prepared: () => current.steps.filter(({ id }) => isPrepared(id)),
-    forget: ({ node, action }) => {
+    dropPrepared: ({ node, action }) => {
       const matches = (each: Step) =>
         isPrepared(each.id) && each.node === node && each.action.kind === action.kind;
       const dropped = current.steps.filter(matches).map(({ id }) => id);
@@ -290,7 +290,7 @@ export function journalOf(kv: Kv, guard: KvOp, app: string, start: Written): Jou
       const removed = await kv.transaction([guard, { op: 'delete', key }]);
       if (!removed.ok) throw lost(app);
     },
-    writeAnew: async ({ key: lock, fence }) => {
+    rewriteIfLost: async ({ key: lock, fence }) => {
       if (isInDoubt) return false;
       const readOptions = { signal: AbortSignal.timeout(READ_TIMEOUT_MS), consistent: true };
       const [lockEntry, journalEntry] = [await kv.get(lock, readOptions), await kv.get(key, readOptions)];

@@ -17,7 +17,7 @@ export interface UrlReference {
   url: string;
   /** Text by which to find the line of the reference in the file. */
   text: string;
-  what: string;
+  description: string;
 }
 
 /** @throws CoveyError `denied` with the file and line of each URL that is not allowed */
@@ -30,7 +30,7 @@ export async function assertAllowed(
   if (denied.length === 0) return;
   const lines = (await git(['cat-file', 'blob', `${commit}:${file}`])).stdout.split('\n');
   throw notAllowed(
-    ...denied.map(({ url, text, what: description }) => {
+    ...denied.map(({ url, text, description }) => {
       const lineNumber = lines.findIndex((line) => line.includes(text)) + 1;
       return `${description} ${redactUrl(url)} (${file}${lineNumber === 0 ? '' : `:${lineNumber}`})`;
     }),

@@ -13,7 +13,7 @@ export interface GitSettings {
   /** The timeout of `resolve`. */
   resolveTimeoutMs?: number;
   /** A transfer is aborted if an HTTP server sends nothing for this long. */
-  silenceSeconds?: number;
+  idleTimeoutSeconds?: number;
   /** The timeout of `checkout`. */
   checkoutTimeoutMs?: number;
   /** Extra environment for git, such as `https_proxy`. */
@@ -45,7 +45,7 @@ export function makeCallGit(settings: GitSettings & { protocols?: readonly strin
   const { protocols = allowFile ? [...PROTOCOLS, 'file'] : PROTOCOLS } = settings;
   // A server sends a keepalive every 5 s while it builds a pack, so 30 s without data means that it
   // is gone.
-  const { silenceSeconds: idleTimeoutSeconds = 30 } = settings;
+  const { idleTimeoutSeconds = 30 } = settings;
   return async (args, { config = {}, env = {}, ...options }) => {
     const environment = {
       ...extraEnv,

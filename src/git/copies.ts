@@ -32,18 +32,18 @@ interface BranchUpdate {
 /** This node's repositories of pushed branches. Changes to one app's must not run concurrently. */
 export interface Copies {
   /** Returns the path of the app's repository. */
-  of(app: string): string;
+  pathOf(app: string): string;
   /** Whether the repository has the commit with its complete history. */
   has(app: string, commit: string, signal: AbortSignal): Promise<boolean>;
   /** Returns the latest commit, or undefined if there is none. */
-  newest(app: string, signal: AbortSignal): Promise<string | undefined>;
+  latestCommit(app: string, signal: AbortSignal): Promise<string | undefined>;
   /**
    * Adds a git pack that completes the commit. The pack is not read if the commit already exists.
    * After an error, the repository is unchanged.
    * Errors: `refused` if the pack is too large or the history lacks `after`, `invalid` if objects
    * are missing.
    */
-  take(
+  receivePack(
     app: string,
     pack: AsyncIterable<Uint8Array>,
     update: BranchUpdate,
@@ -53,7 +53,7 @@ export interface Copies {
    * Streams the pack that a receiver with the commit `base` needs to complete `commit`. An empty
    * `base` means that the receiver has nothing. Errors: `not-found`.
    */
-  give(app: string, commit: string, base: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
+  sendPack(app: string, commit: string, base: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
   remove(app: string): Promise<void>;
 }
 
@@ -65,7 +65,7 @@ const ISOLATED_ENV = {
   ...gitConfigEnv({ 'core.hooksPath': '/dev/null', 'gc.autoDetach': 'false', 'gc.pruneExpire': 'now' }),
 };
 
-export function createCopies(root: string, { most: maxBytes = MOST }: { most?: number } = {}): Copies {
+export function createCopies(root: string, { maxBytes = MOST }: { maxBytes?: number } = {}): Copies {
   function pathOf(app: string): string {
     if (/^[a-z0-9][\w.+-]*$/i.test(app)) return path.join(root, PUSHED_DIRECTORY, app);
     throw new CoveyError('invalid', `${JSON.stringify(app)} is not a valid name for a pushed app.`);
@@ -142,10 +142,10 @@ export function createCopies(root: string, { most: maxBytes = MOST }: { most?: n
   }
 
   return {
-    of: pathOf,
+    pathOf,
     has,
-    newest: latestCommit,
-    take: async (app, pack, { commit, after }, signal) => {
+    latestCommit,
+    receivePack: async (app, pack, { commit, after }, signal) => {
       const dir = pathOf(app);
       if (await has(app, commit, signal)) {
         if (after !== undefined && !(await isAncestor(app, [after, commit], { signal })))
@@ -197,7 +197,7 @@ export function createCopies(root: string, { most: maxBytes = MOST }: { most?: n
       // After a forced push, unreachable objects would count toward the size limit forever.
       await git(app, ['gc', '--quiet', ...(isReplaced ? [] : ['--auto'])], { signal });
     },
-    give: async function* (app, commit, base, signal) {
+    sendPack: async function* (app, commit, base, signal) {
       if (!(await has(app, commit, signal)))
         throw new CoveyError('not-found', `This node does not have commit ${commit} of ${app}.`);
       const hasBase = base !== '' && (await has(app, base, signal));

@@ -50,7 +50,7 @@ export interface Gossip {
   /**
    * Processes a reply. Returns a request with the deltas that the other node still needs, if any.
    */
-  answered(reply: Reply): Request | undefined;
+  handleReply(reply: Reply): Request | undefined;
 }
 
 export function createGossip(deps: { replica: Replica; random: Random; limit?: number }): Gossip {
@@ -118,7 +118,7 @@ export function createGossip(deps: { replica: Replica; random: Random; limit?: n
       return { want: withinLimit(gaps), deltas: [] };
     },
 
-    answered: ({ want, deltas }) => {
+    handleReply: ({ want, deltas }) => {
       replica.apply(deltas, { news: false });
       const requested = replica.compare(want, false).ahead;
       const missing = deltasFor(requested);
@@ -181,7 +181,7 @@ async function runExchange(
   signal: AbortSignal,
 ): Promise<Contact> {
   try {
-    const followUp = gossip.answered(await transport.send(node, request, signal));
+    const followUp = gossip.handleReply(await transport.send(node, request, signal));
     if (followUp) await transport.send(node, followUp, signal);
     return { node };
   } catch (error) {

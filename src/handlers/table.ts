@@ -50,7 +50,7 @@ import { volumes } from './volumes/volumes.ts';
 export function handlers(cluster: Deps, node: NodeDeps, step: StepDeps, folders: ReleaseDeps): Handlers {
   const progressLog = createProgressLog();
   // The others have no id that somebody else could ask by.
-  const { remembered } = progressLog;
+  const { withProgressLog: remembered } = progressLog;
   const operations = {
     Deploy: remembered(deploy(cluster)),
     Destroy: remembered(destroy(cluster)),

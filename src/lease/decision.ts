@@ -7,7 +7,7 @@ export interface Situation {
   after: number;
   maxAge: number;
   /** Whether this node can reach Consul, so that `state` is current. */
-  consulAnswers: boolean;
+  isConsulReachable: boolean;
   /** The master's state in Consul, or undefined if it is not a member. */
   state: 'alive' | 'failed' | 'left' | undefined;
   /** The live nodes, including this one, whose peers can reach the master's peer. */
@@ -45,7 +45,7 @@ export type Decision = { verdict: 'take over' } | { verdict: 'wait' | 'refuse'; 
  */
 export function decide(situation: Situation): Decision {
   const { master, after, state, lease, reachedBy, unfinishedOn } = situation;
-  if (!situation.consulAnswers) return wait('Consul is unreachable');
+  if (!situation.isConsulReachable) return wait('Consul is unreachable');
   if (state === undefined) return wait(`${master} is not a Consul member`);
   if (state === 'alive') return wait(`${master} is alive`);
   if (state === 'left') return refuse(`${master} was removed from the cluster deliberately`);
@@ -84,7 +84,7 @@ export function hindrance(situation: Situation): string | undefined {
     return `${situation.master} is alive, but does not renew its lease`;
   const expiredLease = lease && { ...lease, hasChanged: true, seenAfter: 0, silentFor: after };
   return reasonOf(
-    decide({ ...situation, consulAnswers: true, state: 'failed', reachedBy: [], lease: expiredLease }),
+    decide({ ...situation, isConsulReachable: true, state: 'failed', reachedBy: [], lease: expiredLease }),
   );
 }
 

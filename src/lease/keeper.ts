@@ -131,7 +131,7 @@ export interface Keeper {
    * @param apps returns this node's apps with automatic failover, or undefined if not yet known
    * @param start restarts the stopped apps once the lease is held again
    */
-  follow(apps: () => readonly string[] | undefined, start: StartAgain): void;
+  trackApps(apps: () => readonly string[] | undefined, start: StartAgain): void;
   /** Returns whether a lease in Consul may name the app, so that its slave may take it over. */
   covers(app: string): boolean;
   /**
@@ -309,7 +309,7 @@ export function createKeeper(deps: KeeperDeps): Keeper {
   }
 
   return {
-    follow: (apps, startAgain) => {
+    trackApps: (apps, startAgain) => {
       desiredApps = apps;
       start = startAgain;
     },

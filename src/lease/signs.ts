@@ -30,10 +30,10 @@ export interface SeenLease {
 
 /** Tracks the lease renewals and other signs of life of other nodes. */
 export interface Signs {
-  leases(entries: readonly { key: string; value: string }[]): void;
+  updateLeases(entries: readonly { key: string; value: string }[]): void;
   /** Records that the node was alive at the time `at`, and possibly later. */
-  alive(node: string, at: number): void;
-  of(node: string): SeenLease | undefined;
+  markAlive(node: string, at: number): void;
+  leaseOf(node: string): SeenLease | undefined;
 }
 
 export function createSigns(now: () => number): Signs {
@@ -53,17 +53,17 @@ export function createSigns(now: () => number): Signs {
       observations.set(node, { lease, changedAt: now(), hasChanged: previous !== undefined, seenAt: now() });
   };
   return {
-    leases: (entries) => {
+    updateLeases: (entries) => {
       const keys = new Set(entries.map(({ key }) => key));
       for (const node of observations.keys())
         if (!keys.has(`${LEASE_PREFIX}${node}`)) observations.delete(node);
       for (const { key, value } of entries) observe(key.slice(LEASE_PREFIX.length), value);
     },
-    alive: (node, at) => {
+    markAlive: (node, at) => {
       const observation = observations.get(node);
       if (observation && at > observation.seenAt) observations.set(node, { ...observation, seenAt: at });
     },
-    of: (node) => {
+    leaseOf: (node) => {
       const observation = observations.get(node);
       if (observation === undefined) return undefined;
       const { lease, changedAt, hasChanged, seenAt } = observation;

@@ -231,11 +231,11 @@ export async function feed(
   args: readonly string[],
   chunks: AsyncIterable<Uint8Array>,
   {
-    knowsEnd: isSelfDelimiting = false,
+    isSelfDelimiting = false,
     ...piped
   }: PipeOptions & {
     /** The input marks its own end, so the command may exit before the pipe is closed. */
-    knowsEnd?: boolean;
+    isSelfDelimiting?: boolean;
   },
 ): Promise<void> {
   const { signal, label } = piped;

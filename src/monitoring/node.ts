@@ -10,11 +10,11 @@ export interface Picture {
   /**
    * The facts that the node publishes by gossip. The lists are empty until it has published any.
    */
-  told: Told;
+  facts: Told;
   /** The services that the records place on this node. Empty until it has published its state. */
   services: readonly ServiceHere[];
   /** The backup verification results of the apps whose master this node is. */
-  proofs: readonly VerificationStatus[];
+  verifications: readonly VerificationStatus[];
   /** The backups of the apps whose master this node is, and of Consul's data. */
   backups: readonly BackupHealth[];
   /** The periodic tasks on the backup repository that have run at least once. */
@@ -38,7 +38,7 @@ export interface Picture {
   /** When the proxies fell behind the newest records, or undefined if they are up to date. */
   behindSince: number | undefined;
   /** When the node's certificate expires. Undefined without TLS. */
-  certificateEnds: number | undefined;
+  certificateExpiresAt: number | undefined;
   checks: Checks;
 }
 
@@ -56,7 +56,7 @@ interface GaugeDefinition {
   name: string;
   help: string;
   labels?: readonly string[];
-  of(state: Picture): Sample[];
+  samples(state: Picture): Sample[];
 }
 
 const optionalSample = (value: number | undefined): Sample[] => (value === undefined ? [] : [[value]]);
@@ -67,7 +67,7 @@ function sumByLabels(samples: readonly Sample[]): Sample[] {
   return [...groups.values()].map((group) => [group.reduce((sum, [value]) => sum + value, 0), group[0]?.[1]]);
 }
 
-const replicatedVolumes = ({ told: facts }: Picture) =>
+const replicatedVolumes = ({ facts }: Picture) =>
   facts.volumes
     .filter(({ replicatedTo, intervalMs }) => replicatedTo !== '' && intervalMs > 0)
     .map((volume) => ({ ...volume, labels: { app: volume.app, volume: volume.volume } }));
@@ -96,40 +96,40 @@ const definitions: readonly GaugeDefinition[] = [
     name: 'covey_check_ok',
     help: '1 if a check of /readyz (grpc, records, proxies, consul) passes, else 0. The consul check does not affect readiness.',
     labels: ['check'],
-    of: ({ checks }) => Object.entries(checks).map(([check, { ok }]): Sample => [Number(ok), { check }]),
+    samples: ({ checks }) => Object.entries(checks).map(([check, { ok }]): Sample => [Number(ok), { check }]),
   },
   {
     name: 'covey_consul_has_leader',
     help: "1 if the node's Consul agent has a leader, or 0 if it has none, for example because the majority is lost. Absent while the agent is unreachable.",
-    of: ({ consulHasLeader }) => (consulHasLeader === undefined ? [] : [[Number(consulHasLeader)]]),
+    samples: ({ consulHasLeader }) => (consulHasLeader === undefined ? [] : [[Number(consulHasLeader)]]),
   },
   {
     name: 'covey_records_generation',
     help: 'Consul index of the newest app record that the peer has read.',
-    of: ({ newestRecord }) => optionalSample(newestRecord),
+    samples: ({ newestRecord }) => optionalSample(newestRecord),
   },
   {
     name: 'covey_served_generation',
     help: "Consul index of the newest app record that the node's proxies serve.",
-    of: ({ told: facts }) => optionalSample(facts.serving?.generation),
+    samples: ({ facts }) => optionalSample(facts.serving?.generation),
   },
   {
     name: 'covey_routes_behind_seconds',
     help: "Time for which the node's proxies have been behind the newest app records. 0 if they are up to date.",
-    of: ({ now, behindSince }) =>
+    samples: ({ now, behindSince }) =>
       optionalSample(behindSince === undefined ? 0 : Math.max(0, now - behindSince) / 1_000),
   },
   {
     name: 'covey_quarantined',
     help: "1 for each part of an app's configuration (record, caddy, haproxy, swarm) that this node has quarantined.",
     labels: ['app', 'part'],
-    of: ({ told: facts }) => facts.quarantines.map(({ app, part }): Sample => [1, { app, part }]),
+    samples: ({ facts }) => facts.quarantines.map(({ app, part }): Sample => [1, { app, part }]),
   },
   {
     name: 'covey_containers',
     help: 'Number of app containers on this node, by Docker state and health. The health is none if the container has no health check.',
     labels: ['app', 'state', 'health'],
-    of: ({ told: facts }) =>
+    samples: ({ facts }) =>
       sumByLabels(
         facts.containers.map(({ app, state, health }) => [1, { app, state, health: health || 'none' }]),
       ),
@@ -138,41 +138,41 @@ const definitions: readonly GaugeDefinition[] = [
     name: 'covey_service_running',
     help: '1 if a service that should run on this node is running or has completed, or 0 if it has stopped or is missing.',
     labels: ['app', 'service'],
-    of: ({ services }) => services.map(({ app, service, runs }): Sample => [Number(runs), { app, service }]),
+    samples: ({ services }) => services.map(({ app, service, runs }): Sample => [Number(runs), { app, service }]),
   },
   {
     name: 'covey_member_leads',
     help: "1 if this node's member of a quorum service (label covey.quorum) is the leader, or 0 if it is a follower. Absent while the member is not healthy.",
     labels: ['app', 'service'],
-    of: ({ told: facts }) =>
+    samples: ({ facts }) =>
       healthyQuorumMembers(facts).map(({ role, labels }): Sample => [Number(role === 'leader'), labels]),
   },
   {
     name: 'covey_member_lag_bytes',
     help: "Replication lag of this node's member of a quorum service behind the leader, rounded down to a multiple of 1 MiB.",
     labels: ['app', 'service'],
-    of: ({ told: facts }) =>
+    samples: ({ facts }) =>
       healthyQuorumMembers(facts).map(({ lagBytes, labels }): Sample => [lagBytes, labels]),
   },
   {
     name: 'covey_member_healthy',
     help: '1 if an expected member of a quorum service is healthy, or 0 if it is unhealthy or its node is unreachable. The member label contains its node. Every node reports all members.',
     labels: ['app', 'service', 'member'],
-    of: ({ quorumMembers }) =>
+    samples: ({ quorumMembers }) =>
       quorumMembers.map(({ isHealthy, ...labels }): Sample => [Number(isHealthy), labels]),
   },
   {
     name: 'covey_container_restarts',
     help: "Number of times that Docker has restarted a service's containers since they were created.",
     labels: ['app', 'service'],
-    of: ({ told: facts }) =>
+    samples: ({ facts }) =>
       sumByLabels(facts.containers.map(({ app, service, restarts }) => [restarts, { app, service }])),
   },
   {
     name: 'covey_replication_lag_seconds',
     help: "Age of a volume's replica on the slave. Reported by the app's master, and absent before the first replication.",
     labels: ['app', 'volume'],
-    of: (state) =>
+    samples: (state) =>
       replicatedVolumes(state)
         .filter(({ replicatedAt }) => replicatedAt > 0)
         .map(({ replicatedAt, labels }): Sample => [Math.max(0, state.now - replicatedAt) / 1_000, labels]),
@@ -181,14 +181,14 @@ const definitions: readonly GaugeDefinition[] = [
     name: 'covey_replication_interval_seconds',
     help: "Configured replication interval of a volume. Reported by the app's master.",
     labels: ['app', 'volume'],
-    of: (state) =>
+    samples: (state) =>
       replicatedVolumes(state).map(({ intervalMs, labels }): Sample => [intervalMs / 1_000, labels]),
   },
   {
     name: 'covey_replication_failed',
     help: "1 if the last replication of a volume failed, else 0. Reported by the app's master.",
     labels: ['app', 'volume'],
-    of: (state) =>
+    samples: (state) =>
       replicatedVolumes(state).map(
         ({ replicationError, labels }): Sample => [Number(replicationError !== ''), labels],
       ),
@@ -197,74 +197,74 @@ const definitions: readonly GaugeDefinition[] = [
     name: 'covey_slave_lost',
     help: "1 for each app that has had no slave since a failover. Reported by the app's master.",
     labels: ['app'],
-    of: ({ appsWithLostSlave }) => appsWithLostSlave.map((app): Sample => [1, { app }]),
+    samples: ({ appsWithLostSlave }) => appsWithLostSlave.map((app): Sample => [1, { app }]),
   },
   {
     name: 'covey_volume_snapshots',
     help: 'Number of snapshots of a replicated volume on this node.',
     labels: ['app', 'volume'],
-    of: ({ told: facts }) =>
+    samples: ({ facts }) =>
       facts.volumes.map(({ app, volume, snapshots }): Sample => [snapshots, { app, volume }]),
   },
   {
     name: 'covey_volume_diverged_snapshots',
     help: "Number of a volume's snapshots on this node that contain data which the new master never received.",
     labels: ['app', 'volume'],
-    of: ({ told: facts }) =>
+    samples: ({ facts }) =>
       facts.volumes.map(({ app, volume, diverged }): Sample => [diverged.length, { app, volume }]),
   },
   {
     name: 'covey_backup_success_timestamp_seconds',
     help: "Unix time of the data in an app's last successful backup. Reported by the app's master. Every node reports the backup of Consul data as the app covey.",
     labels: ['app'],
-    of: ({ backups }) =>
+    samples: ({ backups }) =>
       backups.flatMap(({ app, lastGoodAt }): Sample[] => (lastGoodAt ? [[lastGoodAt / 1_000, { app }]] : [])),
   },
   {
     name: 'covey_backup_unhealthy',
     help: "1 if covey status reports an app's backups as failing, late or not scheduled, else 0. Reported by the app's master. Every node reports the backup of Consul data as the app covey.",
     labels: ['app'],
-    of: ({ backups }) => backups.map(({ app, isUnhealthy }): Sample => [Number(isUnhealthy), { app }]),
+    samples: ({ backups }) => backups.map(({ app, isUnhealthy }): Sample => [Number(isUnhealthy), { app }]),
   },
   {
     name: 'covey_backup_repository_task_failed',
     help: '1 if the last run of a task on the backup repository (check, prune) failed, else 0. Reported by every node.',
     labels: ['task'],
-    of: ({ repositoryTasks }) =>
+    samples: ({ repositoryTasks }) =>
       repositoryTasks.map(({ task, hasFailed }): Sample => [Number(hasFailed), { task }]),
   },
   {
     name: 'covey_backup_proven_timestamp_seconds',
     help: "Unix time of the data in an app's newest backup that passed a test restore. Reported by the app's master.",
     labels: ['app'],
-    of: ({ proofs: verifications }) =>
+    samples: ({ verifications }) =>
       verifications.flatMap(({ app, good }): Sample[] => (good ? [[good.at / 1_000, { app }]] : [])),
   },
   {
     name: 'covey_backup_proof_seconds',
     help: "Duration of an app's last successful test restore, from the start of the download until the copy responded. Reported by the app's master.",
     labels: ['app'],
-    of: ({ proofs: verifications }) =>
+    samples: ({ verifications }) =>
       verifications.flatMap(({ app, good }): Sample[] => (good ? [[good.took / 1_000, { app }]] : [])),
   },
   {
     name: 'covey_backup_proof_failed',
     help: "1 if the last test restore of an app's backup failed, else 0. Reported by the app's master.",
     labels: ['app'],
-    of: ({ proofs: verifications }) =>
+    samples: ({ verifications }) =>
       verifications.map(({ app, isFailing }): Sample => [Number(isFailing), { app }]),
   },
   {
     name: 'covey_update_failed',
     help: "1 if an app's last scheduled update failed, for example because the registry rejected the check, else 0. Reported by the app's master.",
     labels: ['app'],
-    of: ({ updates }) => updates.map(({ app, hasFailed }): Sample => [Number(hasFailed), { app }]),
+    samples: ({ updates }) => updates.map(({ app, hasFailed }): Sample => [Number(hasFailed), { app }]),
   },
   {
     name: 'covey_site_certificate_expiry_timestamp_seconds',
     help: "Unix time at which the certificate that Caddy serves for a site expires. Reported by the app's master, and absent without a certificate.",
     labels: ['app', 'host'],
-    of: ({ siteCertificates }) =>
+    samples: ({ siteCertificates }) =>
       siteCertificates.flatMap(({ app, host, expiresAt }): Sample[] =>
         expiresAt > 0 ? [[expiresAt / 1_000, { app, host }]] : [],
       ),
@@ -273,21 +273,21 @@ const definitions: readonly GaugeDefinition[] = [
     name: 'covey_site_certificate_unhealthy',
     help: "1 if a site's certificate is missing or its renewal is overdue, else 0. Reported by the app's master.",
     labels: ['app', 'host'],
-    of: ({ siteCertificates }) =>
+    samples: ({ siteCertificates }) =>
       siteCertificates.map(({ app, host, isFaulty }): Sample => [Number(isFaulty), { app, host }]),
   },
   {
     name: 'covey_peer_reached',
     help: "1 if this node can reach another node's peer by gossip, or 0 after two consecutive failures.",
     labels: ['peer'],
-    of: ({ told: facts }) =>
+    samples: ({ facts }) =>
       facts.reach.map(({ node: peer, reached }): Sample => [Number(reached), { peer }]),
   },
   ...LOAD_GAUGES.map(
     ([name, help, key]): GaugeDefinition => ({
       name,
       help,
-      of: ({ told: facts }) => optionalSample(facts.load?.[key]),
+      samples: ({ facts }) => optionalSample(facts.load?.[key]),
     }),
   ),
   {
@@ -295,12 +295,12 @@ const definitions: readonly GaugeDefinition[] = [
     help: "1 for each problem that the node's periodic checks have found, by the name of the covey doctor check (such as store, store space, host disk, certificate dates) and state (warning, error).",
     labels: ['check', 'state'],
     // A check may have one finding for each app. They all set the same series.
-    of: ({ told: facts }) => facts.findings.map(({ check, state }): Sample => [1, { check, state }]),
+    samples: ({ facts }) => facts.findings.map(({ check, state }): Sample => [1, { check, state }]),
   },
   {
     name: 'covey_certificate_end_timestamp_seconds',
     help: "Unix time at which the node's certificate expires.",
-    of: ({ certificateEnds: certificateExpiresAt }) =>
+    samples: ({ certificateExpiresAt }) =>
       optionalSample(certificateExpiresAt === undefined ? undefined : certificateExpiresAt / 1_000),
   },
 ];
@@ -310,7 +310,7 @@ const definitions: readonly GaugeDefinition[] = [
  * nodes disappear.
  */
 export function showNode(registry: Registry, readState: () => Picture): void {
-  for (const { name, help, labels = [], of } of definitions) {
+  for (const { name, help, labels = [], samples: of } of definitions) {
     new Gauge({
       name,
       help,

@@ -45,7 +45,7 @@ export async function serveMonitoring(options: {
     if (tls && recognise) assertMayReadMetrics(socket as TLSSocket, recognise);
   };
   const handleRequest = (request: IncomingMessage, response: ServerResponse) =>
-    void respond(request, response, { registry, checks, logger, admit: authorize });
+    void respond(request, response, { registry, checks, logger, authorize });
   const httpsServer =
     tls && createTlsServer({ ...keysOf(tls), requestCert: true, rejectUnauthorized: true }, handleRequest);
   tls?.onChange?.(() => httpsServer?.setSecureContext(keysOf(tls)));
@@ -81,13 +81,13 @@ interface RespondDeps {
   checks: () => Checks;
   logger: Logger;
   /** Throws if the client may not read metrics. */
-  admit: (socket: Socket) => void;
+  authorize: (socket: Socket) => void;
 }
 
 async function respond(
   { method = '', url = '', socket }: IncomingMessage,
   response: ServerResponse,
-  { registry, checks, logger, admit: authorize }: RespondDeps,
+  { registry, checks, logger, authorize }: RespondDeps,
 ): Promise<void> {
   const send = (status: number, type: string, text: string) => {
     response.writeHead(status, { 'content-type': type, 'cache-control': 'no-store' });
@@ -135,14 +135,14 @@ export interface Condition {
   hasApplied: boolean;
   /** When the proxies fell behind the newest records, or undefined if they are up to date. */
   behindSince: number | undefined;
-  consulAnswers: boolean;
+  isConsulReachable: boolean;
 }
 
 /** Routes are applied within seconds. A longer delay means that a proxy is not responding. */
 const MAX_ROUTE_LAG_MS = 30_000;
 
 export function checksOf(input: Condition): Checks {
-  const { now, isServing, hasRecords, hasApplied, behindSince, consulAnswers } = input;
+  const { now, isServing, hasRecords, hasApplied, behindSince, isConsulReachable: consulAnswers } = input;
   const lagMs = behindSince === undefined ? 0 : now - behindSince;
   const check = (ok: boolean, okMessage: string, failureMessage: string): ReadinessCheck => ({
     ok,

@@ -37,13 +37,13 @@ export type Write = (key: string, value: string | undefined) => void;
 
 /** Publishes all facts of one kind, by name, and deletes those that are no longer present. */
 export interface Teller {
-  tell<K extends Kind>(kind: K, facts: ReadonlyMap<string | undefined, Fact<K>>): void;
+  publish<K extends Kind>(kind: K, facts: ReadonlyMap<string | undefined, Fact<K>>): void;
 }
 
 export function createTeller(write: Write): Teller {
   const publishedKeys = new Map<Kind, Set<string>>();
   return {
-    tell: (kind, facts) => {
+    publish: (kind, facts) => {
       const before = publishedKeys.get(kind) ?? new Set();
       const current = new Set<string>();
       for (const [name, fact] of facts) {

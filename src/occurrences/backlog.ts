@@ -16,7 +16,7 @@ export interface Backlog {
   items(): AsyncGenerator<Occurrence, void, undefined>;
 }
 
-export function createBacklog({ most: maxSize, now }: { most: number; now: () => number }): Backlog {
+export function createBacklog({ maxSize, now }: { maxSize: number; now: () => number }): Backlog {
   const queue: Occurrence[] = [];
   const pushed = createWatched<void>(undefined);
   const closed = new AbortController();

@@ -22,7 +22,7 @@ export interface NodeAccess {
    * Authenticates a user who has signed in with the identity provider.
    * @throws CoveyError the errors of `authenticateSignedIn`
    */
-  named(user: Parameters<typeof recogniseNamed>[1]): Recognised;
+  authenticateSignedIn(user: Parameters<typeof recogniseNamed>[1]): Recognised;
   /** Returns whether any token exists. */
   takesTokens(): boolean;
   /** Calls `listener` after each change to the users or tokens, and when a token expires. */
@@ -126,7 +126,7 @@ export async function startAccess(deps: {
 
   return {
     recognise: (credentials) => recognise(accessDataIfLoaded(), credentials, Date.now()),
-    named: (user) => recogniseNamed(accessDataIfLoaded(), user),
+    authenticateSignedIn: (user) => recogniseNamed(accessDataIfLoaded(), user),
     takesTokens: () => accessData.tokens.size > 0,
     onRightsChanged: (listener) => listeners.push(listener),
     done,

@@ -9,7 +9,7 @@ const DEFAULT_RANGE: BackoffRange = { first: 5_000, longest: 10 * 60_000 };
 export interface BackOff {
   /** @param version the version of the work's input. Failures of other versions are ignored. */
   isDue(key: string, version: number): boolean;
-  wait(key: string, version: number): number;
+  remainingMs(key: string, version: number): number;
   /** Records a failure and returns the delay until the next attempt, in milliseconds. */
   failed(key: string, version: number, range?: Partial<BackoffRange>): number;
   /**
@@ -28,10 +28,10 @@ export function createBackOff(now: () => number = () => performance.now()): Back
     const attempt = attempts.get(key);
     return attempt?.version === version ? attempt : undefined;
   };
-  const remainingMs: BackOff['wait'] = (key, version) =>
+  const remainingMs: BackOff['remainingMs'] = (key, version) =>
     Math.max(0, (attemptOf(key, version)?.until ?? 0) - now());
   return {
-    wait: remainingMs,
+    remainingMs,
     isDue: (key, version) => remainingMs(key, version) === 0,
     failed: (key, version, { first = DEFAULT_RANGE.first, longest = DEFAULT_RANGE.longest } = {}) => {
       // The range may differ between calls, so the backoff continues from the previous delay.

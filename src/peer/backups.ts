@@ -24,11 +24,11 @@ export interface NodeBackups {
   cluster: Deps['backups'];
   /** The restic client that `here` and `cluster` share. */
   restic: Restic;
-  where: Pick<BackupStore, 'open'>;
+  backupStore: Pick<BackupStore, 'open'>;
   /** Checks or prunes the repository. */
   upkeep: RunUpkeep;
   /** The backup state in Consul. Undefined until it has been read. */
-  known: Watched<KnownBackups | undefined>;
+  state: Watched<KnownBackups | undefined>;
   run(signal: AbortSignal): Promise<void>;
 }
 
@@ -43,20 +43,20 @@ export function createNodeBackups({
   const { node, deploy: deployRoot, git } = config;
   const workDir = join(deps.store.root, 'backups');
   const restic = createRestic({
-    place: workDir,
+    workDir,
     ssh: () => sshCommand(git.ssh),
     isClockWrong: () => deps.doubt([]) !== null,
   });
-  const backupStore = createBackupStore({ ...deps, node, restic, place: workDir });
+  const backupStore = createBackupStore({ ...deps, node, restic, workDir });
   const state = createWatched<KnownBackups | undefined>(undefined);
   return {
     restic,
-    where: backupStore,
-    here: createContents({ ...deps, node, deployRoot, restic, where: backupStore, memory: TMPFS_DIR }),
+    backupStore,
+    here: createContents({ ...deps, node, deployRoot, restic, backupStore, memory: TMPFS_DIR }),
     cluster: {
       find: backupStore.find,
       set: backupStore.set,
-      own: createClusterBackups({ ...deps, node, restic, where: backupStore, memory: TMPFS_DIR }),
+      own: createClusterBackups({ ...deps, node, restic, backupStore, memory: TMPFS_DIR }),
       list: async (app, signal) => {
         const { settings, repository } = await backupStore.open(signal);
         const tag = clusterTag(settings);
@@ -65,17 +65,17 @@ export function createNodeBackups({
       },
       async *look(id, path, signal) {
         const { repository } = await backupStore.open(signal);
-        yield* restic.look(repository, { id, path: `/volumes/${path}` }, signal);
+        yield* restic.readPath(repository, { id, path: `/volumes/${path}` }, signal);
       },
     },
     upkeep: createUpkeep({
       node,
       kv: deps.kv,
       restic,
-      where: backupStore,
-      retention: createRetention({ ...deps, restic, where: backupStore }),
+      backupStore,
+      retention: createRetention({ ...deps, restic, backupStore }),
     }),
-    known: state,
+    state,
     run: async (signal) => {
       for await (const { entries } of deps.kv.watch(BACKUPS, signal)) state.set(knownBackups(entries));
     },

@@ -14,7 +14,7 @@ export interface BridgeDeps {
   cluster: Pick<Handlers['Cluster'], 'Deploy' | 'Destroy' | 'Migrate'>;
   logger: Logger;
   /** The delay before an event is retried after a transient error, in milliseconds. */
-  retry: number;
+  retryDelayMs: number;
   signal: AbortSignal;
 }
 
@@ -24,7 +24,7 @@ export interface BridgeDeps {
  */
 export async function bridgeEvents(deps: BridgeDeps): Promise<void> {
   const { events, claims, logger, signal } = deps;
-  await claims.settleHistory(await events.list(signal), signal);
+  await claims.markHistoryDone(await events.list(signal), signal);
   const callbacks = {
     onError: (thrown: unknown) => logger.warn(`Cannot watch Consul events: ${asCoveyError(thrown).message}`),
     onRecover: () => logger.info('Watching Consul events again'),
@@ -118,7 +118,7 @@ function appsIn({ id, event }: ClaimRecord): string[] {
 }
 
 async function processEvent(
-  { claims, cluster, logger, retry: retryDelayMs, signal }: BridgeDeps,
+  { claims, cluster, logger, retryDelayMs, signal }: BridgeDeps,
   record: ClaimRecord,
 ): Promise<void> {
   if (!record.event) return;

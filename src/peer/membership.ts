@@ -14,7 +14,7 @@ import type { NodeGossip } from './gossip/gossip.ts';
  * removes the container afterwards. Its volume is retained.
  */
 export function createMembership(deps: {
-  members: Pick<Members, 'leave' | 'expel'>;
+  members: Pick<Members, 'leave' | 'forceLeave'>;
   engine: Pick<Engine, 'container' | 'setRestartPolicy' | 'removeContainer'>;
   gossip: Pick<NodeGossip, 'leave'>;
   container: string;
@@ -39,7 +39,7 @@ export function createMembership(deps: {
       );
       if (consul) await engine.removeContainer(consul.id, { force: true });
     },
-    remove: (node, options) => members.expel(node, options),
+    remove: (node, options) => members.forceLeave(node, options),
   };
 }
 

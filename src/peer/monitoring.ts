@@ -29,7 +29,7 @@ import { pathsOf } from './proxies/settings.ts';
  * they are passed to `serve`.
  */
 interface MonitoredComponents {
-  gossip: Pick<NodeGossip, 'states' | 'consulAnswers' | 'tell'>;
+  gossip: Pick<NodeGossip, 'states' | 'consulAnswers' | 'publish'>;
   proxies: Pick<Proxies, 'view' | 'progress'>;
   server: Pick<Served, 'isServing'>;
   memory: Pick<Memory, 'nodes' | 'backups' | 'consulHasLeader'>;
@@ -71,7 +71,7 @@ export function createMonitoring(deps: {
     if (view && proxies.progress().hasApplied) {
       siteCertificates = await checkSites(view, signal);
       const faulty = siteCertificates.filter(({ isFaulty }) => isFaulty);
-      gossip.tell('certificate', new Map(faulty.map((each) => [`${each.app}/${each.host}`, each])));
+      gossip.publish('certificate', new Map(faulty.map((each) => [`${each.app}/${each.host}`, each])));
     }
     const updated = ownApps(view).filter(({ record }) => record.update);
     updates = await Promise.all(
@@ -104,7 +104,7 @@ export function createMonitoring(deps: {
     const backups = components?.memory.backups();
     return {
       now,
-      told: facts,
+      facts,
       siteCertificates,
       updates,
       consulHasLeader: components?.memory.consulHasLeader(),
@@ -125,19 +125,19 @@ export function createMonitoring(deps: {
       },
       // The node's containers are unknown until it has published the generation that it serves.
       services: facts.serving && view ? servicesHere(config.node, view.apps, facts.containers) : [],
-      proofs: [...(backups?.proofs ?? [])].flatMap(([app, { good, failed }]) =>
+      verifications: [...(backups?.proofs ?? [])].flatMap(([app, { good, failed }]) =>
         recordOf(view, app)?.master === config.node ? [{ app, good, isFailing: Boolean(failed) }] : [],
       ),
       newestRecord: view && Math.max(0, ...view.apps.map(({ index }) => index)),
       behindSince,
-      certificateEnds: tls?.notAfter.getTime(),
+      certificateExpiresAt: tls?.notAfter.getTime(),
       checks: checksOf({
         now,
         isServing: components?.server.isServing() ?? false,
         hasRecords: view !== undefined,
         hasApplied: progress?.hasApplied ?? false,
         behindSince,
-        consulAnswers: components?.gossip.consulAnswers() ?? false,
+        isConsulReachable: components?.gossip.consulAnswers() ?? false,
       }),
     };
   }

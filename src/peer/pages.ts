@@ -26,7 +26,7 @@ const CLOSE_TIMEOUT_MS = 1_000;
 /** Serves the web UI to browsers on the peer's gRPC port. */
 export interface NodePages {
   /** Takes ownership of a browser's connection. */
-  take(socket: TLSSocket): void;
+  accept(socket: TLSSocket): void;
   close(): Promise<void>;
 }
 
@@ -35,9 +35,9 @@ interface TokenSession {
   desk: Desk;
   connection: Connection;
   /** Aborts when the token's access is revoked. */
-  expelled: AbortController;
+  revoked: AbortController;
   /** The number of requests that are using the session. */
-  visits: number;
+  activeRequests: number;
   /** The timer that closes the session once it is idle. */
   leaving?: NodeJS.Timeout;
 }
@@ -79,8 +79,8 @@ export function createNodePages(deps: {
   function openSession(token: string): TokenSession {
     const tls = { ca: ca(), cert: '', key: '', token };
     const connection = connect({ ...listens(), name: node }, { tls });
-    const desk = createDesk({ connection: async () => connection, leave: () => undefined });
-    return { desk, connection, expelled: new AbortController(), visits: 0 };
+    const desk = createDesk({ connection: async () => connection, discard: () => undefined });
+    return { desk, connection, revoked: new AbortController(), activeRequests: 0 };
   }
 
   function closeSession(token: string, { connection, leaving: idleTimer }: TokenSession): void {
@@ -106,60 +106,60 @@ export function createNodePages(deps: {
         access.recognise({ token });
       } catch (thrown) {
         if (asCoveyError(thrown).code === 'unavailable') continue;
-        session.expelled.abort();
+        session.revoked.abort();
         closeSession(token, session);
       }
     }
   });
 
   const handleUiRequest = createAnswers({
-    pages: () => {
+    assets: () => {
       assets ??= readPages(assetsDir);
       assets.catch(() => {
         assets = undefined;
       });
       return assets;
     },
-    enter: (token, request) => {
+    authenticate: (token, request) => {
       const { socket } = request;
       const clientAddress = addressOf(request, isNodeAddress);
       try {
         // An existing session is not locked out by failed attempts from the same address.
-        if (!sessions.has(token)) attempts.assertLeft(clientAddress);
+        if (!sessions.has(token)) attempts.assertAllowed(clientAddress);
         access.recognise({ token });
       } catch (thrown) {
         const { code, message } = asCoveyError(thrown);
-        if (code === 'denied' || code === 'invalid') attempts.failed(clientAddress, token);
+        if (code === 'denied' || code === 'invalid') attempts.recordFailure(clientAddress, token);
         warn('Rejected a web UI request', { why: message }, clientAddress);
         throw thrown;
       }
-      unauthenticated.welcome(socket);
+      unauthenticated.untrack(socket);
       const session = sessions.get(token) ?? openSession(token);
       sessions.set(token, session);
-      session.visits += 1;
+      session.activeRequests += 1;
       clearTimeout(session.leaving);
       return {
         ...session.desk,
-        signal: AbortSignal.any([closing.signal, session.expelled.signal]),
+        signal: AbortSignal.any([closing.signal, session.revoked.signal]),
         signOut: (signal) => signOut(readToken(token).id, signal),
         [Symbol.dispose]: () => {
-          session.visits -= 1;
-          if (session.visits === 0 && sessions.get(token) === session) closeWhenIdle(token, session);
+          session.activeRequests -= 1;
+          if (session.activeRequests === 0 && sessions.get(token) === session) closeWhenIdle(token, session);
         },
       };
     },
-    refusal: 401,
+    deniedStatus: 401,
     // Exempt the connection from the idle timeout while the identity provider is being queried.
-    guests: ({ socket }) =>
+    publicHandlers: ({ socket }) =>
       Object.fromEntries(
         Object.entries(guests).map(([path, endpoint]) => [
           path,
           async (request, signal) => {
-            unauthenticated.welcome(socket);
+            unauthenticated.untrack(socket);
             try {
               return await endpoint(request, signal);
             } finally {
-              if (!socket.destroyed) unauthenticated.greet(socket);
+              if (!socket.destroyed) unauthenticated.track(socket);
             }
           },
         ]),
@@ -172,17 +172,17 @@ export function createNodePages(deps: {
       responding.delete(socket);
       if (closing.signal.aborted) socket.end();
     });
-    if (request.url?.startsWith(HOOKS)) answerHook(request, response, () => unauthenticated.welcome(socket));
+    if (request.url?.startsWith(HOOKS)) answerHook(request, response, () => unauthenticated.untrack(socket));
     else handleUiRequest(request, response);
   });
 
   return {
-    take: (socket) => {
+    accept: (socket) => {
       sockets.add(socket);
-      unauthenticated.greet(socket);
+      unauthenticated.track(socket);
       socket.once('close', () => {
         sockets.delete(socket);
-        unauthenticated.welcome(socket);
+        unauthenticated.untrack(socket);
       });
       server.emit('connection', socket);
     },

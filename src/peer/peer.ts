@@ -163,7 +163,7 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
   ];
   const observing = createObserving({
     node,
-    tell: gossip.tell,
+    publish: gossip.publish,
     served,
     store,
     replicas,
@@ -211,7 +211,7 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
   const reaches = (other: string) => gossip.contacts().get(other)?.reached ?? false;
   const stop = stoppingBy(engine, logger);
   const uncommitted = createUncommitted({ node, kv, reaches, stop, logger, view: view.get });
-  const { remakes } = uncommitted;
+  const { recreatesVolumes: remakes } = uncommitted;
   const driver = await startDriver(config, { store, mounts, remakes, gossip, logger });
 
   const address = addressBook(members);
@@ -224,7 +224,7 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
     dockerConfig,
     socket,
     secrets: secrets.files,
-    join: networks.join,
+    joinNetwork: networks.join,
   });
   const registry = createRegistry({ dockerConfig, socket });
   const queries = createImageChecks(registry, { dockerConfig, socket }, logger, signal);
@@ -257,13 +257,13 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
     putAway: (app) => putAwayOf(config.deploy, app),
     pack,
   };
-  const releases = startReleaseTransfers({ kept, channels, port, address, tls, pace, logger });
+  const releases = startReleaseTransfers({ releases: kept, channels, port, address, tls, pace, logger });
   const images = startImageTransfers({ engine, port, address, tls, pace, logger });
   const takeImages = tls && images.take;
   const regainImage = imageRegainer({ node, members, take: takeImages, logger });
   const copies = createCopies(config.deploy);
   const pushed = createPushed({ node, kv, copies, channels, port, address, logger });
-  const git = pushed.read(makeGit({ sshFolder: config.git.ssh }));
+  const git = pushed.wrapGit(makeGit({ sshFolder: config.git.ssh }));
   const { deploy: deployRoot, health, cutover } = config;
   const actions = createActions([
     releaseSteps.bind({
@@ -326,7 +326,7 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
     regainImage,
     health: config.health,
     restic: backups.restic,
-    where: backups.where,
+    backupStore: backups.backupStore,
     secrets: secrets.files,
     logger,
     edge: { address: '127.0.0.1', http: 80, https: 443 },
@@ -339,7 +339,7 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
     changed,
     signs: lease.signs,
     follows: follows.get,
-    backups: backups.known.get,
+    backups: backups.state.get,
   });
   const pastLoads = createPastLoads({ node, ...gossip });
   const caddy = () => containers.get().find(({ name }) => name === config.caddyContainer);
@@ -363,7 +363,7 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
     logger,
     kv,
     acquire: locks.acquire,
-    fenceOfNobody: locks.fenceOfNobody,
+    fenceWithoutLock: locks.fenceWithoutLock,
     members: () => members.list(),
     membership,
     peer,
@@ -403,12 +403,12 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
       deployRoot: config.deploy,
       purger,
       kv,
-      hear: gossip.hear,
+      hear: gossip.handleRequest,
       membership,
       caddy: certificates.here,
       secretKeys: secrets.here,
       backups: backups.here,
-      tryBackup: proofs.prove,
+      tryBackup: proofs.verify,
       sites: (app) => ({ ...traffic.of(app), past: appsPast.of(app) }),
       outdated,
       held: heldCertificates({ view: view.get, storage }),
@@ -456,7 +456,7 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
       isLoopback(address) || (view.get()?.members.some((member) => member.address === address) ?? false),
     signOut: sessions.end,
   });
-  const onBrowser = pages.take;
+  const onBrowser = pages.accept;
   const server = await serve({
     config,
     tls,

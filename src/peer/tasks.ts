@@ -93,7 +93,7 @@ export interface TaskDeps {
   engine: Engine;
   compose: Compose;
   git: Git;
-  pushed: Pick<PushedCommits, 'kind'>;
+  pushed: Pick<PushedCommits, 'jobKind'>;
   regainImage: RegainImage;
   store: Store;
   view: Watched<View | undefined>;
@@ -105,7 +105,7 @@ export interface TaskDeps {
   purgeTimes: PurgeTimes;
   pins: Pick<Pins, 'peers' | 'forget'>;
   proxies: Proxies;
-  gossip: Pick<NodeGossip, 'run' | 'tell'>;
+  gossip: Pick<NodeGossip, 'run' | 'publish'>;
   webhooks: Pick<Webhooks, 'run'>;
   uncommitted: Pick<Uncommitted, 'run' | 'has'>;
   /** All of the machine. */
@@ -118,13 +118,13 @@ export interface TaskDeps {
   clock: Kind;
   doubt: TrialDeps['doubt'];
   /** Of tenants. */
-  networks: Pick<TenantNetworks, 'tend'>;
+  networks: Pick<TenantNetworks, 'reconcile'>;
   disks: Pick<TenantDisks, 'run'>;
-  certificates: Pick<Certificates, 'run' | 'kinds'>;
+  certificates: Pick<Certificates, 'run' | 'jobKinds'>;
   secrets: Pick<Secrets, 'run'>;
   follows: Follows;
   recognise: Recognise;
-  backups: Pick<NodeBackups, 'known' | 'run' | 'upkeep'>;
+  backups: Pick<NodeBackups, 'state' | 'run' | 'upkeep'>;
   proofs: Pick<NodeProofs, 'sweep'>;
   members: Pick<Members, 'list'>;
   /** Undefined: plaintext. */
@@ -143,8 +143,8 @@ export function startTasks(deps: TaskDeps, signal: AbortSignal): Promise<void>[]
     engine,
     sourceArchitecture: (app, until) => releaseArchitecture(cluster, app, until),
     standBy: (app, until) => standBy(cluster, app, until),
-    tell: (lacking) =>
-      deps.gossip.tell('lacking', new Map([...lacking].map(([app, error]) => [app, { app, error }]))),
+    publishMissing: (lacking) =>
+      deps.gossip.publish('lacking', new Map([...lacking].map(([app, error]) => [app, { app, error }]))),
   });
   const loop = createLoop({
     node,
@@ -170,26 +170,26 @@ export function startTasks(deps: TaskDeps, signal: AbortSignal): Promise<void>[]
 
   async function apps(): Promise<void> {
     const soon = AbortSignal.any([signal, AbortSignal.timeout(WITHOUT_CONSUL)]);
-    const current = proxies.known(signal).then(() => {
+    const current = proxies.waitForView(signal).then(() => {
       isCurrent = true;
     });
     // A node that remembers nothing has nothing to go by until Consul answers.
-    if ((await proxies.known(soon)) === undefined) await current;
+    if ((await proxies.waitForView(soon)) === undefined) await current;
     await loop.run(signal);
   }
 
   /** Events are taken once the apps run. */
   async function bridge(): Promise<void> {
-    await loop.begun;
+    await loop.ready;
     if (!config.events || signal.aborted) return;
     const { events, handlers } = deps;
     const { Cluster } = handlers;
-    await bridgeEvents({ node, events, claims, cluster: Cluster, logger, retry: EVENT_RETRY, signal });
+    await bridgeEvents({ node, events, claims, cluster: Cluster, logger, retryDelayMs: EVENT_RETRY, signal });
   }
 
   /** Takes over what this node is the slave of, and keeps what others may take over from it. */
   async function takeovers(): Promise<void> {
-    await proxies.known(signal);
+    await proxies.waitForView(signal);
     lease.follow(view.get, loop.startWithLease);
     const { signs, time } = lease;
     const { kv, memory } = cluster;
@@ -208,12 +208,12 @@ export function startTasks(deps: TaskDeps, signal: AbortSignal): Promise<void>[]
 
   /** All that is due by the clock, once the records are known. */
   async function schedule(): Promise<void> {
-    await proxies.known(signal);
+    await proxies.waitForView(signal);
     const { replicas, replicate, purger, purgeTimes: times, volumes, certificates } = deps;
     const { kv } = cluster;
     const { Cluster } = deps.handlers;
     const tellServer = createReports({ vault: cluster.vault, logger });
-    const { known } = deps.backups;
+    const { state: known } = deps.backups;
     const snapshot = (volume: string, until: AbortSignal) =>
       snapshotIfChanged(store, volume, { signal: until });
     const kinds = [
@@ -223,7 +223,7 @@ export function startTasks(deps: TaskDeps, signal: AbortSignal): Promise<void>[]
       {
         ...backups({
           node,
-          known: known.get,
+          backupState: known.get,
           backUp: (app, until) => backUp(cluster, app, byClock(app, until)),
         }),
         changes: known.changes,
@@ -231,12 +231,12 @@ export function startTasks(deps: TaskDeps, signal: AbortSignal): Promise<void>[]
       backupUpkeep({
         node,
         members: cluster.members,
-        known,
+        backupState: known,
         run: (task, until) => deps.backups.upkeep(task, cluster.acquire, until),
       }),
       clusterBackups({
         node,
-        known: known.get,
+        backupState: known.get,
         digest: cluster.backups.own.digest,
         members: cluster.members,
         backUp: (until) => backUpCluster(cluster, until),
@@ -244,17 +244,17 @@ export function startTasks(deps: TaskDeps, signal: AbortSignal): Promise<void>[]
       {
         ...proofs({
           node,
-          known: known.get,
-          prove: (app, until) => prove(cluster, app, byClock(app, until)),
+          backupState: known.get,
+          verify: (app, until) => prove(cluster, app, byClock(app, until)),
         }),
         changes: known.changes,
       },
-      ...certificates.kinds,
+      ...certificates.jobKinds,
       deps.clock,
-      deps.pushed.kind,
+      deps.pushed.jobKind,
       declarations({ node, kv, follows: deps.follows }),
-      looks({ ...deps, node, kv, tellServer, deploy: Cluster.Deploy, logger }),
-      mergeRequests({ ...deps, node, kv, tellServer, cluster: Cluster, logger }),
+      looks({ ...deps, node, kv, sendStatus: tellServer, deploy: Cluster.Deploy, logger }),
+      mergeRequests({ ...deps, node, kv, sendStatus: tellServer, cluster: Cluster, logger }),
       trials({ ...deps, node, destroy: Cluster.Destroy, logger }),
     ];
     await runSchedule({ kinds, view, volumes, kv, logger }, signal);
@@ -271,12 +271,12 @@ export function startTasks(deps: TaskDeps, signal: AbortSignal): Promise<void>[]
   });
 
   async function tenantDisks(): Promise<void> {
-    await proxies.known(signal);
+    await proxies.waitForView(signal);
     await deps.disks.run(signal);
   }
 
   async function registrations(): Promise<void> {
-    await proxies.known(signal);
+    await proxies.waitForView(signal);
     const internalCertificates = config.certificates === 'internal';
     await tendRegistrations({ ...deps, node, view: view.get, internalCertificates, logger }, signal);
   }
@@ -324,7 +324,7 @@ export function startTasks(deps: TaskDeps, signal: AbortSignal): Promise<void>[]
     follow('held requests', () => tendHolds({ kv: cluster.kv, locks, logger }, signal)),
     follow('container names', () => tendNames({ ...deps, node, view: view.get, logger }, signal)),
     follow('Consul checks', registrations),
-    follow('tenant networks', () => deps.networks.tend(deps.containers, signal)),
+    follow('tenant networks', () => deps.networks.reconcile(deps.containers, signal)),
     follow('tenant disk usage', tenantDisks),
     follow('cleanup after removed nodes', () =>
       forgetLeft({ ...deps, members: cluster.members, logger }, signal),

@@ -45,7 +45,7 @@ export interface ApplierDeps {
   /** Stores the parts that the proxies last accepted, across peer restarts. */
   goodParts: GoodPartsStore;
   /** If absent, no requests are diverted. */
-  asides?: Asides;
+  diversions?: Asides;
   /** Whether HAProxy exits at each start because of its stored configuration. Default: never. */
   haproxyFailsToStart?: () => boolean;
 }
@@ -73,7 +73,7 @@ export interface Applier {
    */
   show(view: View, app?: string): Promise<{ wanted: Texts; live: Texts; refused: Quarantined[] }>;
   /** Makes the next `apply` load everything again. Call it after a proxy has restarted. */
-  forget(): void;
+  invalidate(): void;
 }
 
 interface HaproxyTarget extends Taker<HaproxyPart> {
@@ -94,7 +94,7 @@ export function createApplier(deps: ApplierDeps): Applier {
     settings,
     haproxySettings = haproxyDefaults,
     goodParts,
-    asides: diversions,
+    diversions,
   } = deps;
   let good: GoodParts | undefined;
   let loaded: readonly string[] | undefined;
@@ -112,7 +112,7 @@ export function createApplier(deps: ApplierDeps): Applier {
     const render = (apps: ReadonlyMap<string, CaddyApp>) =>
       caddyPieces({ node, apps: [...apps.values()], settings, part: caddyText });
     return {
-      judge: (apps) => caddy.validate(render(apps).join('\n'), signal),
+      validate: (apps) => caddy.validate(render(apps).join('\n'), signal),
       apply: async (apps, rejected) => {
         const pieces = render(apps);
         if (isDeepStrictEqual(pieces, loaded)) return;
@@ -144,7 +144,7 @@ export function createApplier(deps: ApplierDeps): Applier {
     };
     return {
       domainMap,
-      judge: validate,
+      validate,
       applyUnvalidated,
       apply: async (parts, rejected) => {
         await validate(parts);
@@ -161,7 +161,7 @@ export function createApplier(deps: ApplierDeps): Applier {
     view: View,
     appRoutes: ReadonlyMap<string, Part<HaproxyApp>>,
     last: ReadonlyMap<string, HaproxyPart>,
-    { judge: validate }: Taker<HaproxyPart>,
+    { validate }: Taker<HaproxyPart>,
   ): Promise<{ wanted: Map<string, Part<HaproxyPart>>; swarm: PlacedSwarm }> => {
     let apps = appRoutes;
     let swarm = placeSwarm(view, apps, last);
@@ -169,7 +169,7 @@ export function createApplier(deps: ApplierDeps): Applier {
     if (view.swarm?.some((each) => 'value' in each && loses(each))) {
       const good = new Map(splitParts(last).apps.map((app) => [app.name, app]));
       const { quarantined } = await settle(apps, good, isDeepStrictEqual, {
-        judge: validate,
+        validate,
         apply: validate,
       });
       apps = new Map([...apps, ...[...quarantined].map(([app, error]) => [app, { error }] as const)]);
@@ -179,7 +179,7 @@ export function createApplier(deps: ApplierDeps): Applier {
   };
 
   return {
-    forget: () => {
+    invalidate: () => {
       loaded = undefined;
     },
     check: async (name, record, view, signal) => {
@@ -187,7 +187,7 @@ export function createApplier(deps: ApplierDeps): Applier {
       await caddy.validate(renderCaddyApp(caddyApp(name, record, maintenance, node), settings), signal);
       good ??= await goodParts.load();
       const parts = new Map(good.haproxy).set(name, haproxyApp(name, record, maintenance));
-      await haproxyTarget(view, signal, signal).judge(appsFirst(parts));
+      await haproxyTarget(view, signal, signal).validate(appsFirst(parts));
     },
     show: async (view, app) => {
       const last = good ?? (await goodParts.load());
@@ -221,7 +221,7 @@ export function createApplier(deps: ApplierDeps): Applier {
         'error' in app ? [{ app: app.name, part: 'record', error: app.error }] : [],
       );
       good ??= await goodParts.load();
-      if (diversions && !applied) good = { ...good, haproxy: withLed(good.haproxy, await diversions.led()) };
+      if (diversions && !applied) good = { ...good, haproxy: withLed(good.haproxy, await diversions.divertedIds()) };
       if (deps.haproxyFailsToStart?.()) {
         // Another program has taken an app's port, for example. Nothing can be validated while
         // HAProxy is down, so it starts with the domains only. The HAPROXY sections are then added
@@ -267,7 +267,7 @@ export function createApplier(deps: ApplierDeps): Applier {
       await diversions?.clear(splitParts(good.haproxy).apps);
       const nextParts = opened(good.haproxy);
       // only warms the cache; validated again on apply
-      if (nextParts) forHaproxy.judge(nextParts).catch(() => undefined);
+      if (nextParts) forHaproxy.validate(nextParts).catch(() => undefined);
       rejectedRoutes = new Map(
         [...parts.haproxy].flatMap(([app, part]) =>
           'value' in part && haproxyResult.quarantined.has(app) ? [[app, part.value]] : [],

@@ -5,7 +5,7 @@ export interface BalanceStates {
   /** Sets the state of an app. Undefined clears it. */
   set(app: string, state: BalanceState | undefined): void;
   /** Returns the view with the states added, and drops the states that no longer apply. */
-  added(view: View): View;
+  addTo(view: View): View;
 }
 
 export function createBalanceStates(node: string): BalanceStates {
@@ -23,7 +23,7 @@ export function createBalanceStates(node: string): BalanceStates {
       if (state === undefined) states.delete(app);
       else states.set(app, state);
     },
-    added: (view) => {
+    addTo: (view) => {
       for (const [name, state] of states) if (!stillApplies(view, name, state)) states.delete(name);
       const { balance: before, ...rest } = view;
       const plain: View = before === undefined ? view : rest;

@@ -17,7 +17,7 @@ export interface BalanceControl {
    * Whether this node's check site reports the app as up. With `https`, all of the app's hosts must
    * also have certificates.
    */
-  answers(app: string, scheme: 'http' | 'https', signal: AbortSignal): Promise<boolean>;
+  isServing(app: string, scheme: 'http' | 'https', signal: AbortSignal): Promise<boolean>;
 }
 
 /** Returns the record's `balanced` field if it has several nodes and at least one host. */

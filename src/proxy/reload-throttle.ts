@@ -8,15 +8,15 @@ export interface ReloadThrottle {
    * reloads still happen while configurations replace each other faster than the pause.
    * @throws CoveyError `cancelled` if the signal aborts the wait
    */
-  turn(outdated: AbortSignal): Promise<void>;
+  waitForTurn(outdated: AbortSignal): Promise<void>;
   /** Starts a pause of `ms` milliseconds. */
-  rest(ms: number): void;
+  pause(ms: number): void;
 }
 
 export function createReloadThrottle(clock: Clock = systemClock): ReloadThrottle {
   let pausedUntil = Number.NEGATIVE_INFINITY;
   return {
-    turn: async (outdated) => {
+    waitForTurn: async (outdated) => {
       // A timer may fire slightly early.
       for (
         let remainingMs = pausedUntil - clock.now();
@@ -32,7 +32,7 @@ export function createReloadThrottle(clock: Clock = systemClock): ReloadThrottle
           );
       }
     },
-    rest: (ms) => {
+    pause: (ms) => {
       pausedUntil = clock.now() + ms;
     },
   };

@@ -19,7 +19,7 @@ export interface Routes {
   /** Applies new sources. They supersede any that are still being applied. */
   update(sources: Sources): void;
   /** Applies the current view again. Call it after a proxy has started. */
-  again(): void;
+  reapply(): void;
   /**
    * Overrides an app's record with this node's more recent balancing state, and resolves once the
    * proxies serve it.
@@ -56,7 +56,7 @@ const RETRY_BACKOFF = { first: 200, longest: 5_000 };
 
 export function createRoutes(deps: {
   node: string;
-  applier: Pick<Applier, 'apply' | 'forget'>;
+  applier: Pick<Applier, 'apply' | 'invalidate'>;
   served: Served;
   lastKnown: LastKnown;
   logger: Logger;
@@ -111,7 +111,7 @@ export function createRoutes(deps: {
   })();
 
   const push = (base: View) => {
-    const view = states.added(standIns.added(base));
+    const view = states.addTo(standIns.addTo(base));
     revisions.mark(view);
     progress = { ...progress, behindSince: progress.behindSince ?? Date.now() };
     const previous = newest.get();
@@ -141,8 +141,8 @@ export function createRoutes(deps: {
         );
       push(viewOf(sources));
     },
-    again: () => {
-      applier.forget();
+    reapply: () => {
+      applier.invalidate();
       pushAgain();
     },
     balance: async (app, state, until) => {
@@ -154,11 +154,11 @@ export function createRoutes(deps: {
       await pushAndWait(until);
     },
     containers: (containers) => {
-      standIns.see(containers);
-      remembered = remembered && standIns.added(remembered);
+      standIns.setContainers(containers);
+      remembered = remembered && standIns.addTo(remembered);
       const { view: current } = newest.get();
       if (current === undefined) return;
-      const next = standIns.added(current);
+      const next = standIns.addTo(current);
       const isSame = isDeepStrictEqual([next.standIns, next.replicas], [current.standIns, current.replicas]);
       if (!isSame) push(current);
     },

@@ -19,7 +19,7 @@ export interface Settled<T> {
  */
 export interface Taker<T> {
   /** Validates the configuration as far as possible without applying it. */
-  judge(parts: ReadonlyMap<string, T>): Promise<void>;
+  validate(parts: ReadonlyMap<string, T>): Promise<void>;
   /**
    * Applies the configuration. If it is rejected, the previous one stays live.
    * @param isBisecting true after a rejection. The search for the faulty parts must finish even if
@@ -64,7 +64,7 @@ export async function settle<T>(
   }
   const reapply = (parts: ReadonlyMap<string, T>) => target.apply(parts, true);
   const before = quarantined.size;
-  const valid = await addByBisection(base, changed, target.judge, quarantined);
+  const valid = await addByBisection(base, changed, target.validate, quarantined);
   const second = quarantined.size === before ? first : await rejectionOf(valid, reapply);
   if (second === undefined) return { live: valid, quarantined };
   // The fault appears only on apply, such as a port that another program uses.
@@ -92,7 +92,7 @@ export function orLast<T>(parts: ReadonlyMap<string, Part<T>>, last: ReadonlyMap
 async function addByBisection<T>(
   base: ReadonlyMap<string, T>,
   parts: ReadonlyMap<string, T>,
-  attempt: Taker<T>['judge'],
+  attempt: Taker<T>['validate'],
   quarantined: Map<string, string>,
   knownError?: string,
 ): Promise<ReadonlyMap<string, T>> {
@@ -114,7 +114,7 @@ async function addByBisection<T>(
 /** Returns the proxy's error message, or undefined if it accepted the parts. */
 async function rejectionOf<T>(
   parts: ReadonlyMap<string, T>,
-  attempt: Taker<T>['judge'],
+  attempt: Taker<T>['validate'],
 ): Promise<string | undefined> {
   try {
     await attempt(parts);

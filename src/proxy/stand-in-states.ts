@@ -10,11 +10,11 @@ export interface StandInStates {
    * Updates the list of this node's containers. Apps without replacements from `set` derive theirs
    * from it.
    */
-  see(containers: readonly Replica[]): void;
+  setContainers(containers: readonly Replica[]): void;
   /**
    * Returns the view with the replacements added, and drops those of apps that have left this node.
    */
-  added(view: View): View;
+  addTo(view: View): View;
 }
 
 type Counts = Readonly<Record<string, number>>;
@@ -47,10 +47,10 @@ export function createStandIns(node: string): StandInStates {
       if (standIns === undefined) all.delete(app);
       else all.set(app, standIns);
     },
-    see: (now) => {
+    setContainers: (now) => {
       containers = ambiguousIn(now);
     },
-    added: (view) => {
+    addTo: (view) => {
       for (const name of all.keys()) if (!stillApplies(view, name)) all.delete(name);
       const { standIns: _, replicas: __, ...rest } = view;
       const found = replicasOf(view, containers);

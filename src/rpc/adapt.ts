@@ -17,8 +17,8 @@ export interface Surroundings {
   /** Aborts when the grace period for running calls expires during shutdown. */
   stopping: AbortSignal;
   /** Returns the authenticated call that has this metadata. */
-  visitOf: (metadata: Metadata) => Visit;
-  failed: (path: string, caller: Caller | undefined, error: CoveyError) => void;
+  admittedCallOf: (metadata: Metadata) => Visit;
+  onFailure: (path: string, caller: Caller | undefined, error: CoveyError) => void;
   watchCall: WatchCall;
 }
 
@@ -80,7 +80,7 @@ async function runAuthorized(
   let status = 'OK';
   let caller: Caller | undefined;
   try {
-    const admitted = environment.visitOf(call.metadata);
+    const admitted = environment.admittedCallOf(call.metadata);
     caller = admitted.caller;
     if (caller === undefined || !environment.roles.includes(caller.role)) {
       const callerText = caller === undefined ? 'A caller without a role' : `${caller.name} (${caller.role})`;
@@ -88,12 +88,12 @@ async function runAuthorized(
         hint: `The call requires the role ${environment.roles.join(' or ')}.`,
       });
     }
-    const signals = [controller.signal, environment.stopping, admitted.expelled];
+    const signals = [controller.signal, environment.stopping, admitted.revoked];
     await work({ signal: AbortSignal.any(signals), caller });
   } catch (thrown) {
     const error = asCoveyError(thrown);
     status = statusName(error.code);
-    environment.failed(call.getPath(), caller, error);
+    environment.onFailure(call.getPath(), caller, error);
     throw error;
   } finally {
     // grpc-js emits "cancelled" after every call. That must not abort work that the handler left

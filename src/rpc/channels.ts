@@ -8,7 +8,7 @@ export interface Channels {
    */
   to(node: { name: string; address: string; port: number }): Connection;
   /** Closes the connections to all nodes that are not in `names`, because they left the cluster. */
-  keep(names: string[]): void;
+  retainOnly(names: string[]): void;
   close(): void;
 }
 
@@ -37,7 +37,7 @@ export function createChannels(options: {
       pool.set(name, { target, connection });
       return connection;
     },
-    keep: (names) => {
+    retainOnly: (names) => {
       const retained = new Set(names);
       for (const name of [...pool.keys()]) if (!retained.has(name)) drop(name);
     },

@@ -81,9 +81,9 @@ export function connect(
     const client = dial(target, options.tls, times);
     void connectTimesOut(client).then((timedOut) => {
       if (!timedOut) return;
-      waitedMs = client.patience();
+      waitedMs = client.connectTimeoutMs();
       if (current === client) current = undefined;
-      channels.cut(client);
+      channels.closeNow(client);
     });
     return client;
   }
@@ -114,7 +114,7 @@ export function connect(
       current ??= open();
       const client = current;
       const until = () => {
-        timeoutMs = Math.max(timeoutMs, client.patience());
+        timeoutMs = Math.max(timeoutMs, client.connectTimeoutMs());
         return startedAt + Math.min(timeoutMs, Math.max(times.connect, deadline));
       };
       const used = channels.use(client);
@@ -288,7 +288,7 @@ async function connectTimesOut(client: Channel): Promise<boolean> {
   for (let since = Date.now(); ; ) {
     const state = client.getChannel().getConnectivityState(false);
     if (state === SHUTDOWN) return false;
-    const until = state === CONNECTING ? since + client.patience() : Number.POSITIVE_INFINITY;
+    const until = state === CONNECTING ? since + client.connectTimeoutMs() : Number.POSITIVE_INFINITY;
     if (Date.now() >= until) return true;
     if (await waitForStateChange(client, state, until)) since = Date.now();
   }
@@ -316,7 +316,7 @@ interface UsedChannels {
    * connect. Those retries (`grpc.enable_retries`) must stay enabled, or a peer's restart would
    * fail calls.
    */
-  cut(client: Channel): void;
+  closeNow(client: Channel): void;
 }
 
 /**
@@ -345,7 +345,7 @@ function createUsedChannels(): UsedChannels {
       if (calls.has(client)) closing.add(client);
       else client.close();
     },
-    cut: (client) => {
+    closeNow: (client) => {
       closing.delete(client);
       client.close();
     },

@@ -58,7 +58,7 @@ export function parseTarget(text: string): Target {
 
 export type Channel = Client & {
   /** Returns how long to wait for the channel to connect. It grows once TCP has connected. */
-  patience(): number;
+  connectTimeoutMs(): number;
 };
 
 /** Returns a new channel to a peer, not yet connected. Without `tls` it is plaintext. */
@@ -86,10 +86,10 @@ export function dial(target: Target, tls: Keys | undefined, times: DialTimes): C
   const client = new Client(formatTarget(target), channelCredentials, options);
   const close = client.close.bind(client);
   const currentTimeoutMs = () =>
-    Math.max(times.connect, ...pendingSockets().map(({ took: connectMs }) => connectMs + times.greeting));
+    Math.max(times.connect, ...pendingSockets().map(({ connectMs }) => connectMs + times.greeting));
   let timeoutAtClose: number | undefined;
-  return Object.assign<Client, Pick<Channel, 'patience' | 'close'>>(client, {
-    patience: () => timeoutAtClose ?? currentTimeoutMs(),
+  return Object.assign<Client, Pick<Channel, 'connectTimeoutMs' | 'close'>>(client, {
+    connectTimeoutMs: () => timeoutAtClose ?? currentTimeoutMs(),
     close: () => {
       timeoutAtClose ??= currentTimeoutMs();
       close();
@@ -123,8 +123,8 @@ export function checkPeer(target: Target, certificate: PeerCertificate): Error |
 interface AcceptedSocket {
   socket: Socket;
   /** How long the TCP handshake took. */
-  took: number;
-  isSilent(): boolean;
+  connectMs: number;
+  isPending(): boolean;
 }
 
 /**
@@ -145,16 +145,16 @@ function trackPendingSockets(inner: ChannelCredentials): () => AcceptedSocket[] 
         return connector.waitForReady();
       },
       connect: async (socket: Socket) => {
-        const accepted: AcceptedSocket = { socket, took: Date.now() - startedAt, isSilent: () => true };
+        const accepted: AcceptedSocket = { socket, connectMs: Date.now() - startedAt, isPending: () => true };
         all.add(accepted);
         socket.once('close', () => all.delete(accepted));
         const connected = await connector.connect(socket);
-        accepted.isSilent = () => connected.socket.bytesRead === 0;
+        accepted.isPending = () => connected.socket.bytesRead === 0;
         return connected;
       },
       getCallCredentials: () => connector.getCallCredentials(),
       destroy: () => connector.destroy(),
     };
   };
-  return () => [...all].filter(({ isSilent: isPending }) => isPending());
+  return () => [...all].filter(({ isPending }) => isPending());
 }

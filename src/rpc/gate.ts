@@ -11,17 +11,17 @@ import { identity } from './tls.ts';
 /** Limits for connections that have presented neither a certificate nor a valid token. */
 export interface Patience extends StrangersPatience {
   /** A connection is closed after this many rejected calls, even if it has a certificate. */
-  refusals: number;
+  maxRejectedCalls: number;
 }
 
-const DEFAULT_LIMITS: Patience = { ...strangersPatience, refusals: 5 };
+const DEFAULT_LIMITS: Patience = { ...strangersPatience, maxRejectedCalls: 5 };
 
 /** A call that has passed authentication. */
 export interface Visit {
   /** Undefined if the certificate is from the cluster's CA but specifies no role. */
   caller: Caller | undefined;
   /** Aborts if the caller loses its permissions during the call. */
-  expelled: AbortSignal;
+  revoked: AbortSignal;
 }
 
 /**
@@ -32,10 +32,10 @@ const CALL_ID_HEADER = 'covey-visit';
 type Credentials = Parameters<Recognise>[0];
 
 interface TrackedCall extends Visit {
-  shown: Credentials | undefined;
+  credentials: Credentials | undefined;
   /** Whether one of covey's handlers runs the call. Those stop when the signal aborts. */
-  isTaken: boolean;
-  expel(why: CoveyError): void;
+  hasHandler: boolean;
+  revoke(why: CoveyError): void;
 }
 
 interface ClientState {
@@ -45,7 +45,7 @@ interface ClientState {
   caller: Caller | undefined;
   /** The last valid token on this connection. */
   token?: string;
-  refused: number;
+  rejectedCalls: number;
 }
 
 /** The status is the same for every path, so that it does not even reveal which calls exist. */
@@ -70,7 +70,7 @@ const UNAUTHENTICATED_STATUS: StatusObject = {
  */
 export function guard(
   server: Server,
-  options: Admission & { plaintext: boolean; patience?: Partial<Patience>; warn: Warn },
+  options: Admission & { plaintext: boolean; limits?: Partial<Patience>; warn: Warn },
 ): (metadata: Metadata) => Visit {
   const {
     plaintext,
@@ -79,7 +79,7 @@ export function guard(
     onRightsChanged,
     warn,
   } = options;
-  const limits = { ...DEFAULT_LIMITS, ...options.patience };
+  const limits = { ...DEFAULT_LIMITS, ...options.limits };
   const clients = new Map<ServerHttp2Session, ClientState>();
   const unauthenticated = createStrangers<ServerHttp2Session>(limits, (session, why) => {
     warn('Rejected a connection', { why }, clients.get(session)?.from);
@@ -95,12 +95,12 @@ export function guard(
     const caller: Caller | undefined = plaintext
       ? { name: `${from}:${remotePort}`, role: 'peer' }
       : identity(socket.getPeerCertificate());
-    clients.set(session, { from, hasCertificate, caller, refused: 0 });
+    clients.set(session, { from, hasCertificate, caller, rejectedCalls: 0 });
     session.once('close', () => {
       clients.delete(session);
-      unauthenticated.welcome(session);
+      unauthenticated.untrack(session);
     });
-    if (!hasCertificate) unauthenticated.greet(session);
+    if (!hasCertificate) unauthenticated.track(session);
   }
 
   /** Returns whether the call is passed on to grpc-js. */
@@ -121,12 +121,12 @@ export function guard(
       // that the client tries another peer.
       const revealsCause = credentials !== undefined && (token === undefined || error.code === 'unavailable');
       rejectCall(stream, revealsCause ? toStatus(error) : UNAUTHENTICATED_STATUS);
-      if (++client.refused >= limits.refusals) session.close();
+      if (++client.rejectedCalls >= limits.maxRejectedCalls) session.close();
       return false;
     }
     if (token !== undefined) {
       client.token = token;
-      unauthenticated.welcome(session);
+      unauthenticated.untrack(session);
     }
     const id = String(++count);
     headers[CALL_ID_HEADER] = id;
@@ -147,7 +147,7 @@ export function guard(
         return error.code === 'unavailable' ? undefined : error;
       }
     };
-    for (const { caller, shown: credentials, expel: revoke } of [...admitted.values()]) {
+    for (const { caller, credentials, revoke } of [...admitted.values()]) {
       const result = credentials && reauthenticate(credentials);
       if (result instanceof CoveyError) revoke(result);
       else if (result && caller && !isSameCaller(result, caller)) revoke(permissionsChangedError(caller));
@@ -175,7 +175,7 @@ export function guard(
     const call = admitted.get(String(metadata.get(CALL_ID_HEADER)[0]));
     if (call === undefined)
       throw new CoveyError('cancelled', 'The client disconnected before the call started.');
-    call.isTaken = true;
+    call.hasHandler = true;
     return call;
   };
 }
@@ -188,13 +188,13 @@ function admit(
   const revoked = new AbortController();
   const call: TrackedCall = {
     caller,
-    shown: credentials,
-    expelled: revoked.signal,
-    isTaken: false,
-    expel: (why) => {
+    credentials,
+    revoked: revoked.signal,
+    hasHandler: false,
+    revoke: (why) => {
       revoked.abort(why);
       // Other handlers, such as the health service, ignore the signal.
-      if (!call.isTaken) stream.close(constants.NGHTTP2_CANCEL);
+      if (!call.hasHandler) stream.close(constants.NGHTTP2_CANCEL);
     },
   };
   return call;

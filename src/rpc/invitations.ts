@@ -30,8 +30,8 @@ export function openDoor(
   onTls: (socket: Socket) => void,
   onRejected: (why: string, from: string | undefined) => void,
 ): {
-  greet: (socket: Socket) => void;
-  invite: Invite;
+  accept: (socket: Socket) => void;
+  issueTicket: Invite;
 } {
   const receivers = new Map<string, (socket: Socket) => void>();
 
@@ -88,5 +88,5 @@ export function openDoor(
     return { ticket, socket };
   }
 
-  return { greet: accept, invite: issueTicket };
+  return { accept, issueTicket };
 }

@@ -82,7 +82,7 @@ export async function listen(options: {
       return server;
     };
     const [strict, open] = [serverFor(true), serverFor(false)];
-    const { greet: accept, invite: issueTicket } = openDoor(
+    const { accept, issueTicket } = openDoor(
       (socket) => (takesTokens() ? open : strict).emit('connection', socket),
       (why, from) => warn('Rejected a connection', { why }, from),
     );

@@ -56,7 +56,7 @@ export async function serve(
      */
     takesWebhooks?: () => boolean;
     watchCall?: WatchCall;
-    patience?: Partial<Patience>;
+    limits?: Partial<Patience>;
   },
 ): Promise<Served> {
   const { config, tls, handlers, logger, protocols = {}, watchCall = () => () => undefined } = options;
@@ -68,7 +68,7 @@ export async function serve(
     'grpc.keepalive_time_ms': 20_000,
     'grpc.keepalive_timeout_ms': 10_000,
   });
-  const onFailure: Surroundings['failed'] = (path, caller, error) => {
+  const onFailure: Surroundings['onFailure'] = (path, caller, error) => {
     const level = error.code === 'internal' ? 'error' : 'info';
     logger[level]({ err: error, code: error.code, call: path, caller: caller?.name }, 'A gRPC call failed');
   };
@@ -79,8 +79,8 @@ export async function serve(
     const environment: Surroundings = {
       roles,
       stopping: stopping.signal,
-      visitOf: admittedCallOf,
-      failed: onFailure,
+      admittedCallOf,
+      onFailure,
       watchCall,
     };
     server.addService(methods, adaptAll(handlers[name], methods, environment));

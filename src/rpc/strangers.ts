@@ -1,22 +1,22 @@
 /** Limits for connections that have not authenticated yet. */
 export interface StrangersPatience {
   /** A connection is closed if it does not authenticate within this time. */
-  silence: number;
+  timeoutMs: number;
   /** If there are more unauthenticated connections than this, the oldest is closed. */
-  strangers: number;
+  maxConnections: number;
 }
 
-export const strangersPatience: StrangersPatience = { silence: 10_000, strangers: 100 };
+export const strangersPatience: StrangersPatience = { timeoutMs: 10_000, maxConnections: 100 };
 
 export interface Strangers<Connection> {
-  greet(connection: Connection): void;
+  track(connection: Connection): void;
   /** Call this when the connection has authenticated or closed. */
-  welcome(connection: Connection): void;
+  untrack(connection: Connection): void;
 }
 
 /** @param close closes a connection that exceeds a limit, and receives the reason */
 export function createStrangers<Connection>(
-  { silence: timeoutMs, strangers: maxConnections }: StrangersPatience,
+  { timeoutMs, maxConnections }: StrangersPatience,
   close: (connection: Connection, why: string) => void,
 ): Strangers<Connection> {
   const timers = new Map<Connection, NodeJS.Timeout>();
@@ -29,8 +29,8 @@ export function createStrangers<Connection>(
     close(connection, why);
   };
   return {
-    welcome: untrack,
-    greet: (connection) => {
+    untrack,
+    track: (connection) => {
       const why = `no valid token received within ${timeoutMs / 1000} s`;
       timers.set(
         connection,

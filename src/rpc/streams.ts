@@ -107,10 +107,10 @@ export interface Acceptor {
  */
 export function acceptStreams(options: {
   name: string;
-  take: (socket: TLSSocket, caller: Caller, signal: AbortSignal, issueTicket: Invite) => Promise<unknown>;
+  handle: (socket: TLSSocket, caller: Caller, signal: AbortSignal, issueTicket: Invite) => Promise<unknown>;
   logger: Logger;
 }): Acceptor {
-  const { name, take: handle, logger } = options;
+  const { name, handle, logger } = options;
   const closing = new AbortController();
   const running = new Set<Promise<void>>();
 

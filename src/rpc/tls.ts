@@ -67,11 +67,11 @@ interface Expected {
 /** Matching certificates whose dates have not been checked, with the files that they came from. */
 export interface ReadTls {
   material: TlsMaterial;
-  dated: readonly { file: string; certificate: X509Certificate }[];
+  certificates: readonly { file: string; certificate: X509Certificate }[];
 }
 
 /** @throws CoveyError `invalid` if a certificate has expired or is not valid yet */
-function assertDates({ dated: certificates }: ReadTls, now = new Date()): void {
+function assertDates({ certificates }: ReadTls, now = new Date()): void {
   for (const { file, certificate } of certificates) checkDates(file, certificate, now);
 }
 
@@ -106,7 +106,7 @@ export async function readTls(paths: TlsPaths, expect: Expected = {}): Promise<R
   const latest = renewal ?? own;
   return {
     material: { ca, cert: (renewal && renewed) ?? cert, key, ...caller, notAfter: latest.validToDate },
-    dated: [
+    certificates: [
       { file: paths.ca, certificate: caCertificate },
       { file: (renewal && paths.renewed) ?? paths.cert, certificate: latest },
     ],

@@ -75,16 +75,16 @@ export interface OpenDesk extends Desk, Disposable {
  * another key, 403 if they must open another URL
  */
 export function createAnswers(options: {
-  pages: () => Promise<Pages>;
-  enter: (key: string, request: IncomingMessage) => OpenDesk;
-  refusal: 401 | 403;
-  guests?: (request: IncomingMessage) => Guests;
+  assets: () => Promise<Pages>;
+  authenticate: (key: string, request: IncomingMessage) => OpenDesk;
+  deniedStatus: 401 | 403;
+  publicHandlers?: (request: IncomingMessage) => Guests;
 }): (request: IncomingMessage, response: ServerResponse) => void {
   const {
-    pages: assets,
-    enter: authenticate,
-    refusal: deniedStatus,
-    guests: publicHandlers = (): Guests => ({}),
+    assets,
+    authenticate,
+    deniedStatus,
+    publicHandlers = (): Guests => ({}),
   } = options;
 
   async function handleRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -178,7 +178,7 @@ async function* apiReplies(
   signal: AbortSignal,
   version: string,
 ): AsyncGenerator<object, void, undefined> {
-  const { operations, terminals, ask: call } = session;
+  const { operations, terminals, call } = session;
   if (path === 'live') {
     for await (const update of live(session, signal)) yield { ...update, version };
     return;
@@ -190,7 +190,7 @@ async function* apiReplies(
   }
   if (path === 'begin') {
     const { method, request: operationRequest } = operationSchema.parse(request);
-    return yield { id: operations.begin(method, operationRequest) };
+    return yield { id: operations.start(method, operationRequest) };
   }
   if (path === 'cancel' || path === 'forget') {
     const { id } = idSchema.parse(request);

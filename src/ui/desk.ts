@@ -13,7 +13,7 @@ type CallByName = (method: string, request: object, signal: AbortSignal) => Asyn
 
 /** The server-side state of one user's web UI. */
 export interface Desk {
-  ask: CallByName;
+  call: CallByName;
   operations: Operations;
   terminals: Terminals;
 }
@@ -22,7 +22,7 @@ export interface Desk {
 export interface Peers {
   connection(): Promise<Connection>;
   /** Reports an unresponsive connection, so that the next call may use another peer. */
-  leave(connection: Connection): void;
+  discard(connection: Connection): void;
 }
 
 /** @param assertOpen throws if no new operation may start */
@@ -30,7 +30,7 @@ export function createDesk(peers: Peers, assertOpen: () => void = () => undefine
   const stream = (method: string, request: object, signal: AbortSignal) =>
     streamReplies<Progress>(peers, operationMethod(method), request, signal);
   const calls: ClusterCalls = {
-    ask: async <Reply>(method: string, request: object, signal: AbortSignal) => {
+    call: async <Reply>(method: string, request: object, signal: AbortSignal) => {
       const [reply] = await Array.fromAsync(callByName(peers, method, request, signal));
       return reply as Reply;
     },
@@ -52,7 +52,7 @@ export function createDesk(peers: Peers, assertOpen: () => void = () => undefine
     }
   }
   return {
-    ask: async function* (method, request, signal) {
+    call: async function* (method, request, signal) {
       // Drains and drills are composed of other operations, so no peer can plan them.
       if (method === 'Plan' && 'drain' in request)
         yield { plan: (await planDrainOperation(calls, Object(request.drain), signal)).plan, warnings: [] };
@@ -110,7 +110,7 @@ async function* callByName(
   try {
     yield await connection.call(method, request, { signal, deadline: deadlineOf(name) });
   } catch (thrown) {
-    if (asCoveyError(thrown).code === 'unavailable') peers.leave(connection);
+    if (asCoveyError(thrown).code === 'unavailable') peers.discard(connection);
     throw thrown;
   }
 }
@@ -125,7 +125,7 @@ async function* streamReplies<Reply extends object>(
   try {
     yield* connection.stream(method, request, { signal, idle: 'never' });
   } catch (thrown) {
-    if (asCoveyError(thrown).code === 'unavailable') peers.leave(connection);
+    if (asCoveyError(thrown).code === 'unavailable') peers.discard(connection);
     throw thrown;
   }
 }

@@ -14,7 +14,7 @@ const BATCH_INTERVAL_MS = 150;
  * Yields the session's operations and a counter of cluster changes. The web UI reloads its data
  * when the counter increases. A slow browser receives only the latest state.
  */
-export async function* live({ ask: call, operations: { all } }: Desk, signal: AbortSignal) {
+export async function* live({ call, operations: { all } }: Desk, signal: AbortSignal) {
   const finished = new AbortController();
   const until = AbortSignal.any([signal, finished.signal]);
   const state = createWatched({ changes: 0, operations: all.get() });
@@ -49,7 +49,7 @@ export async function* live({ ask: call, operations: { all } }: Desk, signal: Ab
  * and throws its error if it fails.
  */
 export async function* followed(
-  call: Desk['ask'],
+  call: Desk['call'],
   { app, id }: { app: string; id: string },
   signal: AbortSignal,
 ): AsyncGenerator<Operation> {

@@ -45,7 +45,7 @@ const MAX_FINISHED_OPERATIONS = 20;
 export interface Operations {
   all: Watched<readonly Operation[]>;
   /** Starts an operation and returns its ID. */
-  begin(method: string, request: object): string;
+  start(method: string, request: object): string;
   /** Cancels an operation. The peer undoes it, or finishes it if it has committed. */
   cancel(id: string): void;
   /** Removes a finished operation from the list. */
@@ -76,7 +76,7 @@ export function createOperations(
 
   return {
     all,
-    begin: (method, request) => {
+    start: (method, request) => {
       // This is also the request ID, so peers run the operation only once even if it is sent again.
       const id = randomUUID();
       const identified = { ...request, requestId: id };

@@ -22,7 +22,7 @@ export interface UiServer {
  * @throws CoveyError `not-found` if the files are missing, `unavailable` if the port is in use
  */
 export async function serveUi(
-  { desk: session, key, folder: directory }: { desk: Desk; key: string; folder: URL },
+  { session, key, directory }: { session: Desk; key: string; directory: URL },
   port: number,
 ): Promise<UiServer> {
   const assets = await readPages(directory);
@@ -34,7 +34,7 @@ export async function serveUi(
       throw new CoveyError('denied', 'This key belongs to another `covey ui` process.');
     return { ...session, signal: closing.signal, [Symbol.dispose]: () => undefined };
   };
-  const handleRequest = createAnswers({ pages: async () => assets, enter: authenticate, refusal: 403 });
+  const handleRequest = createAnswers({ assets: async () => assets, authenticate, deniedStatus: 403 });
   const server = createServer((request, response) => {
     // Prevents DNS rebinding, in which a foreign host name resolves to this server.
     if (/^(127\.0\.0\.1|localhost)(:\d+)?$/.test(request.headers.host ?? ''))

@@ -19,7 +19,7 @@ export interface Places {
    * into place, so a partial volume is never visible. Leftovers are deleted. If that fails, the
    * call still succeeds and `troubles` reports them.
    */
-  appear(volume: string, make: (staging: string) => Promise<void>): Promise<void>;
+  replace(volume: string, make: (staging: string) => Promise<void>): Promise<void>;
   /** Returns the leftovers that could not be deleted and still exist. */
   troubles(): Promise<Trouble[]>;
 }
@@ -74,7 +74,7 @@ export async function openPlaces(
   }
 
   return {
-    async appear(volume, make) {
+    async replace(volume, make) {
       await recover(volume);
       for (const leftover of [replaced(volume), staging(volume)]) {
         const blocker = failed.get(leftover);

@@ -30,14 +30,14 @@ export interface Replicas {
    */
   snapshots(volume: string): string[];
   /** Records that `peer` has the state that the volume had at the time `at`. */
-  equal(volume: string, peer: string, state: { at: number; snapshot: string }): Promise<void>;
-  begun(volume: string, peer: string, pending: { snapshot: string; at: number }): Promise<void>;
+  recordInSync(volume: string, peer: string, state: { at: number; snapshot: string }): Promise<void>;
+  recordPending(volume: string, peer: string, pending: { snapshot: string; at: number }): Promise<void>;
   /**
    * Resets the time of the last sync, because it cannot be correct. The common snapshot is
    * retained.
    */
-  doubt(volume: string, peer: string): Promise<void>;
-  failed(volume: string, peer: string, failure: { at: number; error: string }): Promise<void>;
+  resetSyncTime(volume: string, peer: string): Promise<void>;
+  recordFailure(volume: string, peer: string, failure: { at: number; error: string }): Promise<void>;
   peers(): string[];
   /** Forgets all replications to a node that has left the cluster. */
   forget(peer: string): Promise<void>;
@@ -82,11 +82,11 @@ export async function openReplicas(
       Object.values(current()[volume] ?? {}).flatMap(({ snapshot, pending }) =>
         [snapshot, pending?.snapshot].filter((name) => name != null),
       ),
-    equal: (volume, peer, { at, snapshot }) =>
+    recordInSync: (volume, peer, { at, snapshot }) =>
       set(volume, peer, { equalAt: at, snapshot, failure: null, pending: null }),
-    doubt: (volume, peer) => set(volume, peer, { equalAt: 0 }),
-    begun: (volume, peer, pending) => set(volume, peer, { pending }),
-    failed: (volume, peer, failure) => set(volume, peer, { failure }),
+    resetSyncTime: (volume, peer) => set(volume, peer, { equalAt: 0 }),
+    recordPending: (volume, peer, pending) => set(volume, peer, { pending }),
+    recordFailure: (volume, peer, failure) => set(volume, peer, { failure }),
     peers: () => [...new Set(Object.values(current()).flatMap((peers) => Object.keys(peers)))],
     forget: (peer) =>
       save(

@@ -75,7 +75,7 @@ export interface Store {
    * name, or null if the directory is empty. Errors: `refused` if the copy would use more than half
    * of the free space.
    */
-  keepFolder(
+  snapshotDirectory(
     volume: string,
     directory: string,
     options: BtrfsOptions & { label: string; copyOnWrite?: boolean },
@@ -201,7 +201,7 @@ export async function openStore(root: string): Promise<Store> {
       if (await present(target)) return false;
       return locked(volume, async () => {
         if (await present(target)) return false;
-        await replacer.appear(volume, async (staging) => {
+        await replacer.replace(volume, async (staging) => {
           if (await present(target))
             throw new CoveyError(
               'conflict',
@@ -240,7 +240,7 @@ export async function openStore(root: string): Promise<Store> {
       return locked(volume, () => snapshotVolume(volume, label, signal));
     },
 
-    async keepFolder(volume, directory, { label, copyOnWrite, signal }) {
+    async snapshotDirectory(volume, directory, { label, copyOnWrite, signal }) {
       assertVolumeName(volume);
       if ((await readdir(directory)).length === 0) return null;
       const staging = stagingOf(volumesDir, volume);
@@ -278,7 +278,7 @@ export async function openStore(root: string): Promise<Store> {
         const needsSafetySnapshot =
           savesOldState && (await present(target)) && !(await isProvisional(volumesDir, to));
         const safetySnapshot = needsSafetySnapshot ? await snapshotVolume(to, BEFORE_RESTORE, signal) : null;
-        await replacer.appear(to, async (staging) => {
+        await replacer.replace(to, async (staging) => {
           await snapshotSubvolume(snapshotPath(from), staging, { readonly: false, signal });
           if (provisional) await markProvisional(volumesDir, to, staging);
         });
@@ -303,7 +303,7 @@ export async function openStore(root: string): Promise<Store> {
       const target = volumePath(to);
       await locked(to, async () => {
         if (await present(target)) throw new CoveyError('conflict', `Volume ${to} already exists.`);
-        await replacer.appear(to, (staging) => copyWhole(source, staging, { signal }));
+        await replacer.replace(to, (staging) => copyWhole(source, staging, { signal }));
       });
     },
   };

@@ -3,6 +3,6 @@ import type { Progress__Output as Progress } from '../generated/covey/v1/Progres
 /** The RPCs that a front end provides to a workflow, authenticated as its user. */
 export interface ClusterCalls {
   /** Calls a unary RPC by name. */
-  ask<Reply>(method: string, request: object, signal: AbortSignal): Promise<Reply>;
+  call<Reply>(method: string, request: object, signal: AbortSignal): Promise<Reply>;
   deploy(request: object, signal: AbortSignal): AsyncIterable<Progress>;
 }

@@ -65,7 +65,7 @@ const drainRequestSchema = z.object({
  * @throws CoveyError as `planDrain`
  */
 export async function planDrainOperation(
-  { ask: call }: Pick<ClusterCalls, 'ask'>,
+  { call }: Pick<ClusterCalls, 'call'>,
   request: object,
   signal: AbortSignal,
 ): Promise<{ plan: Plan; moves: readonly Move[] }> {
@@ -141,7 +141,7 @@ export async function* runDrainOperation(
   for await (const event of runDrain(moves, {
     node,
     deployOptions: { sameCommit: true },
-    listApps: () => calls.ask('Apps', {}, signal),
+    listApps: () => calls.call('Apps', {}, signal),
     deploy: (deploy) => calls.deploy(deploy, signal),
     signal,
   })) {

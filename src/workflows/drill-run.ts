@@ -31,7 +31,7 @@ const BASELINE_MS = 2_000;
  */
 export async function runDrill(
   drill: Drill,
-  { app, lanes, driller: driver }: { app: App; lanes: readonly Lane[]; driller: Driller },
+  { app, lanes, driver }: { app: App; lanes: readonly Lane[]; driver: Driller },
 ): Promise<CoveyError | undefined> {
   const { signal } = driver;
   const { phases, rate } = drill;
@@ -43,7 +43,7 @@ export async function runDrill(
   const load = startLoad({ lanes, rate, onSample }, BASELINE_PHASE);
   let failure: CoveyError | undefined;
   try {
-    await load.underWay(signal);
+    await load.waitForAllLanes(signal);
     await sleepOrThrow(BASELINE_MS, signal); // The delay is the measurement period.
     assertBaselineHealthy(recorder.summary(BASELINE_PHASE), rate);
     for (const phase of phases) {

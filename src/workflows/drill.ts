@@ -62,7 +62,7 @@ function mergeBuckets({ span, requests, failed, longest }: Load): Load {
  * Plans a drill as an operation. It also checks that the user may deploy, before any load is sent.
  */
 export async function drillSteps(
-  { ask: call }: Pick<ClusterCalls, 'ask'>,
+  { call }: Pick<ClusterCalls, 'call'>,
   request: object,
   signal: AbortSignal,
 ) {
@@ -125,7 +125,7 @@ export async function* drill(
       return sent;
     },
     master: async () => {
-      const { apps } = await calls.ask<AppsReply>('Apps', {}, signal);
+      const { apps } = await calls.call<AppsReply>('Apps', {}, signal);
       return apps.find(({ name }) => name === app.name)?.master ?? '';
     },
     onPhase: ({ phase }) => {
@@ -145,7 +145,7 @@ export async function* drill(
       return [{ step } as Progress];
     });
   let isFinished = false;
-  const running = runDrill(drill, { app, lanes, driller: driver }).finally(() => {
+  const running = runDrill(drill, { app, lanes, driver }).finally(() => {
     isFinished = true;
   });
   while (!isFinished) {

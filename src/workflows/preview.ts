@@ -13,7 +13,7 @@ export interface TryOutCalls {
 
 export interface TryOut {
   /** The app to copy. */
-  of: { name: string; repo: string; master: string; slave: string; volumes: readonly string[] };
+  source: { name: string; repo: string; master: string; slave: string; volumes: readonly string[] };
   branch: string;
   /** The prefix of the preview's host names. If empty, it is derived from the branch. */
   label: string;
@@ -37,7 +37,7 @@ export interface TryOut {
  * the data later.
  */
 export async function makeTryOut(calls: TryOutCalls, spec: TryOut): Promise<string> {
-  const { of: source, branch, label, until, isNew, data, wait } = spec;
+  const { source, branch, label, until, isNew, data, wait } = spec;
   const master = spec.master ?? (isNew ? source.slave || source.master : '');
   const name = await calls.deploy({
     repo: source.repo,

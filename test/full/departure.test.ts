@@ -38,11 +38,11 @@ it('Consul keeps its quorum as servers leave or are removed, down to a single se
   await until(async () => (await stateAt(server(1), 'node3')) === 'failed', 60_000);
   expect(await votersOf(server(1))).toHaveLength(3);
   const members = createMembers(server(1).client);
-  await members.expel('node3', { forget: false, signal });
+  await members.forceLeave('node3', { forget: false, signal });
   await until(async () => (await stateAt(server(2), 'node3')) === 'left', 20_000);
   await until(async () => (await votersOf(server(1))).length === 2, 20_000);
 
-  await members.expel('node3', { forget: true, signal });
+  await members.forceLeave('node3', { forget: true, signal });
   await until(async () => (await stateAt(server(2), 'node3')) === undefined, 20_000);
   expect(await stateAt(server(1), 'node4')).toBe('left');
 

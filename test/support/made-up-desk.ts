@@ -247,7 +247,7 @@ export function deskOf(
   },
 ): Desk {
   return {
-    ask: async function* (method, request, signal) {
+    call: async function* (method, request, signal) {
       if (method === 'Watch')
         return await new Promise((resolve) => signal.addEventListener('abort', resolve));
       if (method === 'Steps') return yield* follow(request as { id: string }, signal);
@@ -261,7 +261,7 @@ export function deskOf(
       }
       if (method === 'Plan' && 'drain' in request) {
         const ask = async <Reply>(name: string) => responses[name]?.({}) as Reply;
-        const { plan } = await planDrainOperation({ ask }, Object(request.drain), signal);
+        const { plan } = await planDrainOperation({ call: ask }, Object(request.drain), signal);
         return yield { plan, warnings: [] };
       }
       const respond = responses[method];

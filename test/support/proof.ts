@@ -1,4 +1,4 @@
 import type { Proof } from '../../src/render/haproxy/settings.ts';
 
 /** The HAProxy node secret of a cluster that rejects unauthenticated connections. */
-export const PROOF: Proof = { secret: '5ec4e7'.repeat(8), isAsked: true };
+export const PROOF: Proof = { secret: '5ec4e7'.repeat(8), isRequired: true };

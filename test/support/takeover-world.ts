@@ -106,7 +106,7 @@ export async function simulateTakeover(
     const follow = () => {
       if (keeper !== instance) return;
       if (isCut(MASTER)()) time.at(time.now() + 100, follow);
-      else instance.follow(() => (record.master === MASTER && record.slave ? [APP] : []), startApp);
+      else instance.trackApps(() => (record.master === MASTER && record.slave ? [APP] : []), startApp);
     };
     time.at(recordsLoadedAt, follow);
     void instance.run();
@@ -153,21 +153,21 @@ export async function simulateTakeover(
     // Watched keys arrive late, especially after the node was cut off.
     const entries = consul.entries();
     time.at(time.now() + between(5, random() < 0.1 ? 3_000 : 100), () => {
-      if (!isCut(SLAVE)()) observer.leases(entries);
+      if (!isCut(SLAVE)()) observer.updateLeases(entries);
     });
     const isAlive = time.now() - lastAlive < consulLag;
     const isReached = time.now() - lastReached < gossipLag;
-    if (isAlive) observer.alive(MASTER, time.now() - CONSUL_LAG);
-    if (isReached) observer.alive(MASTER, time.now() - GOSSIP_LAG);
+    if (isAlive) observer.markAlive(MASTER, time.now() - CONSUL_LAG);
+    if (isReached) observer.markAlive(MASTER, time.now() - GOSSIP_LAG);
     const isMachineUp = !hasFault(MASTER, 'partition', 'machine') && !hasFault(SLAVE, 'partition');
-    if (isMachineUp && (observer.of(MASTER)?.silentFor ?? 0) > SILENT_AFTER)
-      observer.alive(MASTER, time.now());
-    const observed = observer.of(MASTER);
+    if (isMachineUp && (observer.leaseOf(MASTER)?.silentFor ?? 0) > SILENT_AFTER)
+      observer.markAlive(MASTER, time.now());
+    const observed = observer.leaseOf(MASTER);
     const decision = decide({
       master: MASTER,
       after: 10_000,
       maxAge: 1,
-      consulAnswers: true,
+      isConsulReachable: true,
       unfinishedOn: undefined,
       state: isAlive ? 'alive' : 'failed',
       reachedBy: isReached ? ['node3'] : [],
@@ -191,7 +191,7 @@ export async function simulateTakeover(
       await time.sleep(between(100, 1_500), lock.signal);
       const kv = consul.from(isCut(SLAVE)) as Parameters<typeof takeLease>[0]['kv'];
       const fence = { holder: MASTER, ...lease };
-      await takeLease({ kv, node: SLAVE, memory: { lease: observer.of }, time }, lock, fence, lock.signal);
+      await takeLease({ kv, node: SLAVE, memory: { lease: observer.leaseOf }, time }, lock, fence, lock.signal);
       starting = SLAVE;
       await time.sleep(between(300, 2_000), lock.signal);
       lock.signal.throwIfAborted();

@@ -7,7 +7,7 @@ import type { PastRelease__Output as PastRelease } from '../../src/generated/cov
 export interface Moment {
   kind: 'snapshot';
   at: number;
-  held: HeldSnapshot[];
+  snapshots: HeldSnapshot[];
   /** The operation that took the snapshots, if a user requested them. */
   operation?: PastOperation;
 }
@@ -72,9 +72,9 @@ function groupSnapshots(snapshots: readonly HeldSnapshot[], master: string): Mom
     if (each.node !== master || each.kind !== 'plain') continue;
     const last = sets.at(-1);
     const isSame =
-      last && each.at - last.at < SET_WINDOW_MS && !last.held.some(({ volume }) => volume === each.volume);
-    if (isSame) last.held.push(each);
-    else sets.push({ kind: 'snapshot', at: each.at, held: [each] });
+      last && each.at - last.at < SET_WINDOW_MS && !last.snapshots.some(({ volume }) => volume === each.volume);
+    if (isSame) last.snapshots.push(each);
+    else sets.push({ kind: 'snapshot', at: each.at, snapshots: [each] });
   }
   return sets;
 }

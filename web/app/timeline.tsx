@@ -204,7 +204,7 @@ function Row({ point, onAction }: { point: Point; onAction: Props['onAction'] })
 }
 
 const Snapshot = ({
-  moment: { at, held, operation },
+  moment: { at, snapshots: held, operation },
   onAction,
 }: {
   moment: Moment;

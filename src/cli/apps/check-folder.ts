@@ -138,7 +138,7 @@ async function checkAsTenant(
 ) {
   const { dir, project } = local;
   const tenant = { name: 'tenant', limits: limitsOf(options) };
-  const checkout = openCheckout(dir, () => composeConfig(local, { whole: true }));
+  const checkout = openCheckout(dir, () => composeConfig(local, { allProfiles: true }));
   const nodeCheckout = {
     ...checkout,
     read: async (file: string) => {
@@ -190,7 +190,7 @@ async function assertCurrentCompose(symptom: string, signal: AbortSignal): Promi
 /** Loads the model from the files that a node would have. */
 async function composeConfig(
   { dir, project, ignored, signal }: LocalProject,
-  options: { whole?: boolean; onWarning?: (warning: Problem) => void },
+  options: { allProfiles?: boolean; onWarning?: (warning: Problem) => void },
 ): Promise<unknown> {
   const load = (from: string) => localCompose().config(from, project, { ...options, signal });
   const loadWithout = (omitted: readonly string[]) =>

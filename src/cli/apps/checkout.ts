@@ -20,7 +20,7 @@ export interface Checkout {
   /** Files that the compose project uses and git ignores, if the branch is checked out. */
   ignored: string[];
   /** The root directory of the repository, which is what is deployed. */
-  top: string;
+  root: string;
   /** The current directory, relative to `root`. Empty if it is the root. */
   subdirectory: string;
   /** The compose files in the root directory of the commit. */
@@ -32,7 +32,7 @@ export interface Checkout {
    */
   pack(base: string): AsyncIterable<Uint8Array>;
   /** Saves the name for the next push. */
-  keepName(): Promise<void>;
+  saveName(): Promise<void>;
 }
 
 /** The key in the repository's git configuration that stores the name. */
@@ -97,7 +97,7 @@ export async function checkoutAt(
     commit,
     uncommitted: (status?.stdout ?? '').split('\0').flatMap((line) => line.slice(3) || []),
     ignored: branch === currentBranch ? await ignoredComposeInputs(root, signal) : [],
-    top: root,
+    root,
     subdirectory: (await git(['rev-parse', '--show-prefix'])).stdout.trim(),
     composeFiles:
       setting.exitCode === 0
@@ -113,7 +113,7 @@ export async function checkoutAt(
         label: 'git pack-objects',
         input: `${commit}\n${base === '' ? '' : `^${base}\n`}`,
       }),
-    keepName: async () => {
+    saveName: async () => {
       if (name !== savedName) await git(['config', '--local', NAME_CONFIG_KEY, name]);
     },
   };

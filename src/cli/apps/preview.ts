@@ -59,7 +59,7 @@ export function preview(): Command {
         if ((options.master ?? existing?.master ?? (app.slave || app.master)) === app.master)
           await warnAboutSharedNode(app, session);
         const spec: TryOut = {
-          of: app,
+          source: app,
           branch,
           label: options.name ?? '',
           until: lifetimeMs === 0 ? 0 : Date.now() + lifetimeMs,

@@ -65,7 +65,7 @@ export function pushCommand(): Command {
           const { master, slave } = options;
           const start = { ...source, commit: checkout.commit, force, master, slave };
           printPushResult(await sendCommits(checkout, start, session), session);
-          await checkout.keepName();
+          await checkout.saveName();
           return { ...source, ...options, requestId: randomUUID() };
         },
         {},
@@ -115,7 +115,7 @@ const divergedError = (commit: string, { name, branch }: Checkout) =>
     },
   );
 
-function subdirectoryWarning({ top, subdirectory, composeFiles }: Checkout): string {
+function subdirectoryWarning({ root: top, subdirectory, composeFiles }: Checkout): string {
   const source = composeFiles.length > 0 ? `with ${composeFiles.join(' and ')}` : 'which has no compose file';
   return `covey deploys the root of the repository, ${top}, ${source}, not the subdirectory ${subdirectory}. To deploy a compose file from the subdirectory, list it under \`include\` in a compose.yaml in the root.`;
 }

@@ -42,7 +42,7 @@ export function rollbackCommand(): Command {
       await operateBy(command, clusterMethods.Rollback, (session) => withApp({ ...options, app }, session), {
         ...options,
         question: 'Roll back the app?',
-        asShown: ({ target, from }) => ({ to: target, from }),
+        pinToPlan: ({ target, from }) => ({ to: target, from }),
       });
     });
 }

@@ -15,7 +15,7 @@ export interface Authority {
   /** The SHA-256 of `ca.pem` without its newlines, in hex. */
   readonly digest: string;
   /** The address of the node with which the cluster was created. */
-  readonly first: string;
+  readonly firstNodeAddress: string;
   /** Returns an operator certificate. Issues a new one if there is none or it has expired. */
   operator(): Promise<TlsMaterial>;
   /**
@@ -23,11 +23,11 @@ export interface Authority {
    * the address at which the CLI reaches it.
    */
   bundle(
-    node: { name: string; address: string; reached: string },
+    node: { name: string; address: string; cliAddress: string },
     otherAddresses: readonly string[],
   ): Promise<string>;
   /** Saves settings for the nodes that are added later. */
-  keep(settings: Record<string, string>): Promise<void>;
+  saveSettings(settings: Record<string, string>): Promise<void>;
 }
 
 export const authorityDir = (cluster: string): string => folderOf('authorities', cluster);
@@ -66,15 +66,15 @@ function toClusterCa(dir: string, ca: string, settings: string): Authority {
     dir,
     // Newlines are ignored, because a node's copy from a bundle has additional empty lines.
     digest: createHash('sha256').update(ca.replaceAll('\n', '')).digest('hex'),
-    first: setting('ADDRESS'),
+    firstNodeAddress: setting('ADDRESS'),
     operator: () => loadOperatorCertificate(dir),
-    keep: async (changed) => {
+    saveSettings: async (changed) => {
       const unchanged = settings.split('\n').filter((line) => !((line.split('=')[0] ?? '') in changed));
       const lines = Object.entries(changed).map(([key, value]) => `${key}=${value}`);
       const text = [...lines, ...unchanged].join('\n');
       await writeNew(join(dir, 'node.env'), text, { mode: 0o600, overwrite: true });
     },
-    bundle: async ({ reached: cliAddress, ...node }, otherAddresses) => {
+    bundle: async ({ cliAddress, ...node }, otherAddresses) => {
       const tempDir = await mkdtemp(join(tmpdir(), 'covey-join-'));
       try {
         const like = join(tempDir, 'node.env');

@@ -19,7 +19,7 @@ export interface Facts {
   arch: string;
   host: string;
   /** The address that SSH connected to. */
-  asked: string;
+  sshAddress: string;
   addresses: string[];
   /** Free bytes on the disk that has Docker's data and the volume store. */
   free: number;
@@ -30,7 +30,7 @@ export interface Facts {
    */
   node: { name: string; address: string };
   /** The digest of the node's CA certificate. Empty if it has none. */
-  authority: string;
+  caDigest: string;
   /**
    * The digest of the package in /opt/covey. `other` if it has other contents, empty if it is
    * missing.
@@ -45,7 +45,7 @@ export interface Facts {
    */
   consul: ConsulState;
   /** True if the installed version of covey can secure Consul. */
-  closes: boolean;
+  canSecureConsul: boolean;
   listening: { port: number; program: string }[];
   /** The `address:port` of each port of another node that the machine cannot reach. */
   unreached: string[];
@@ -101,19 +101,19 @@ export function parseFacts(target: string, text: string): Facts {
     title: values.title || values.system || 'an unknown system',
     arch: values.arch,
     host: values.host.split('.')[0] ?? '',
-    asked: values.asked,
+    sshAddress: values.asked,
     addresses: valuesOf('address').filter((address) => !address.startsWith('127.')),
     free: numbers.data.free * 1024,
     hasBtrfs: values.btrfs === 'yes',
     hasStore: values.store === 'yes',
     node: { name: values.node, address: values.nodeAddress },
-    authority: values.authority,
+    caDigest: values.authority,
     files: values.files,
     docker: values.docker,
     dockerVariant: values.dockerVariant,
     containers: valuesOf('container'),
     consul: consulStateOf(values),
-    closes: values.closes === 'yes',
+    canSecureConsul: values.closes === 'yes',
     listening: valuesOf('listens').map((words) => {
       const [port, ...program] = words.split(' ');
       return { port: Number(port), program: program.join(' ') };

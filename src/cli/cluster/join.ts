@@ -53,7 +53,7 @@ export async function membersOf(
  */
 export async function reachedBy(
   addresses: readonly string[],
-  { port = defaultPort, patience: timeoutMs = CONNECT_TIMEOUT_MS }: { port?: number; patience?: number } = {},
+  { port = defaultPort, timeoutMs = CONNECT_TIMEOUT_MS }: { port?: number; timeoutMs?: number } = {},
 ): Promise<string | undefined> {
   for (const address of addresses) if (await answers(address, port, timeoutMs)) return address;
   return undefined;
@@ -70,7 +70,7 @@ export async function untilWell(
   node: Member,
   tls: TlsMaterial,
   signal: AbortSignal,
-  { port = defaultPort, patience: timeoutMs = 180_000 }: { port?: number; patience?: number } = {},
+  { port = defaultPort, timeoutMs = 180_000 }: { port?: number; timeoutMs?: number } = {},
 ): Promise<void> {
   const deadline = performance.now() + timeoutMs;
   const passed = new Set<string>();

@@ -14,10 +14,10 @@ export interface Wanted {
    * The digest of the cluster's CA certificate, as look.sh computes it. Undefined if there is no CA
    * yet.
    */
-  authority: string | undefined;
+  caDigest: string | undefined;
   /** The local time before and after the inspection of the machine, in Unix seconds. */
-  asked: number;
-  answered: number;
+  inspectionStartedAt: number;
+  inspectionFinishedAt: number;
 }
 
 /** The name and address that the machine will have, and the problems that prevent its setup. */
@@ -41,9 +41,9 @@ const NODE_NAME = /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/;
 
 /** Checks whether a machine can become a node with the requested settings. */
 export function judge(facts: Facts, options: Wanted): Judgement {
-  const isNode = facts.authority !== '' && facts.authority === options.authority;
+  const isNode = facts.caDigest !== '' && facts.caDigest === options.caDigest;
   const name = options.name ?? (isNode ? facts.node.name : facts.host);
-  const address = options.address ?? (isNode ? facts.node.address : facts.asked);
+  const address = options.address ?? (isNode ? facts.node.address : facts.sshAddress);
   const membership = membershipProblem(facts, { isNode, name, address });
   // On an existing node, covey itself uses the disk space and the ports.
   const isUnused = !isNode && membership === undefined;
@@ -89,7 +89,7 @@ function dockerProblem({ dockerVariant }: Facts): Problem {
 }
 
 function membershipProblem(
-  { authority: caDigest, node, files }: Facts,
+  { caDigest, node, files }: Facts,
   { isNode, name, address }: { isNode: boolean; name: string; address: string },
 ): Problem {
   if (isNode) {
@@ -131,7 +131,7 @@ function addressProblem(name: string, address: string, { addresses }: Facts, { n
 
 function clockProblem(
   { clock }: Facts,
-  { asked: inspectionStartedAt, answered: inspectionFinishedAt }: Wanted,
+  { inspectionStartedAt, inspectionFinishedAt }: Wanted,
 ): Problem {
   // The machine read its clock between the two local times, and rounded down to a second.
   const ahead = Math.max(0, clock - inspectionFinishedAt) - Math.max(0, inspectionStartedAt - clock - 1);

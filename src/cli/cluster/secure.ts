@@ -34,7 +34,7 @@ const doctorSchema = z.object({
  */
 export async function secure(
   targets: readonly string[],
-  { json, patience: timeoutMs = RESTART_TIMEOUT_MS }: { json: boolean; patience?: number },
+  { json, timeoutMs = RESTART_TIMEOUT_MS }: { json: boolean; timeoutMs?: number },
   signal: AbortSignal,
 ): Promise<void> {
   const reporter = reportTo(json);
@@ -42,7 +42,7 @@ export async function secure(
   const nodes = await Promise.all(
     targets.map(async (target): Promise<Node> => {
       const machine = machineAt(target);
-      const output = await machine.run(['sh', '-s'], { what: 'The inspection script', signal, input });
+      const output = await machine.run(['sh', '-s'], { label: 'The inspection script', signal, input });
       return { machine, facts: parseFacts(target, output) };
     }),
   );
@@ -66,18 +66,18 @@ export async function secure(
       const isDone = CONSUL_STATES.indexOf(facts.consul) >= CONSUL_STATES.indexOf(state);
       const step = { name: `${facts.node.name} ${state}`, about: STATE_DESCRIPTIONS[state], isDone };
       if (isDone) {
-        reporter.there(step);
+        reporter.alreadyDone(step);
         continue;
       }
       leader = await reporter.step(step, async () => {
         const argv = ['sh', '-c', CHANGE_STATE_SCRIPT, 'sh', `${FOLDER}/node/join.sh`, state];
-        await machine.run(argv, { what: '`node/install.sh`', signal, input: key });
-        return await waitUntilConsulHealthy(machine, state, { signal, patience: timeoutMs });
+        await machine.run(argv, { label: '`node/install.sh`', signal, input: key });
+        return await waitUntilConsulHealthy(machine, state, { signal, timeoutMs });
       });
     }
   }
   await saveSecuredSettings(nodes, key);
-  reporter.closed(nodes.map(({ facts }) => facts.node.name));
+  reporter.secured(nodes.map(({ facts }) => facts.node.name));
 }
 
 const STATE_DESCRIPTIONS: Record<ConsulState, string> = {
@@ -97,7 +97,7 @@ async function findProblems(nodes: readonly Node[], signal: AbortSignal): Promis
       ({ machine }) =>
         `${machine.target} is not a running node. Run \`docker compose up -d\` in ${FOLDER} on it.`,
     );
-  const outdated = nodes.filter(({ facts }) => !facts.closes);
+  const outdated = nodes.filter(({ facts }) => !facts.canSecureConsul);
   if (outdated.length > 0)
     return outdated.map(
       ({ machine }) =>
@@ -107,7 +107,7 @@ async function findProblems(nodes: readonly Node[], signal: AbortSignal): Promis
   const queried = nodes.find(({ facts }) => facts.consul !== 'ready') ?? nodes[0];
   if (!queried) return ['No machine was specified.'];
   const argv = [COVEY_PATH, 'nodes', '--json'];
-  const output = await queried.machine.run(argv, { what: '`covey nodes`', signal });
+  const output = await queried.machine.run(argv, { label: '`covey nodes`', signal });
   const members = membersSchema.parse(JSON.parse(output)).nodes.filter(({ state }) => state !== 'left');
   const names = nodes.map(({ facts }) => facts.node.name);
   const problems = [
@@ -140,7 +140,7 @@ async function findProblems(nodes: readonly Node[], signal: AbortSignal): Promis
 async function runDoctor(machine: Machine, signal: AbortSignal) {
   // `covey doctor` exits with 1 if it finds an error.
   const argv = ['sh', '-c', `${COVEY_PATH} doctor --json || [ $? = 1 ]`];
-  const output = await machine.run(argv, { what: '`covey doctor`', signal });
+  const output = await machine.run(argv, { label: '`covey doctor`', signal });
   return doctorSchema.parse(JSON.parse(output)).findings;
 }
 
@@ -161,7 +161,7 @@ const consulErrors = (findings: Awaited<ReturnType<typeof runDoctor>>, consulSta
 async function waitUntilConsulHealthy(
   machine: Machine,
   state: ConsulState,
-  { signal, patience: timeoutMs }: { signal: AbortSignal; patience: number },
+  { signal, timeoutMs }: { signal: AbortSignal; timeoutMs: number },
 ): Promise<string | undefined> {
   const deadline = performance.now() + timeoutMs;
   for (;;) {
@@ -194,7 +194,7 @@ async function waitUntilConsulHealthy(
 async function loadGossipKey(nodes: readonly Node[], signal: AbortSignal): Promise<string> {
   const argv = ['sed', '-n', 's/^ENCRYPT=//p', '/etc/covey/node.env'];
   const keys = await Promise.all(
-    nodes.map(({ machine }) => machine.run(argv, { what: 'Reading /etc/covey/node.env', signal })),
+    nodes.map(({ machine }) => machine.run(argv, { label: 'Reading /etc/covey/node.env', signal })),
   );
   const [key, ...others] = new Set(keys.map((each) => each.trim()).filter(Boolean));
   if (others.length > 0) {
@@ -209,6 +209,6 @@ async function loadGossipKey(nodes: readonly Node[], signal: AbortSignal): Promi
 async function saveSecuredSettings(nodes: readonly Node[], key: string): Promise<void> {
   for (const { name } of await listClusters()) {
     const ca = await openAuthority(authorityDir(name));
-    if (ca && ca.digest === nodes[0]?.facts.authority) await ca.keep({ ENCRYPT: key, CONSUL: 'closed' });
+    if (ca && ca.digest === nodes[0]?.facts.caDigest) await ca.saveSettings({ ENCRYPT: key, CONSUL: 'closed' });
   }
 }

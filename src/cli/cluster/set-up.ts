@@ -54,15 +54,15 @@ export async function setUp(
   const input = await readFile(new URL('../../../node/look.sh', import.meta.url));
   const alive = nodes.flatMap(({ isAlive, address }) => (isAlive ? [address] : []));
   const argv = ['sh', '-s', '--', ...alive];
-  const facts = parseFacts(target, await machine.run(argv, { what: 'The inspection script', signal, input }));
+  const facts = parseFacts(target, await machine.run(argv, { label: 'The inspection script', signal, input }));
   const preflight = judge(facts, {
     name: options.name,
     address: options.address,
     storeSize,
     nodes,
-    authority: existingCa?.digest,
-    asked: inspectionStartedAt,
-    answered: nowSeconds(),
+    caDigest: existingCa?.digest,
+    inspectionStartedAt,
+    inspectionFinishedAt: nowSeconds(),
   });
   const node = { name: preflight.name, address: preflight.address };
   const addresses = action === 'add' ? nodes.map(({ address }) => address) : peers.map(hostOf);
@@ -74,7 +74,7 @@ export async function setUp(
   const otherAddresses = addresses.filter((address) => address !== node.address && address !== cliAddress);
   const problems = [
     ...preflight.problems,
-    ...clashes(action, facts, { ...preflight, reached: cliAddress }, { cluster, known: existingCa, peers }),
+    ...clashes(action, facts, { ...preflight, cliAddress }, { cluster, existingCa, peers }),
     // An upgrade can do its work without reaching the API port.
     ...(reachable === undefined && action !== 'upgrade' ? [unreachedProblem(candidateAddresses)] : []),
   ];
@@ -96,12 +96,12 @@ export async function setUp(
     machine,
     facts,
     node,
-    reached: cliAddress,
-    others: otherAddresses,
+    cliAddress,
+    otherAddresses,
     files,
     signal,
     peers: [...new Set([...existingPeers, `${cliAddress}:${defaultPort}`])],
-    upgrades: action === 'upgrade',
+    isUpgrade: action === 'upgrade',
     storeSize: options.storeSize,
   });
   if (options.dryRun) {
@@ -115,15 +115,15 @@ export async function setUp(
       hint: 'Nothing was changed. Fix these problems, then run the command again.',
     });
   }
-  if (existingCa) reporter.there(createCaStep);
+  if (existingCa) reporter.alreadyDone(createCaStep);
   const ca =
     existingCa ??
     (await reporter.step(createCaStep, () => makeAuthority(dir, node.address, options.certificates ?? '')));
   for (const step of steps) {
-    if (step.isDone) reporter.there(step);
+    if (step.isDone) reporter.alreadyDone(step);
     else await reporter.step(step, (onProgress) => step.run(ca, onProgress));
   }
-  reporter.end(cluster, node, (await chosenCluster()) === cluster);
+  reporter.finished(cluster, node, (await chosenCluster()) === cluster);
 }
 
 /**
@@ -155,15 +155,15 @@ export function parseStoreSize(text: string): number {
 /** Returns the problems that arise from the action and the cluster, not from the machine alone. */
 export function clashes(
   action: Verb,
-  facts: Pick<Facts, 'files' | 'authority' | 'containers'>,
+  facts: Pick<Facts, 'files' | 'caDigest' | 'containers'>,
   {
     address,
     isNode,
-    reached: cliAddress = address,
-  }: Pick<Judgement, 'address' | 'isNode'> & { reached?: string },
-  context: { cluster: string; known: Pick<Authority, 'first' | 'dir'> | undefined; peers: readonly string[] },
+    cliAddress = address,
+  }: Pick<Judgement, 'address' | 'isNode'> & { cliAddress?: string },
+  context: { cluster: string; existingCa: Pick<Authority, 'firstNodeAddress' | 'dir'> | undefined; peers: readonly string[] },
 ): string[] {
-  const { cluster, known: existingCa, peers } = context;
+  const { cluster, existingCa, peers } = context;
   const problems: string[] = [];
   const hasOthers = peers.some((peer) => ![address, cliAddress].includes(hostOf(peer)));
   if (action === 'init' && existingCa === undefined && peers.length > 0)
@@ -173,7 +173,7 @@ export function clashes(
   // A first node that lost its disk would create a second cluster next to the other nodes. To
   // rejoin them, it needs the addresses that they use among themselves, which only `add` fetches.
   const cannotRejoin = !isNode || (cliAddress !== address && !isUp(facts));
-  if (action === 'init' && existingCa && (existingCa.first !== address || (hasOthers && cannotRejoin)))
+  if (action === 'init' && existingCa && (existingCa.firstNodeAddress !== address || (hasOthers && cannotRejoin)))
     problems.push(clusterExistsProblem(cluster, existingCa));
   if (action === 'upgrade' && !isNode)
     problems.push(`The machine is not a node of the cluster ${cluster}. Add it with \`covey cluster add\`.`);
@@ -206,7 +206,7 @@ async function existingNodes(
 
 const clusterExistsProblem = (
   cluster: string,
-  { first: firstNodeAddress, dir }: Pick<Authority, 'first' | 'dir'>,
+  { firstNodeAddress, dir }: Pick<Authority, 'firstNodeAddress' | 'dir'>,
 ) =>
   `The cluster ${cluster} already exists, with ${firstNodeAddress} as its first node. Add the machine with \`covey cluster add\`, or create another cluster with \`--cluster NAME\`. ` +
   `If the node at ${firstNodeAddress} was never used, move ${dir} to another path. Do not delete it: it contains the only copy of the CA key.`;

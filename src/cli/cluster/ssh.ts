@@ -20,7 +20,7 @@ export interface Machine {
 
 interface CallOptions {
   /** Names the command at the start of an error message. */
-  what: string;
+  label: string;
   signal: AbortSignal;
   input?: string | Uint8Array;
   /** Receives the command's output line by line. If it is set, `run` returns no output. */
@@ -49,7 +49,7 @@ export function machineAt(target: string): Machine {
   const options = ['-T', ...settings.flatMap((setting) => ['-o', setting])];
   return {
     target,
-    run: async (argv, { what: label, signal, input = '', onLine }) => {
+    run: async (argv, { label, signal, input = '', onLine }) => {
       const outputLines: string[] = [];
       const recordLine = (line: string) => {
         outputLines.push(line);

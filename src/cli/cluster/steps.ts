@@ -26,14 +26,14 @@ export interface Work {
   facts: Facts;
   node: Member;
   /** The address at which the CLI reaches the node. */
-  reached: string;
+  cliAddress: string;
   /** The addresses of the cluster's other nodes. */
-  others: readonly string[];
+  otherAddresses: readonly string[];
   /** The peers to save for the CLI, as `host:port`. */
   peers: readonly string[];
   files: NodeFiles;
   /** True if a node that is already running should also receive these files. */
-  upgrades: boolean;
+  isUpgrade: boolean;
   /** In the format of `install.sh --store-size`. */
   storeSize: string | undefined;
   signal: AbortSignal;
@@ -44,7 +44,7 @@ interface Step extends Planned {
 }
 
 /** Returns true if the machine runs as a node, of any version. */
-export const isUp = ({ authority: caDigest, containers }: Pick<Facts, 'authority' | 'containers'>): boolean =>
+export const isUp = ({ caDigest, containers }: Pick<Facts, 'caDigest' | 'containers'>): boolean =>
   caDigest !== '' && SERVICES.every((name) => containers.includes(name));
 
 /** Returns the steps that set up a node, once the cluster has its CA. */
@@ -53,11 +53,11 @@ export function stepsOf({
   machine,
   facts,
   node,
-  reached: cliAddress,
-  others: otherAddresses,
+  cliAddress,
+  otherAddresses,
   peers,
   files,
-  upgrades: isUpgrade,
+  isUpgrade,
   storeSize,
   signal,
 }: Work): Step[] {
@@ -71,7 +71,7 @@ export function stepsOf({
       isDone: isInstalled || hasFiles,
       run: async () => {
         const argv = ['sh', '-c', UNPACK_SCRIPT, 'sh', FOLDER, files.digest];
-        await machine.run(argv, { what: 'Unpacking covey', signal, input: files.archive });
+        await machine.run(argv, { label: 'Unpacking covey', signal, input: files.archive });
       },
     },
     {
@@ -86,9 +86,9 @@ export function stepsOf({
         ];
         const installArgs = isUpgrade ? ['--same'] : options;
         await machine.run(['sh', `${FOLDER}/node/join.sh`, ...installArgs, '--start'], {
-          what: '`node/install.sh`',
+          label: '`node/install.sh`',
           signal,
-          input: isUpgrade ? '' : await ca.bundle({ ...node, reached: cliAddress }, otherAddresses),
+          input: isUpgrade ? '' : await ca.bundle({ ...node, cliAddress }, otherAddresses),
           onLine: (line) => {
             const [, message] = /^install: (.*)$/.exec(line) ?? [];
             if (message !== undefined) onProgress(message);

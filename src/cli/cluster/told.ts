@@ -20,13 +20,13 @@ export interface Report {
   machine(facts: Facts, preflight: Judgement): void;
   plan(steps: readonly Planned[], problems: readonly string[]): void;
   /** Reports a step that an earlier run has completed. */
-  there(step: Planned): void;
+  alreadyDone(step: Planned): void;
   /** Runs a step. If it fails, the error names the step. */
   step<T>(step: Planned, work: (onProgress: Tell) => Promise<T>): Promise<T>;
   /** @param isDefault true if this is the CLI's default cluster */
-  end(cluster: string, node: { name: string; address: string }, isDefault: boolean): void;
+  finished(cluster: string, node: { name: string; address: string }, isDefault: boolean): void;
   /** Reports that Consul now accepts only these nodes. */
-  closed(nodes: readonly string[]): void;
+  secured(nodes: readonly string[]): void;
 }
 
 export function reportTo(json: boolean): Report {
@@ -49,7 +49,7 @@ export function reportTo(json: boolean): Report {
       for (const { name, about: description, isDone } of steps)
         print(`${name}: ${isDone ? 'already done' : `would ${description}`}`);
     },
-    there: ({ name }) => emit(`${name}: already done`, { step: name, state: 'there' }),
+    alreadyDone: ({ name }) => emit(`${name}: already done`, { step: name, state: 'there' }),
     step: async ({ name, about: description }, work) => {
       const startedAt = performance.now();
       emit(`${name}: ${description}`, { step: name, state: 'begun' });
@@ -68,13 +68,13 @@ export function reportTo(json: boolean): Report {
         });
       }
     },
-    end: (cluster, { name, address }, isDefault) => {
+    finished: (cluster, { name, address }, isDefault) => {
       const next = isDefault
         ? 'Run `covey status` to check it.'
         : `Run \`covey cluster use ${cluster}\` to make this the default cluster.`;
       emit(`${name} is a node of the cluster ${cluster}. ${next}`, { cluster, name, address });
     },
-    closed: (nodes) =>
+    secured: (nodes) =>
       emit(`Consul now accepts connections only from ${nodes.join(', ')}.`, { closed: nodes }),
   };
 }

@@ -42,7 +42,7 @@ async function fetchNames(kind: Kind, command: Command, before: string[]): Promi
   };
   try {
     command.parent?.parseOptions(before);
-    const names = await withPeer(command, request, { limit: AbortSignal.timeout(LOOKUP_TIMEOUT_MS) });
+    const names = await withPeer(command, request, { timeoutSignal: AbortSignal.timeout(LOOKUP_TIMEOUT_MS) });
     return names.map(([value, description]) => ({ value: plain(value), description: plain(description) }));
   } catch {
     return []; // completion has no way to show an error
@@ -78,7 +78,7 @@ const kinds: Readonly<Record<string, Kind>> = {
 
 /** Returns the completions for the word at the cursor, given the words before it. */
 export function wanted(program: Command, before: readonly string[], current: string): Completions {
-  const { command, position, open: pendingOption } = parseWords(program, before);
+  const { command, position, pendingOption } = parseWords(program, before);
   if (pendingOption) return { ...valuesOf(pendingOption), typed: current, prefix: '' };
   const [, flag, value] = /^(--[^=]+)=(.*)$/.exec(current) ?? [];
   if (flag !== undefined && value !== undefined) {
@@ -107,7 +107,7 @@ const noValues = { words: [], kind: undefined };
 function parseWords(
   program: Command,
   before: readonly string[],
-): { command: Command; position: number; open: Option | undefined } {
+): { command: Command; position: number; pendingOption: Option | undefined } {
   let command = program;
   let position = 0;
   let pendingOption: Option | undefined;
@@ -125,7 +125,7 @@ function parseWords(
       else position++;
     }
   }
-  return { command, position, open: pendingOption };
+  return { command, position, pendingOption };
 }
 
 const takesValue = ({ required, optional }: Option): boolean => required || optional;

@@ -98,7 +98,7 @@ export function drill(): Command {
         const lanes = await lanesOf(targets, { text: options.expect, signal });
         await withTimeout(timeout, session, async (limited) => {
           const driver = createCliDriver(app.name, await session.shorten(app.name), limited);
-          const failure = await runDrill(planned, { app, lanes, driller: driver });
+          const failure = await runDrill(planned, { app, lanes, driver });
           if (planned.all.failed > 0) process.exitCode = problems;
           if (json) printJson(planned);
           else print(`\n${reportText(planned)}`);

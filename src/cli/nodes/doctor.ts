@@ -17,9 +17,9 @@ export function doctorCommand(): Command {
     .addHelpText('after', '\nExamples:\n  covey doctor\n  covey doctor node2\n  covey doctor --all')
     .action(async (node: string | undefined, { all = false }: { all?: boolean }, command: Command) => {
       await ask(command, clusterMethods.Doctor, { node: node ?? '', all }, doctorText, {
-        isWrong: ({ findings }) => findings.some(({ state }) => state === 'error'),
+        hasProblems: ({ findings }) => findings.some(({ state }) => state === 'error'),
         deadline: DOCTOR_TIMEOUT_MS,
-        ownOnly: node === undefined && !all,
+        localPeerOnly: node === undefined && !all,
       }).catch(async (thrown: unknown) => {
         throw await explainUnreachablePeer(command, thrown);
       });

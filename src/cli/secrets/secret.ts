@@ -65,7 +65,7 @@ function listCommand(): Command {
     .action(async (app: string, _: object, command: Command) => {
       const hasProblems = ({ secrets }: SecretsReply) => secrets.some(({ changed }) => changed === 0);
       await ask(command, clusterMethods.Secrets, appSelector(app, command), listText, {
-        isWrong: hasProblems,
+        hasProblems,
         lookup: { fallback: appsInHistory },
       });
     });

@@ -26,8 +26,8 @@ export function renderCommand(): Command {
         command: Command,
       ) => {
         await ask(command, clusterMethods.Render, { app, node, diff }, (reply) => renderedText(reply, diff), {
-          isWrong: ({ differs }) => differs,
-          ownOnly: node === '' && app === '',
+          hasProblems: ({ differs }) => differs,
+          localPeerOnly: node === '' && app === '',
         });
       },
     );

@@ -87,7 +87,7 @@ export function restoreCommand(): Command {
         ...options,
         question: 'Restore the data?',
         // The plan for a removed app names no snapshots, so there is nothing to pin.
-        asShown: ({ snapshots }) => (snapshots.length === 0 ? {} : { volumes: [], at: '', snapshots }),
+        pinToPlan: ({ snapshots }) => (snapshots.length === 0 ? {} : { volumes: [], at: '', snapshots }),
       });
     });
 }

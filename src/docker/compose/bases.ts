@@ -60,14 +60,14 @@ const MAX_EXPANSION_DEPTH = 5;
  * Collects base images from Docker's build output, in which arguments are already resolved. Several
  * services are built at once, so each Dockerfile is used to select the images that belong to it.
  */
-export function hearBases(): { line(text: string): void; of(recipe: Recipe): Bases } {
+export function hearBases(): { addLine(text: string): void; baseImagesOf(recipe: Recipe): Bases } {
   const reported = new Map<string, string>();
   return {
-    line: (text) => {
+    addLine: (text) => {
       const [, name, digest = ''] = BASE_IMAGE_LINE.exec(text) ?? [];
       if (name !== undefined) reported.set(shortName(name), digest);
     },
-    of: (recipe) => {
+    baseImagesOf: (recipe) => {
       const bases: Record<string, string> = {};
       for (const reference of imageReferencesIn(recipe)) {
         const pattern = patternOf(reference);

@@ -28,7 +28,7 @@ export interface ComposeSettings {
   /**
    * Prepares a tenant's network before containers of the tenant's release are created or started.
    */
-  join?: (tenant: string, signal: AbortSignal | undefined) => Promise<void>;
+  joinNetwork?: (tenant: string, signal: AbortSignal | undefined) => Promise<void>;
   /**
    * If absent, external secrets are left to compose, which fails to start services that use them.
    */
@@ -86,7 +86,7 @@ export interface Compose {
   config(
     dir: string,
     project: string,
-    options?: ComposeOptions & Pick<LoadOptions, 'onWarning'> & { whole?: boolean },
+    options?: ComposeOptions & Pick<LoadOptions, 'onWarning'> & { allProfiles?: boolean },
   ): Promise<unknown>;
   /** Returns the images of the services that `up` starts. */
   images(dir: string, project: string, options?: ComposeOptions): Promise<Record<string, DeclaredImage>>;
@@ -94,7 +94,7 @@ export interface Compose {
    * Writes the pinned compose file, which every later start of the release uses. The release must
    * not be pinned yet.
    */
-  seal(dir: string, project: string, pinOptions: Seal, options?: ComposeOptions): Promise<void>;
+  pin(dir: string, project: string, pinOptions: Seal, options?: ComposeOptions): Promise<void>;
   /** Returns the version of the compose plugin, such as `2.26.1-4`. */
   version(options?: ComposeOptions): Promise<string>;
   /**
@@ -119,7 +119,7 @@ export interface Compose {
    * Creates and starts the containers that are not running as declared, or all of them with
    * `forceRecreate`. Removes containers whose service no longer exists.
    */
-  up: ComposeCommand<NamingOptions & ServiceSelection & { anew?: boolean | undefined }>;
+  up: ComposeCommand<NamingOptions & ServiceSelection & { forceRecreate?: boolean | undefined }>;
   /**
    * Scales each service to the given total number of containers, without recreating existing ones.
    * The `retained` containers keep their links, so that a later `up` does not recreate them either.
@@ -138,7 +138,7 @@ export interface Compose {
 
 interface ScaleOptions {
   scale: Readonly<Record<string, number>>;
-  staying: readonly Pick<Container, 'service' | 'links'>[];
+  retained: readonly Pick<Container, 'service' | 'links'>[];
 }
 
 type ComposeCommand<O = object> = (
@@ -258,7 +258,7 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
   async function prepareStart(dir: string, { signal }: ComposeOptions): Promise<number> {
     const model = await readSealed(dir);
     const owner = previewNetworkOwner(model) ?? tenantOf(model);
-    if (owner !== undefined) await settings.join?.(owner, signal);
+    if (owner !== undefined) await settings.joinNetwork?.(owner, signal);
     return 15 * MINUTE_MS + healthyInTurn(model);
   }
 
@@ -266,7 +266,7 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
     const model = settings.secrets && (await readSealed(dir));
     const files = filesOfSecrets(model);
     if (files.length === 0 || !settings.secrets) return work();
-    return settings.secrets.during({ dir, project, owner: tenantOf(model), files }, work, signal);
+    return settings.secrets.withFiles({ dir, project, owner: tenantOf(model), files }, work, signal);
   };
 
   /**
@@ -282,7 +282,7 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
     images: async (dir, project, options = {}) =>
       imagesIn(await effectiveConfig(dir, project, options), project),
 
-    async seal(dir, project, pinOptions, { signal } = {}) {
+    async pin(dir, project, pinOptions, { signal } = {}) {
       // Include the services of all profiles, because a script of the release may run one of them.
       const declared = await escapedConfig(dir, project, { signal }, loadAllProfiles);
       const release = { dir, project, owner: pinOptions.tenant?.name };
@@ -291,7 +291,7 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
         ? await withSecretsAsFiles(declared, release, secrets, signal)
         : declared;
       const isPreview = (await readTrial(dir)) !== undefined;
-      const model = sealed(withSecretMounts, { ...pinOptions, isTrial: isPreview });
+      const model = sealed(withSecretMounts, { ...pinOptions, isPreview });
       await writeSealed(dir, project, isPreview ? withPreviewNetwork(model) : model);
       // If compose cannot load the pinned file, fail now, before the running release is stopped.
       await loadModel(sourceOf(dir, project, signal));
@@ -350,7 +350,7 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
       if (built.length === 0) return {};
       const baseImages = hearBases();
       const onBuildLine = (line: string) => {
-        baseImages.line(line);
+        baseImages.addLine(line);
         // The peer has no buildx plugin on purpose: compose then uses its built-in BuildKit client.
         if (!line.includes('configured to build using Bake')) onLine?.(line);
       };
@@ -376,7 +376,7 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
       const bases: Record<string, Bases> = {};
       for (const { name, build } of built) {
         const recipe = await readRecipe(unescapeDollars(build));
-        if (recipe) bases[name] = baseImages.of(recipe);
+        if (recipe) bases[name] = baseImages.baseImagesOf(recipe);
       }
       return bases;
     },
@@ -410,7 +410,7 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
       await withSecrets(dir, project, start, options);
     },
 
-    async scaleUp(dir, project, { scale, staying: retained, ...options }) {
+    async scaleUp(dir, project, { scale, retained, ...options }) {
       const model = await readSealed(dir);
       if (model) await writeSealed(dir, project, withLinksOf(model, retained));
       const counts = Object.entries(scale).flatMap(([service, count]) => ['--scale', `${service}=${count}`]);

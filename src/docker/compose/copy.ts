@@ -95,13 +95,13 @@ export interface Places {
   /** The app's compose project. */
   project: string;
   /** The release directory that the compose file refers to, and the one of the copy. */
-  release: { was: string; is: string };
+  release: { original: string; copy: string };
   /** Full volume name -> the directory with its data. All other volumes start empty. */
   volumes: ReadonlyMap<string, string>;
   /** The directory that contains the secret files of each project. */
   secrets: string;
   /** The path of an empty file. */
-  nothing: string;
+  emptyFile: string;
   /** Paths in the copy's release directory that lead out of it through a symbolic link. */
   leaving?: ReadonlySet<string>;
 }
@@ -138,7 +138,7 @@ export function copyOf(pinned: unknown, paths: Places, dockerVersion: string): C
         if (!path) return [key, rest];
         const to = mapPath(path);
         if (to === undefined) missing.add(path);
-        return [key, { file: to ?? paths.nothing }];
+        return [key, { file: to ?? paths.emptyFile }];
       }),
     );
   const entries = Object.entries(services).map(([name, each]) => {
@@ -181,7 +181,7 @@ type MapPath = (path: string) => string | undefined;
  */
 function createPathMapper({ project, release, secrets, leaving: escaping }: Places): MapPath {
   const directories = [
-    { was: release.was, is: release.is },
+    { was: release.original, is: release.copy },
     { was: posix.join(secrets, project), is: posix.join(secrets, COPY) },
   ];
   return (path) => {

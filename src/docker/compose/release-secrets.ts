@@ -20,7 +20,7 @@ import {
 export async function withSecretsAsFiles(
   model: unknown,
   release: AskingRelease,
-  { folder: dir, kept: findStored }: SecretFiles,
+  { folder: dir, findStored }: SecretFiles,
   signal: AbortSignal | undefined,
 ): Promise<unknown> {
   const location = { folder: dir, project: release.project };

@@ -38,13 +38,13 @@ export interface Seal {
   /** Service -> the tag that its image has on every node. Other services keep their image. */
   images: Readonly<Record<string, string>>;
   /** Applies to services that set no `logging`. If undefined, Docker's defaults apply. */
-  logBounds: LogBounds | undefined;
+  logLimits: LogBounds | undefined;
   /** Absent for an operator's app, which runs as its compose file specifies. */
   tenant?: Tenancy | undefined;
   /** Absent if the app has no services whose members must reach each other. */
   members?: Members | undefined;
   /** A preview gets the lowest priority, so that it does not slow down the node's apps. */
-  isTrial?: boolean;
+  isPreview?: boolean;
 }
 
 /** Service settings that give all other containers priority if CPU or memory is short. */
@@ -111,7 +111,7 @@ const config = z.looseObject({
  */
 export function sealed(
   model: unknown,
-  { images, logBounds: logLimits, tenant, members, isTrial: isPreview = false }: Seal,
+  { images, logLimits, tenant, members, isPreview = false }: Seal,
 ): unknown {
   // With this key, the release would have been validated as a different model than the one that
   // runs.
@@ -222,7 +222,7 @@ export interface DeclaredImage {
   isNamed: boolean;
   isBuilt: boolean;
   /** The image's tag in the pinned file. Undefined if the image is not pinned. */
-  sealed: string | undefined;
+  pinned: string | undefined;
   /** The service's `platform`, such as `linux/amd64`. */
   platform?: string | undefined;
 }

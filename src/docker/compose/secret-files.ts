@@ -34,9 +34,9 @@ export interface SecretFiles {
   /** The directory of the files. It has the same path on the host and in the peer's container. */
   folder: string;
   /** Returns those of `names` that the app has a stored secret for. Throws if one is unreadable. */
-  kept(release: AskingRelease, names: readonly string[], signal: AbortSignal | undefined): Promise<string[]>;
+  findStored(release: AskingRelease, names: readonly string[], signal: AbortSignal | undefined): Promise<string[]>;
   /** Provides the files while `work` starts containers of the release in `dir`. */
-  during<T>(
+  withFiles<T>(
     release: AskingRelease & { files: readonly SecretFile[] },
     work: () => Promise<T>,
     signal: AbortSignal | undefined,

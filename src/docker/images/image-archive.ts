@@ -50,7 +50,7 @@ export function startLoading(
 
   let missing = files.reduce((sum, { bytes }) => sum + bytes, 0);
   const remainingFiles = [...files];
-  let entry: { stream: NodeJS.WritableStream; wants: number; ended: Promise<void> } | undefined;
+  let entry: { stream: NodeJS.WritableStream; remainingBytes: number; ended: Promise<void> } | undefined;
   // Nothing reads the archive once Docker has responded, so a pending write must fail then.
   const responded = new AbortController();
   const done = load(archive, stop.signal);
@@ -86,15 +86,15 @@ export function startLoading(
           const { digest, bytes: size } = remainingFiles.shift() as LayerFile;
           const ended = Promise.withResolvers<void>();
           const stream = archive.entry({ name: layerPath(digest), size }, () => ended.resolve());
-          entry = { stream, wants: size, ended: ended.promise };
+          entry = { stream, remainingBytes: size, ended: ended.promise };
         }
         const { stream, ended } = entry;
-        const part = rest.subarray(0, entry.wants);
+        const part = rest.subarray(0, entry.remainingBytes);
         rest = rest.subarray(part.length);
-        entry.wants -= part.length;
+        entry.remainingBytes -= part.length;
         missing -= part.length;
         await awaitWrite((callback) => stream.write(part, callback));
-        if (entry.wants > 0) return;
+        if (entry.remainingBytes > 0) return;
         stream.end();
         await ended;
         entry = undefined;

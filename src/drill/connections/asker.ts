@@ -22,7 +22,7 @@ export interface Asker {
    * processes the request, the request is retried on a new connection, as often as a browser would.
    * Errors: any connection error, or the signal's reason.
    */
-  ask(signal: AbortSignal): Promise<Answer & { readonly retried: boolean }>;
+  send(signal: AbortSignal): Promise<Answer & { readonly retried: boolean }>;
   close(): void;
 }
 

@@ -13,7 +13,7 @@ export function keptAlive(target: Target): Asker {
   return {
     target,
     way: `${target.site.scheme}, kept connection`,
-    ask: async (signal) => {
+    send: async (signal) => {
       const sent = startRequest(target, agent, signal);
       try {
         return { ...(await readResponse(sent.response)), retried: false };
@@ -34,7 +34,7 @@ export function newConnections(target: Target): Asker {
   return {
     target,
     way: `${target.site.scheme}, new connection`,
-    ask: async (signal) => ({
+    send: async (signal) => ({
       ...(await readResponse(startRequest(target, false, signal).response)),
       retried: false,
     }),

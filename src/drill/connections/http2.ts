@@ -39,7 +39,7 @@ export function http2Session(target: Target): Asker {
   return {
     target,
     way: `${target.site.scheme}, HTTP/2`,
-    ask: async (signal) => {
+    send: async (signal) => {
       for (let attempt = 1; ; attempt += 1) {
         const session = usableSession();
         try {

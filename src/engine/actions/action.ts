@@ -16,9 +16,9 @@ export interface CoordinatorDeps {
   /** Holds requests on `node` instead of `from`, for `longer` seconds more than usual. */
   hold(ends: { node: string; from: string; longer?: number }, signal: AbortSignal): Promise<void>;
   /** Releases the held requests to the node that served them before. */
-  giveBack(signal: AbortSignal): Promise<void>;
+  releaseHold(signal: AbortSignal): Promise<void>;
   /** Returns functions that start and end the app's maintenance for the operation with this ID. */
-  maintained(operation: string): Record<'begin' | 'end', (signal: AbortSignal) => Promise<void>>;
+  maintenanceOf(operation: string): Record<'begin' | 'end', (signal: AbortSignal) => Promise<void>>;
   /** Revokes the holder's lease, unless it was renewed. Errors: `refused`, `conflict`. */
   takeLease(
     lease: { holder: string; incarnation: string; counter: number; notBefore: number },

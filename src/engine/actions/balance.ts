@@ -63,7 +63,7 @@ export const balanceSeen = (checkRoundMs: number) => {
     const state = record === '' ? undefined : { record: parseRecord(name, record), index };
     await setState(deps, name, state, signal);
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(health.timeout)]);
-    while (!(await control.answers(name, 'http', signal))) {
+    while (!(await control.isServing(name, 'http', signal))) {
       signal.throwIfAborted();
       if (deadline.aborted) {
         const message = `The sites of ${name} did not respond on this node within ${health.timeout / 1000} s.`;

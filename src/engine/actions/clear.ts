@@ -143,7 +143,7 @@ async function saveLocalVolume(
   const localVolume = await engine.localVolume(volume, { signal });
   if (localVolume === undefined || wantsNoSnapshots(localVolume.labels)) return undefined;
   try {
-    const snapshot = await store.keepFolder(volume, localVolume.folder, { label: REMOVED, signal });
+    const snapshot = await store.snapshotDirectory(volume, localVolume.folder, { label: REMOVED, signal });
     if (snapshot === null) return undefined;
     const message = `Volume ${volume} did not move with the app. Its data is saved in snapshot ${snapshot}.`;
     return { warning: createWarning('volume-saved', { volume, subject: snapshot, message }), stays: false };

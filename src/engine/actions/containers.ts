@@ -73,7 +73,7 @@ export const stop = onNode({
     if (!running) return;
     const { engine } = deps;
     // A container that is still stopping would not be started. Stopping it again waits for it.
-    const stoppingIds = await engine.ending(project, { signal });
+    const stoppingIds = await engine.stoppingContainers(project, { signal });
     const containers = stoppingIds.length === 0 ? [] : await engine.containers({ project, signal });
     const stopping = containers.filter(({ id }) => stoppingIds.includes(id));
     await stopAll(engine, stopping, { signal });
@@ -299,7 +299,7 @@ export async function bringUp(
   const forceRecreate = await hasContainersOfOtherRelease(engine, release, signal);
   await withFailedContainerLogs(engine, { project, signal }, async () => {
     if (reusesContainers) return compose.start(folder, project, { ...options, services });
-    const up = () => compose.up(folder, project, { ...options, services, underscores, anew: forceRecreate });
+    const up = () => compose.up(folder, project, { ...options, services, underscores, forceRecreate });
     await up().catch(async (thrown) => {
       // Check for lost images only after a failure: it takes time, and requests are held.
       if (asCoveyError(thrown).code !== 'failed' || !(await regainImages(deps, release, signal)))
@@ -338,7 +338,7 @@ async function regainImages(
 ): Promise<boolean> {
   let wasLost = false;
   const declared = await compose.images(folder, project, { signal });
-  for (const [service, { sealed: name }] of Object.entries(declared)) {
+  for (const [service, { pinned: name }] of Object.entries(declared)) {
     const isSelected = services?.includes(service) ?? true;
     if (!name || !isSelected || (await engine.imageId(name, { signal })) !== undefined) continue;
     wasLost = true;

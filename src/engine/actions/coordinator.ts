@@ -14,7 +14,7 @@ export const hold = byCoordinator({
   }),
   run: ({ hold }, { to: node, longer }, { step, signal }) =>
     hold({ node, from: step.node, ...(longer && { longer }) }, signal),
-  undo: ({ giveBack }, _action, signal) => giveBack(signal),
+  undo: ({ releaseHold: giveBack }, _action, signal) => giveBack(signal),
   // In a move, requests are held on another node, and need not wait for the undo of the old
   // master's other steps, because none of those changes data. If the app stays on its node they
   // must wait, because restoring a snapshot afterwards would discard the clients' writes.
@@ -27,8 +27,8 @@ export const hold = byCoordinator({
  */
 export const maintenance = byCoordinator({
   schema: z.object({ kind: z.literal('maintenance'), on: z.boolean(), operation: z.string() }),
-  run: ({ maintained }, { on, operation }, { signal }) => maintained(operation)[on ? 'begin' : 'end'](signal),
-  undo: ({ maintained }, { operation }, signal) => maintained(operation).end(signal),
+  run: ({ maintenanceOf: maintained }, { on, operation }, { signal }) => maintained(operation)[on ? 'begin' : 'end'](signal),
+  undo: ({ maintenanceOf: maintained }, { operation }, signal) => maintained(operation).end(signal),
 });
 
 /**

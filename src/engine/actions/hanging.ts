@@ -54,14 +54,14 @@ export async function untilHanging(
   for (;;) {
     // The `health` step also queries Docker, and reports any error.
     const sample = await measure(engine, options, signal).catch(() => undefined);
-    samples = sample === undefined ? [] : [...samples.filter(({ of }) => of === sample.of), sample];
+    samples = sample === undefined ? [] : [...samples.filter(({ containersKey: of }) => of === sample.containersKey), sample];
     // Compare with the newest sample that is old enough.
     const baseline = samples.findLast(({ at }) => sample !== undefined && sample.at - at >= idle);
     if (sample !== undefined && baseline !== undefined) {
       const span = sample.at - baseline.at;
       const isIdle =
         sample.cpu - baseline.cpu <= MAX_IDLE_CPU_SHARE * span &&
-        sample.moved - baseline.moved <= (MAX_IDLE_BYTES_PER_SECOND * span) / 1000;
+        sample.diskBytes - baseline.diskBytes <= (MAX_IDLE_BYTES_PER_SECOND * span) / 1000;
       if (isIdle && options.isSilent() && sample.at - startedAt >= options.patience) return;
       samples = samples.slice(samples.indexOf(baseline));
     }
@@ -71,7 +71,7 @@ export async function untilHanging(
 
 /** The total usage of a set of containers at the time `at`, in milliseconds. */
 interface Sample extends Omit<Used, 'memory'> {
-  of: string;
+  containersKey: string;
   at: number;
 }
 
@@ -95,10 +95,10 @@ async function measure(
   const sum = (key: 'cpu' | 'moved') => measured.reduce((total, each) => total + each[key], 0);
   // Docker resets a container's counters when it restarts the container.
   return {
-    of: containers.map(({ id, restarts }) => `${id} ${restarts}`).join(),
+    containersKey: containers.map(({ id, restarts }) => `${id} ${restarts}`).join(),
     at,
     cpu: sum('cpu'),
-    moved: sum('moved'),
+    diskBytes: sum('moved'),
   };
 }
 

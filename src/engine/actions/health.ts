@@ -110,7 +110,7 @@ export async function untilUp(
   const { holdEnds = Number.POSITIVE_INFINITY } = target;
   const waitStartedAt = performance.now();
   using deadline = createDeadline(timeout);
-  const { late: timedOut } = deadline;
+  const { signal: timedOut } = deadline;
   const hanging = new AbortController();
   const finished = new AbortController();
   const expired = AbortSignal.any([timedOut, hanging.signal]);
@@ -153,7 +153,7 @@ export async function untilUp(
       const names = waiting.map(({ container }) => container).join(', ') || 'the first container';
       const notResponding = waiting.find(({ port }) => port !== undefined);
       if (expired.aborted) {
-        const after = timedOut.aborted ? deadline.within() : performance.now() - waitStartedAt;
+        const after = timedOut.aborted ? deadline.totalMs() : performance.now() - waitStartedAt;
         throw timeoutError(names, notResponding, { after, isEarly: !timedOut.aborted, containers });
       }
       const message = `waiting for ${names}${performance.now() >= holdEnds ? HOLD_EXPIRED_SUFFIX : ''}`;
@@ -261,14 +261,14 @@ async function responds({ address: host, port, http }: ProbeTarget, signal: Abor
 /** The deadline for the containers to be up. */
 interface ReadinessDeadline extends Disposable {
   /** Aborted when the deadline passes. */
-  late: AbortSignal;
+  signal: AbortSignal;
   /**
    * Extends the deadline to the time that a starting container's healthcheck allows. Once it is
    * healthy, the containers that waited for it get the full timeout.
    */
   extend(containers: readonly Container[]): void;
   /** Returns the total time allowed, in milliseconds. */
-  within(): number;
+  totalMs(): number;
 }
 
 /** @param timeoutMs the time allowed unless a healthcheck allows more */
@@ -286,13 +286,13 @@ function createDeadline(timeoutMs: number): ReadinessDeadline {
     timer = setTimeout(expire, Math.max(0, totalMs - (performance.now() - waitStartedAt)));
   };
   return {
-    late: expiry.signal,
-    within: () => totalMs,
+    signal: expiry.signal,
+    totalMs: () => totalMs,
     extend: (containers) => {
       const elapsedMs = performance.now() - waitStartedAt;
       const healthDeadlines = containers
         .filter(({ state, health }) => state === 'running' && health === 'starting')
-        .map(({ startedAt, healthWithin }) => elapsedMs + startedAt.getTime() + healthWithin - Date.now())
+        .map(({ startedAt, healthTimeoutMs: healthWithin }) => elapsedMs + startedAt.getTime() + healthWithin - Date.now())
         .filter((due) => due > elapsedMs);
       if (healthDeadlines.length > 0) extendTo(Math.max(...healthDeadlines));
       else if (isStarting && containers.every(({ health }) => ['healthy', 'none'].includes(health)))

@@ -158,7 +158,7 @@ export const build = onNode({
     // Do not pin again if nothing has changed, because the app may be running from this directory.
     if (
       others.length === 0 &&
-      Object.entries(declared).every(([service, { sealed }]) => sealed === nameOf(service)) &&
+      Object.entries(declared).every(([service, { pinned: sealed }]) => sealed === nameOf(service)) &&
       // An older peer may have pinned a tenant's release as if it were an operator's.
       tenantOf(await readSealed(folder)) === owner
     )
@@ -184,7 +184,7 @@ export const build = onNode({
     const tenant = owner === undefined ? undefined : await deps.tenants.tenancy(owner, signal);
     const logLimits = hasDefaultLogging ? logBounds : undefined;
     const members = action.members && (await locateMembers(deps, action.members));
-    await compose.seal(folder, project, { images: named, logBounds: logLimits, tenant, members });
+    await compose.pin(folder, project, { images: named, logLimits, tenant, members });
     for (const service of others) await engine.untagImage(aliasOf(project, service), { signal });
     const redundant = await findRedundantTags(engine, { project, declared, ids, signal });
     if (redundant.length > 0 && (await hasUnpinnedContainers(containers)))

@@ -53,7 +53,7 @@ export const importVolumes = onNode({
         if (action.checkOnly) continue;
         await assertUnused(deps, [name], signal);
         report(-1, name);
-        const copy = await store.keepFolder(name, local.folder, { label: action.label, copyOnWrite, signal });
+        const copy = await store.snapshotDirectory(name, local.folder, { label: action.label, copyOnWrite, signal });
         for (const { id } of containers) await engine.removeContainer(id, { signal });
         if (!action.snapshotOnly) {
           if (copy === null) await store.create(name, { copyOnWrite, signal });

@@ -80,7 +80,7 @@ export const inspect = onNode({
       nodes,
       isOld,
     });
-    const allProfiles = () => compose.config(folder, project, { signal, whole: true });
+    const allProfiles = () => compose.config(folder, project, { signal, allProfiles: true });
     warnings.push(...(await checkPreview({ folder, config: allProfiles, release, nodes })));
     warnings.push(...(await checkEngineVersion(engine, config, { isOld, signal })));
     const inspected = { ...release, ...warningFields([...readWarnings(release), ...warnings]) };
@@ -139,7 +139,7 @@ async function checkTenantPolicy(
   const { name, limits, taken, ran } = owned;
   // Otherwise a repository could supply the pinned file, which Compose reads instead of all others.
   await dropOwnLines(folder);
-  const checkout = openCheckout(folder, () => compose.config(folder, project, { signal, whole: true }));
+  const checkout = openCheckout(folder, () => compose.config(folder, project, { signal, allProfiles: true }));
   const { refusals } = await examineOwned(checkout, { limits, project, folder, driver, taken });
   if (refusals.length > 0 && !ran) throw refusedTo(name, refusals);
   return refusals.map((refusal) => noLongerAllowedWarning(formatRefusal(refusal)));

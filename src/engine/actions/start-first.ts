@@ -47,7 +47,7 @@ export const startFirst = onNode({
     do {
       await removeMatching(engine, project, hasUnusableId, signal);
       await withFailedContainerLogs(engine, { project, signal }, () =>
-        compose.scaleUp(folder, project, { signal, onLine: lines(report), scale, staying }),
+        compose.scaleUp(folder, project, { signal, onLine: lines(report), scale, retained: staying }),
       );
     } while ((await engine.containers({ project, signal })).some(hasUnusableId));
   },

@@ -103,7 +103,7 @@ export type Survey = z.output<typeof surveyResult>;
 
 interface SurveyDeps extends VolumeDeps {
   host: Host;
-  balance: Pick<BalanceControl, 'answers'>;
+  balance: Pick<BalanceControl, 'isServing'>;
   cutover: CutoverTimes;
   deployRoot: string;
   /** The name of covey's volume driver. */
@@ -174,8 +174,8 @@ export const survey = onNode({
       replicas: replicas ? await findNewestSnapshots(store, volumes) : {},
       ...(answers && {
         answers: {
-          http: await balance.answers(name, 'http', signal),
-          https: await balance.answers(name, 'https', signal),
+          http: await balance.isServing(name, 'http', signal),
+          https: await balance.isServing(name, 'https', signal),
         },
       }),
       holds: cutover.hold > 0,

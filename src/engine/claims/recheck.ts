@@ -48,7 +48,7 @@ async function assertStillUnclaimed(
     await refuseSplitHosts(app, others, { kv, course, live, signal });
   } catch (thrown) {
     const apps = [...records.readable, ...records.unreadable, ...others];
-    throw viewer ? seenError(thrown, sightOf(viewer, apps).text) : thrown;
+    throw viewer ? seenError(thrown, sightOf(viewer, apps).redact) : thrown;
   }
 }
 

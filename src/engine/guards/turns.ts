@@ -25,8 +25,8 @@ export interface Turns {
 }
 
 interface RunningTurn extends Turn {
-  giveUp: AbortController;
-  ended: Promise<void>;
+  controller: AbortController;
+  finished: Promise<void>;
 }
 
 export function createTurns(): Turns {
@@ -39,12 +39,12 @@ export function createTurns(): Turns {
       const superseded = [...running].filter(isSuperseded);
       const controller = new AbortController();
       const finished = Promise.withResolvers<void>();
-      const own: RunningTurn = { ...turn, giveUp: controller, ended: finished.promise };
+      const own: RunningTurn = { ...turn, controller, finished: finished.promise };
       running.add(own);
       try {
-        for (const each of superseded) each.giveUp.abort(supersededError(turn.app));
+        for (const each of superseded) each.controller.abort(supersededError(turn.app));
         signal.throwIfAborted();
-        await unlessAborted(Promise.all(superseded.map((each) => each.ended)), signal);
+        await unlessAborted(Promise.all(superseded.map((each) => each.finished)), signal);
         // A newer step may have aborted this one while it was waiting.
         controller.signal.throwIfAborted();
         return await work(AbortSignal.any([signal, controller.signal]));

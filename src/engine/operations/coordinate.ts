@@ -121,7 +121,7 @@ export function coordinate(deps: EngineContext, context: CoordinatedOperation) {
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(deps.bounds.acknowledge)]);
     const expected = { app, generation, nodes: liveNames(await deps.members()) };
     const unconfirmed = await unserved(deps, expected, () => deadline);
-    unreachable = unconfirmed.flatMap(({ node, isSilent }) => (isSilent ? [node] : []));
+    unreachable = unconfirmed.flatMap(({ node, isUnreachable: isSilent }) => (isSilent ? [node] : []));
     const problems = problemsOf(unconfirmed);
     // The message lists the nodes that do not serve the new generation yet, each with its reason.
     if (problems !== '') throw new CoveyError('unavailable', problems);
@@ -139,8 +139,8 @@ export function coordinate(deps: EngineContext, context: CoordinatedOperation) {
 
   const coordinatorDeps: CoordinatorDeps = {
     hold: (ends, signal) => hold.begin(ends, existing?.index ?? NO_RECORD_GENERATION, signal),
-    giveBack: hold.giveBack,
-    maintained: (operation) => maintained(deps.kv, lock, app, operation),
+    releaseHold: hold.returnRequests,
+    maintenanceOf: (operation) => maintained(deps.kv, lock, app, operation),
     takeLease: (lease, signal) => takeLease(deps, lock, lease, signal),
     unlock,
     commit,

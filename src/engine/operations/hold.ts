@@ -39,7 +39,7 @@ export interface RequestHold {
   /**
    * Lets the requests continue to the original node, however far `begin` got. Errors: `conflict`.
    */
-  giveBack(signal: AbortSignal): Promise<void>;
+  returnRequests(signal: AbortSignal): Promise<void>;
 }
 
 /**
@@ -87,7 +87,7 @@ export function newHold(
       const { node, from } = endpoints;
       const masters = [...new Set([from, node])];
       const failing = (await findUnconfirmed(generation, masters, [], signal)).filter(
-        ({ isSilent }) => !isSilent,
+        ({ isUnreachable: isSilent }) => !isSilent,
       );
       if (failing.length > 0) {
         const message = joinSentences([
@@ -133,7 +133,7 @@ export function newHold(
       if (held) return [{ op: 'set', key, value: formatHold({ ...endpointsOf(held), operation, state }) }];
       return state === 'open' ? [{ op: 'delete', key }] : [];
     },
-    giveBack: async (signal) => {
+    returnRequests: async (signal) => {
       const found = await deps.kv.get(key, { signal, consistent: true });
       const hold = found && parseHold(found.value);
       if (hold?.operation !== operation || hasEnded(hold)) return;
@@ -162,7 +162,7 @@ interface UnconfirmedNode {
   /** A message for `joinSentences` that starts with the name of the node. */
   problem: string;
   /** True if the node did not respond in time, so that its routes are unknown. */
-  isSilent: boolean;
+  isUnreachable: boolean;
 }
 
 /**
@@ -183,11 +183,11 @@ export async function unserved(
           { signal: signalOf(node), deadline: GENERATION_DEADLINE_MS },
         );
         return error
-          ? [{ node, problem: `${node} cannot apply the app's routes: ${error}`, isSilent: false }]
+          ? [{ node, problem: `${node} cannot apply the app's routes: ${error}`, isUnreachable: false }]
           : [];
       } catch (thrown) {
         const problem = `${node} has not confirmed the app's routes: ${asCoveyError(thrown).message}`;
-        return [{ node, problem, isSilent: true }];
+        return [{ node, problem, isUnreachable: true }];
       }
     }),
   );

@@ -127,14 +127,14 @@ const RESCUE = { timeoutMs: 30_000, retryDelayMs: 500 };
 
 /** Rewrites the journal if Consul has lost it (`Journal.rewriteIfLost`). Only logs a failure. */
 async function rescueJournal(
-  journal: Pick<Journal, 'writeAnew'>,
+  journal: Pick<Journal, 'rewriteIfLost'>,
   lock: Pick<Lock, 'key' | 'fence'>,
   logger: Logger,
 ): Promise<void> {
   const deadline = performance.now() + RESCUE.timeoutMs;
   for (;;) {
     try {
-      if (await journal.writeAnew(lock))
+      if (await journal.rewriteIfLost(lock))
         logger.warn('Wrote the journal of an unfinished operation again, because Consul had lost it');
       return;
     } catch (thrown) {

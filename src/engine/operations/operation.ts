@@ -91,7 +91,7 @@ export async function operate(
       const { node } = prepared;
       const notes = remarksOf(undone).map((remark) => joinSentences([`${node} ${remark}`]));
       reportWarnings(notes.map((message) => createWarning('undo-note', { node, message })));
-      journal.forget(prepared);
+      journal.dropPrepared(prepared);
     } catch (thrown) {
       const { node, title } = prepared;
       logger.warn({ err: thrown, node }, `Cannot undo the step "${title}" now, and will retry later`);
@@ -101,7 +101,7 @@ export async function operate(
   try {
     const waitsForAllNodes = kind === 'recover';
     for (const each of dryRun ? [] : [own, ...(source ? [source] : [])])
-      await recover(deps, { ...each, isMasterLost, isAll: waitsForAllNodes, onChange, logger });
+      await recover(deps, { ...each, isMasterLost, waitsForAllNodes, onChange, logger });
     if (!dryRun && !isByItself(kind) && (await restoreKnownRecord(deps, app, lock))) {
       const message = `The record of ${app} in Consul was missing or outdated, so the last known record was restored first.`;
       reportWarnings([createWarning('record-restored', { message })]);

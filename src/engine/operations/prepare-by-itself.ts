@@ -16,7 +16,7 @@ export type StepHere = (title: string, action: Action) => Promise<unknown>;
  * those of `body`.
  */
 export async function prepareByItself<T>(
-  { node, fenceOfNobody, performerFor }: Pick<EngineContext, 'node' | 'fenceOfNobody' | 'performerFor'>,
+  { node, fenceWithoutLock: fenceOfNobody, performerFor }: Pick<EngineContext, 'node' | 'fenceWithoutLock' | 'performerFor'>,
   app: string,
   signal: AbortSignal,
   body: (step: StepHere) => Promise<T>,

@@ -25,7 +25,7 @@ interface Recovery {
    * If true, recovery waits for all nodes. Before a new operation, it waits only for the master,
    * because the other nodes clean up automatically when they return.
    */
-  isAll: boolean;
+  waitsForAllNodes: boolean;
   /** If true, recovery does not even wait for the master, since a failover replaces its data. */
   isMasterLost: boolean;
   performer: Performer;
@@ -40,7 +40,7 @@ interface Recovery {
  */
 export async function recover(
   deps: EngineContext,
-  { app, lock, isAll: waitsForAllNodes, isMasterLost, performer, onChange, logger }: Recovery,
+  { app, lock, waitsForAllNodes, isMasterLost, performer, onChange, logger }: Recovery,
 ): Promise<void> {
   const interrupted = await readJournal(deps.kv, app, lock.signal);
   if (!interrupted) return;

@@ -13,22 +13,22 @@ import { addAdmit, addCertificates, addClearOn, addFetch, addImages } from './re
 /** The roles that the nodes of a multi-node app have in a deploy. */
 interface Roles {
   /** The additional nodes that get the release, in the order in which they are updated. */
-  next: string[];
+  targets: string[];
   /** The nodes in `targets` that run the previous release. */
-  before: string[];
+  runningOld: string[];
   /** The nodes that run the previous release and do not get the new one. */
-  gone: string[];
+  removed: string[];
   /** The new master, if it runs services of the previous release. */
   promoted: string | undefined;
   /**
    * True if no requests are held while the master is stopped, because other nodes serve all sites
    * or the master is not running anyway.
    */
-  isTakenOut: boolean;
+  skipsHold: boolean;
   /** The nodes in `targets` that are updated after the master. */
-  later: string[];
+  afterMaster: string[];
   /** The old master, if it keeps running until the new master and all other nodes are healthy. */
-  last: string | undefined;
+  stoppedLast: string | undefined;
 }
 
 function rolesOf(input: DeployInput): Roles {
@@ -50,16 +50,16 @@ function rolesOf(input: DeployInput): Roles {
     isBalancedWhole(old) &&
     isBalancedWhole(record);
   return {
-    next: targets,
-    before: runningOld,
-    gone: oldNodes.filter(
+    targets,
+    runningOld,
+    removed: oldNodes.filter(
       (node) => node !== record.master && !targets.includes(node) && node !== old?.master,
     ),
     promoted: oldNodes.find((node) => node === record.master),
-    isTakenOut: isCovered || (isMasterFirst && !oldSurvey.running) || stoppedLast !== undefined,
+    skipsHold: isCovered || (isMasterFirst && !oldSurvey.running) || stoppedLast !== undefined,
     // If the master is not serving while other nodes are, they keep running until it serves again.
-    later: isMasterFirst ? targets : targets.filter((node) => rank(further[node]) > rank(oldSurvey)),
-    last: stoppedLast,
+    afterMaster: isMasterFirst ? targets : targets.filter((node) => rank(further[node]) > rank(oldSurvey)),
+    stoppedLast,
   };
 }
 
@@ -111,7 +111,7 @@ export function assertMembers({ record, further, data }: DeployInput): void {
  * sites.
  */
 export function isAnsweredElsewhere(input: DeployInput): boolean {
-  return rolesOf(input).isTakenOut;
+  return rolesOf(input).skipsHold;
 }
 
 /**
@@ -121,7 +121,7 @@ export function isAnsweredElsewhere(input: DeployInput): boolean {
  */
 export function addFurther(steps: Steps, input: DeployInput, built: string): void {
   addBuilds(steps, input, built);
-  const { next: targets, later: afterMaster } = rolesOf(input);
+  const { targets, afterMaster } = rolesOf(input);
   addRollingUpdate(
     steps,
     input,
@@ -131,7 +131,7 @@ export function addFurther(steps: Steps, input: DeployInput, built: string): voi
 
 function addBuilds(steps: Steps, input: DeployInput, from: string): void {
   const { record, further, existing } = input;
-  const { next: targets, before: runningOld } = rolesOf(input);
+  const { targets, runningOld } = rolesOf(input);
   for (const node of targets) {
     addAdmit(steps, input, node);
     const isFetched = steps.list.some(
@@ -151,7 +151,7 @@ function addBuilds(steps: Steps, input: DeployInput, from: string): void {
 function addRollingUpdate(steps: Steps, input: DeployInput, nodes: readonly string[]): void {
   const { identity, folder, record, release, further } = input;
   const { project } = identity;
-  const { before: runningOld } = rolesOf(input);
+  const { runningOld } = rolesOf(input);
   const services = servicesOf(record);
   const ct = Object.fromEntries(Object.entries(record.ct).filter(([service]) => services.includes(service)));
   const sites = upstreamsOf({ caddyfile: record.caddyfile, ct });
@@ -177,7 +177,7 @@ export function addCutover(
   cutover: Omit<Parameters<typeof addHold>[1], 'project' | 'next'>,
 ): void {
   const { existing } = input;
-  const { promoted, isTakenOut: skipsHold, last: stoppedLast } = rolesOf(input);
+  const { promoted, skipsHold, stoppedLast } = rolesOf(input);
   if (skipsHold && existing && !stoppedLast) addRouteAway(steps, input, existing.record.master);
   if (skipsHold && promoted !== undefined) addRouteAway(steps, input, promoted);
   if (!skipsHold) addHold(steps, { ...cutover, project: input.identity.project, next: input.record });
@@ -192,10 +192,10 @@ export function addMasterIn(steps: Steps, input: DeployInput): void {
   const { existing, record } = input;
   const {
     promoted,
-    gone: removed,
-    isTakenOut: skipsHold,
-    later: afterMaster,
-    last: stoppedLast,
+    removed,
+    skipsHold,
+    afterMaster,
+    stoppedLast,
   } = rolesOf(input);
   if (skipsHold && (promoted !== undefined || existing?.record.master === record.master))
     addRouteBack(steps, input, record.master);
@@ -212,7 +212,7 @@ export function addMasterIn(steps: Steps, input: DeployInput): void {
  * the entire app from nodes that no longer run it.
  */
 export function addFurtherClear(steps: Steps, input: DeployInput): void {
-  const { before: runningOld, gone: removed } = rolesOf(input);
+  const { runningOld, removed } = rolesOf(input);
   for (const node of [...runningOld, ...removed]) {
     if (steps.list.some(({ id }) => id === `clear@${node}`)) continue;
     const isOut = removed.includes(node);

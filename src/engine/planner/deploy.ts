@@ -56,13 +56,13 @@ export function planDeploy(input: DeployInput): DeployPlan {
     project,
     images: survey.images,
     reuse: { ...images?.ids },
-    ids: { ...images?.services, ...(startFirst?.isPart && runningOn(survey, startFirst.services)) },
+    ids: { ...images?.services, ...(startFirst?.isPartial && runningOn(survey, startFirst.services)) },
     ...(imageSource && { giver: imageSource }),
     ...(images?.architecture && { sourceArchitecture: images.architecture }),
     // An automatic failover must not wait for a registry.
     ...(data.from === 'replicas' && data.fence && { missing: true }),
     ...(input.newest && { newest: true }),
-    ...(startFirst?.isPart && { services: [...startFirst.services] }),
+    ...(startFirst?.isPartial && { services: [...startFirst.services] }),
     ...sealOf(record),
   });
   steps.add(master, 'validate the proxy configuration', {
@@ -123,7 +123,7 @@ function chooseStartFirst(input: DeployInput): ReturnType<typeof startFirstOf> {
   // Containers that stay may still be on the shared network, where 0.2.0 ran previews.
   if (input.record.trial) return 'the app is a preview';
   if (volumesToImport(input).length > 0) return 'a volume is copied to BTRFS';
-  if (input.newest && startFirstOrReason.isPart) return 'the other services get newer images too';
+  if (input.newest && startFirstOrReason.isPartial) return 'the other services get newer images too';
   if (data.from === 'snapshots' && data.choices.length > 0) return 'the data is rolled back too';
   const staying = survey.containers.filter(({ service }) => release.swap?.kept.includes(service));
   const others = staying.filter(({ service, image, imageId }) => {

@@ -18,7 +18,7 @@ export interface StartFirst {
   /** The container name that the routes use for each started service. */
   ct: Record<string, string>;
   /** Whether other services of the app keep running. */
-  isPart: boolean;
+  isPartial: boolean;
 }
 
 /**
@@ -50,7 +50,7 @@ export function startFirstOf(input: DeployInput): StartFirst | string | undefine
   if (!canStandIn({ caddyfile: record.caddyfile, ct }))
     return 'a site does not use plain HTTP to reach its container';
   const ids = replaced.map(({ id }) => id);
-  return { before: existing, services, old: ids, ct, isPart: kept.length > 0 };
+  return { before: existing, services, old: ids, ct, isPartial: kept.length > 0 };
 }
 
 /** Explains why a deploy is not start-first although a label requests it. */
@@ -108,7 +108,7 @@ export function addStartFirst(
   const counts = startFirst.services.map((service) => [service, existingServices.has(service) ? 2 : 1]);
   const scale = Object.fromEntries(counts);
   const existingIds = survey.containers.map(({ id }) => id);
-  const description = startFirst.isPart
+  const description = startFirst.isPartial
     ? `new containers of ${startFirst.services.join(', ')}`
     : 'new containers';
   steps.add(master, `start the ${description} alongside the old ones`, {

@@ -33,9 +33,9 @@ export interface GuardDeps {
 interface FilteredCall {
   request: unknown;
   /** Returns the part of a message that the caller may see, or undefined to drop the message. */
-  show(message: unknown): unknown;
+  filterMessage(message: unknown): unknown;
   /** Returns the error that the caller may see. */
-  failed(thrown: unknown): unknown;
+  filterError(thrown: unknown): unknown;
 }
 
 type UnaryCall = (request: unknown, call: CallContext) => Promise<unknown>;
@@ -78,9 +78,9 @@ const guardUnary =
   async (request, call) => {
     const admitted = await admit(name, request, call, deps);
     try {
-      return admitted.show(await handler(admitted.request, call));
+      return admitted.filterMessage(await handler(admitted.request, call));
     } catch (thrown) {
-      throw admitted.failed(thrown);
+      throw admitted.filterError(thrown);
     }
   };
 
@@ -111,11 +111,11 @@ const guardRequestStream = (name: Call, handler: StreamingCall, deps: GuardDeps)
 async function* filterStream(admitted: FilteredCall, invoke: (request: unknown) => AsyncIterable<unknown>) {
   try {
     for await (const message of invoke(admitted.request)) {
-      const visible = admitted.show(message);
+      const visible = admitted.filterMessage(message);
       if (visible !== undefined) yield visible;
     }
   } catch (thrown) {
-    throw admitted.failed(thrown);
+    throw admitted.filterError(thrown);
   }
 }
 
@@ -131,7 +131,7 @@ async function admit(
 ): Promise<FilteredCall> {
   if (caller.role === 'tenant') return await admitTenant(name, request, tenantOf(caller), signal, deps);
   const withoutSecrets = (message: unknown) => withTexts(message, redactText);
-  return { request, show: withoutSecrets, failed: (thrown) => thrown };
+  return { request, filterMessage: withoutSecrets, filterError: (thrown) => thrown };
 }
 
 function tenantOf({ name, tenant }: Caller): Tenant {
@@ -154,15 +154,15 @@ async function admitTenant(
   rule.within?.(request, tenantCaller);
   const currentView = trackTenantView(tenant.name, requestStrings(request), deps);
   return {
-    request: rule.ask?.(request) ?? request,
-    show: (message) => {
+    request: rule.rewriteRequest?.(request) ?? request,
+    filterMessage: (message) => {
       const tenantView = currentView();
       const foreign = tenantCaller.found.find((app) => tenantView.isForeign(app.name));
       if (foreign) throw noApp(foreign.name);
-      const visible = rule.cut ? rule.cut(message, tenantView, request) : message;
+      const visible = rule.filterResponse ? rule.filterResponse(message, tenantView, request) : message;
       return visible === undefined ? undefined : redactForTenant(visible, tenantView);
     },
-    failed: (thrown) => seenError(thrown, currentView().text),
+    filterError: (thrown) => seenError(thrown, currentView().redact),
   };
 }
 

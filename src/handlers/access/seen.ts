@@ -12,5 +12,5 @@ const PROBLEM_CONSTANTS: ReadonlySet<string> = new Set([
  * app's volume named `backup` would corrupt the reason `backup-late`.
  */
 export function redactForTenant<T>(reply: T, tenantView: Sight): T {
-  return withTexts(reply, (text) => (PROBLEM_CONSTANTS.has(text) ? text : tenantView.text(text)));
+  return withTexts(reply, (text) => (PROBLEM_CONSTANTS.has(text) ? text : tenantView.redact(text)));
 }

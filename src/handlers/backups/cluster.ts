@@ -54,7 +54,7 @@ interface RestorablePart extends ClusterPart {
   kind: string;
   name: string;
   /** Returns false if the item has changed in the cluster since it was compared. */
-  bring(signal: AbortSignal): Promise<boolean>;
+  restore(signal: AbortSignal): Promise<boolean>;
 }
 
 /**
@@ -72,7 +72,7 @@ export function restoreCluster(deps: ClusterDeps): Handlers['Cluster']['RestoreC
       ...(await scheduleParts(deps, data, caller.name, signal)),
     ];
     const warnings: string[] = [];
-    for (const { kind, name, differs, bring: restore } of planOnly ? [] : parts) {
+    for (const { kind, name, differs, restore } of planOnly ? [] : parts) {
       if (differs && !overwrite) continue;
       try {
         if (!(await restore(signal)))
@@ -85,7 +85,7 @@ export function restoreCluster(deps: ClusterDeps): Handlers['Cluster']['RestoreC
     }
     if (!planOnly)
       deps.logger.info({ by: caller.name, of: backup.at }, "Restored Consul's data from a backup");
-    const reported = parts.map(({ bring: _, ...part }) => part);
+    const reported = parts.map(({ restore: _, ...part }) => part);
     return { ...backup, parts: [...reported, ...(await missingAppParts(deps, data, signal))], warnings };
   };
 }
@@ -149,7 +149,7 @@ async function keyParts(
         return (await kv.cas(key, value, current?.modifyIndex ?? 0, signal)) !== undefined;
       };
       const description = describe && tryRead(() => describe(name, entry.value));
-      parts.push({ kind, name, differs: current !== undefined, about: description ?? '', bring: restore });
+      parts.push({ kind, name, differs: current !== undefined, about: description ?? '', restore });
     }
   }
   return parts;
@@ -226,7 +226,7 @@ async function secretParts(
       name: `${app} ${name}`,
       differs: stored !== undefined,
       about,
-      bring: restore,
+      restore,
     });
   }
   return parts;
@@ -259,7 +259,7 @@ async function scheduleParts(
   const hours = backedUp.hours ? ` in ${formatHours(backedUp.hours)}` : '';
   const about = `every ${backedUp.every}${hours}, keep ${backedUp.keep}`;
   // A schedule that is still `off` is treated as missing, not as different.
-  return [{ kind: 'backups', name: 'schedule', differs: current.every !== 'off', about, bring: restore }];
+  return [{ kind: 'backups', name: 'schedule', differs: current.every !== 'off', about, restore }];
 }
 
 /**

@@ -25,7 +25,7 @@ interface LoggedProgress {
 /** Retains the progress of operations for clients other than the one that started them. */
 export interface ProgressLog {
   /** Wraps an operation's handler, and retains its progress once it has a plan. */
-  remembered<Request extends { requestId: string; planOnly: boolean }>(
+  withProgressLog<Request extends { requestId: string; planOnly: boolean }>(
     operation: StreamHandler<Request, Progress>,
   ): StreamHandler<Request, Progress>;
   /**
@@ -50,7 +50,7 @@ export function createProgressLog(): ProgressLog {
   }
 
   return {
-    remembered: (operation) =>
+    withProgressLog: (operation) =>
       async function* (request, call) {
         if (request.planOnly) return yield* operation(request, call);
         const requestId = requestIdOf(request.requestId);

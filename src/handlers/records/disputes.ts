@@ -49,7 +49,7 @@ export function disputeProblems(view: Pick<View, 'disputes'>): Problem[] {
  * Handles `Records`, which lists the apps whose record in Consul differs from the last known one.
  */
 export function records(
-  deps: Pick<Deps, 'memory' | 'fenceOfNobody' | 'performerFor' | 'bounds'>,
+  deps: Pick<Deps, 'memory' | 'fenceWithoutLock' | 'performerFor' | 'bounds'>,
 ): Handlers['Cluster']['Records'] {
   return async (_, { signal }) => ({
     records: await Promise.all(
@@ -165,7 +165,7 @@ function summarizeRecord(app: string, value: string): RecordSummary {
   return { master, slave: slave ?? '', commit, deployDate: date };
 }
 
-type SurveyDeps = Pick<Deps, 'fenceOfNobody' | 'performerFor' | 'bounds'>;
+type SurveyDeps = Pick<Deps, 'fenceWithoutLock' | 'performerFor' | 'bounds'>;
 
 /**
  * Returns what the master in Consul's record has of the app's volumes, if another node runs the
@@ -217,13 +217,13 @@ function assertHasData(app: string, master: string, volumes: readonly DisputedVo
 }
 
 async function surveyVolumes(
-  { fenceOfNobody, performerFor, bounds }: SurveyDeps,
+  { fenceWithoutLock: fenceOfNobody, performerFor, bounds }: SurveyDeps,
   { app, node, volumes }: { app: string; node: string; volumes: string[] },
   signal: AbortSignal,
 ): Promise<Survey> {
   const deadline = AbortSignal.any([signal, AbortSignal.timeout(bounds.examine)]);
   const query = { name: app, project: projectOf(app), volumes, replicas: true };
-  return prepareByItself({ node, fenceOfNobody, performerFor }, app, deadline, async (step) =>
+  return prepareByItself({ node, fenceWithoutLock: fenceOfNobody, performerFor }, app, deadline, async (step) =>
     surveyResult.parse(await step('inspect the volumes and snapshots', { kind: 'survey', ...query })),
   );
 }

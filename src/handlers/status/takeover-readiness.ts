@@ -36,7 +36,7 @@ export function situationOf(
   return {
     master,
     ...limits,
-    consulAnswers: memory.consulAnswers(),
+    isConsulReachable: memory.consulAnswers(),
     state: memory.members().find((member) => member.name === master)?.state,
     reachedBy: reachersOf(memory, master),
     lease: lease && {

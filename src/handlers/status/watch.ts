@@ -18,7 +18,7 @@ export function watch(
     const filter = { app, node, kinds: readKinds(kinds) };
     const stop = new AbortController();
     const watchSignal = AbortSignal.any([signal, stop.signal]);
-    const backlog = createBacklog({ most: deps.most ?? MAX_BACKLOG_EVENTS, now: Date.now });
+    const backlog = createBacklog({ maxSize: deps.most ?? MAX_BACKLOG_EVENTS, now: Date.now });
     const publish = (occurrence: Occurrence): void => {
       if (isWanted(filter, occurrence)) backlog.push(occurrence);
     };

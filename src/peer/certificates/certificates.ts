@@ -26,7 +26,7 @@ export interface Certificates {
   /**
    * The jobs that copy the certificates of the apps whose slave this node is. Empty without TLS.
    */
-  kinds: Kind[];
+  jobKinds: Kind[];
   run(signal: AbortSignal): Promise<void>;
 }
 
@@ -36,7 +36,7 @@ interface SiteCertificatesDeps extends PeerDirectory {
   encrypted: boolean;
   kv: Kv;
   members: Members;
-  proxies: Pick<Proxies, 'known' | 'show' | 'reload' | 'detour'>;
+  proxies: Pick<Proxies, 'waitForView' | 'show' | 'reload' | 'detour'>;
   logger: Logger;
 }
 
@@ -46,23 +46,23 @@ export function createCertificates(deps: SiteCertificatesDeps): Certificates {
   const { reload, detour } = proxies;
   const storage = openCaddyStorage(config.caddyStorage);
   const client = createGivers(deps);
-  const take = createCertificateTaker({ storage, givers: client });
+  const take = createCertificateTaker({ storage, client });
   return {
     here: { storage, encrypted },
     take,
     roots: encrypted ? (signal) => rootsOf({ kv, storage }, signal) : undefined,
-    kinds: encrypted ? [copies({ node, take, reload, logger })] : [],
+    jobKinds: encrypted ? [copies({ node, fetchCertificates: take, reload, logger })] : [],
     run: async (signal) => {
       await storage
         .sweep()
         .catch((thrown) => logger.warn(`Cannot clean up Caddy's storage: ${asCoveyError(thrown).message}`));
       if (!encrypted) return;
-      await proxies.known(signal);
+      await proxies.waitForView(signal);
       const listMembers = () => members.list();
       const live = async () => (await proxies.show(undefined)).live.Caddyfile;
       const reissue = createReissuer({ storage, detour, reload, logger });
       await followRoot(
-        { node, kv, members: listMembers, storage, givers: client, live, reload, reissue, logger },
+        { node, kv, members: listMembers, storage, client, live, reload, reissue, logger },
         signal,
       );
     },

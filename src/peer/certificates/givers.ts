@@ -44,8 +44,8 @@ export function createGivers(peers: PeerDirectory): Givers {
 }
 
 /** @throws CoveyError `failed` if Caddy's storage volume is not mounted in the peer's container */
-export async function assertSeen(storage: Pick<CaddyStorage, 'isThere'>): Promise<void> {
-  if (await storage.isThere()) return;
+export async function assertSeen(storage: Pick<CaddyStorage, 'isAccessible'>): Promise<void> {
+  if (await storage.isAccessible()) return;
   throw new CoveyError('failed', "The peer cannot access Caddy's certificate directory.", {
     hint:
       'Run `docker compose up -d` with the docker-compose.yml of this version, ' +
@@ -59,17 +59,17 @@ export async function assertSeen(storage: Pick<CaddyStorage, 'isThere'>): Promis
  */
 export function createCertificateTaker({
   storage,
-  givers: client,
+  client,
 }: {
-  storage: Pick<CaddyStorage, 'isThere' | 'keep'>;
-  givers: Pick<Givers, 'certificates'>;
+  storage: Pick<CaddyStorage, 'isAccessible' | 'store'>;
+  client: Pick<Givers, 'certificates'>;
 }): TakeCertificates {
   return async (node, hosts, signal) => {
     await assertSeen(storage);
     const results: Awaited<ReturnType<TakeCertificates>> = [];
     for await (const received of client.certificates(node, hosts, signal)) {
       const { host, issuer } = received;
-      results.push({ host, issuer, outcome: await storage.keep(received) });
+      results.push({ host, issuer, outcome: await storage.store(received) });
     }
     return results;
   };

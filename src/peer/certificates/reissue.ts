@@ -7,7 +7,7 @@ import type { CaddyStorage } from '../../proxy/certificates/storage.ts';
 import { endsIn, type Root } from '../../proxy/certificates/x509.ts';
 
 export interface ReissueDeps {
-  storage: Pick<CaddyStorage, 'ofOtherRoots' | 'certificates' | 'remove' | 'keep'>;
+  storage: Pick<CaddyStorage, 'listFromOtherRoots' | 'certificates' | 'remove' | 'store'>;
   detour: CaddyDetour['detour'];
   /** Makes Caddy reload its regular configuration. */
   reload: () => void;
@@ -37,7 +37,7 @@ export function createReissuer({ storage, detour, reload, logger, times = TIMES_
 
   return async (root: Root, signal: AbortSignal): Promise<boolean> => {
     if (Date.now() < notBefore) return true;
-    const foreign = await storage.ofOtherRoots(root);
+    const foreign = await storage.listFromOtherRoots(root);
     if (foreign.length === 0) return true;
     let isLastBatch = true;
     try {
@@ -55,7 +55,7 @@ export function createReissuer({ storage, detour, reload, logger, times = TIMES_
           await waitUntilIssued(batch, root, signal);
         } catch (thrown) {
           // Caddy keeps serving the old certificates, and cannot renew one without its file.
-          for (const each of batch) await storage.keep(each);
+          for (const each of batch) await storage.store(each);
           throw thrown;
         }
         logger.info(

@@ -16,8 +16,8 @@ export interface RootDeps {
   node: string;
   kv: Pick<Kv, 'get' | 'cas'>;
   members: () => Promise<Member[]>;
-  storage: Pick<CaddyStorage, 'isThere' | 'root' | 'isConsistent' | 'placeRoot' | 'dropOfOtherRoots'>;
-  givers: Pick<Givers, 'root'>;
+  storage: Pick<CaddyStorage, 'isAccessible' | 'root' | 'isConsistent' | 'installRoot' | 'removeFromOtherRoots'>;
+  client: Pick<Givers, 'root'>;
   live: () => Promise<string>;
   /** Makes Caddy reload its configuration, which also reloads its root CA. */
   reload: () => void;
@@ -66,10 +66,10 @@ async function syncRoot(deps: RootDeps, signal: AbortSignal): Promise<boolean> {
   if (isOwn && (await storage.isConsistent())) return reissue(own, signal);
   const root = isOwn ? own : await fetchRoot(deps, clusterRoot, signal);
   // Caddy would load these stale certificates when their app moves to this node.
-  await storage.dropOfOtherRoots(root, await deps.live());
+  await storage.removeFromOtherRoots(root, await deps.live());
   // This must be the last step that can fail: once the root is installed, this code does not run
   // again.
-  await storage.placeRoot(root);
+  await storage.installRoot(root);
   reload();
   logger.info(
     { fingerprint: root.fingerprint },
@@ -80,10 +80,10 @@ async function syncRoot(deps: RootDeps, signal: AbortSignal): Promise<boolean> {
 
 /** Returns the fingerprints of this node's root CA and of the cluster's. */
 export async function rootsOf(
-  { kv, storage }: { kv: Pick<Kv, 'get'>; storage: Pick<CaddyStorage, 'isThere' | 'root'> },
+  { kv, storage }: { kv: Pick<Kv, 'get'>; storage: Pick<CaddyStorage, 'isAccessible' | 'root'> },
   signal: AbortSignal,
 ): Promise<Roots> {
-  const [isSeen, own] = [await storage.isThere(), await storage.root()];
+  const [isSeen, own] = [await storage.isAccessible(), await storage.root()];
   const entry = await kv.get(INTERNAL_ROOT_KEY, { signal });
   const agreed = entry && parseInternalRoot(entry.value).fingerprint;
   return { isSeen, own: own?.fingerprint, agreed };
@@ -101,7 +101,7 @@ async function publishRoot({ node, kv, logger }: RootDeps, own: Root, signal: Ab
 
 /** Queries the node that published the root first, and then all other live nodes. */
 async function fetchRoot(
-  { node, members, givers: client }: RootDeps,
+  { node, members, client }: RootDeps,
   { fingerprint, node: publisher }: InternalRoot,
   signal: AbortSignal,
 ): Promise<Root> {

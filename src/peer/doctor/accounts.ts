@@ -14,7 +14,7 @@ export function accounts({
   store: Pick<ExaminerDeps['store'], 'root'>;
 }): AccountSource {
   return {
-    folders: async () => {
+    directories: async () => {
       const all = await Promise.all([deploy, state, root].map(readPermissions));
       return all.filter((permissions) => permissions !== undefined);
     },

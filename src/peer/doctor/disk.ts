@@ -33,8 +33,8 @@ export function store({ store: { root, snapshots, troubles } }: Pick<ExaminerDep
       }
     },
     backingFile: () => readBackingFile(root),
-    takesIncrements: () => findsParents({ root }),
-    troubles,
+    supportsIncremental: () => findsParents({ root }),
+    blockingLeftovers: troubles,
     leftovers: async () => {
       const staged = await stagingFolders({ root });
       const times = await Promise.all(staged.map((directory) => ifThere(stat(directory))));
@@ -101,7 +101,7 @@ export function certificates({
     keyFile: paths.key,
     load: async () => (await read()).material.cert,
     validity: async () =>
-      (await read()).dated.map(({ file, certificate: { validFromDate, validToDate } }) => ({
+      (await read()).certificates.map(({ file, certificate: { validFromDate, validToDate } }) => ({
         file,
         from: validFromDate,
         to: validToDate,
@@ -114,7 +114,7 @@ export function certificates({
 export function git({ config }: Pick<ExaminerDeps, 'config'>): GitSource {
   const directory = config.git.ssh;
   return {
-    folder: directory,
+    directory,
     keyMode: async () => {
       const found = await ifThere(stat(join(directory, 'id')));
       return found === undefined ? undefined : found.mode & 0o777;

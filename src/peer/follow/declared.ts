@@ -17,7 +17,7 @@ export function declarations(deps: {
   const applied = new Map<string, string>();
   return {
     failure: 'Cannot apply the `follow` setting of the compose file',
-    atOnce: 3,
+    concurrency: 3,
     jobs: (view) =>
       recordedIn(view).flatMap((existing): Job[] => {
         const { name: app, record } = existing;
@@ -29,7 +29,7 @@ export function declarations(deps: {
           applied.set(app, id);
           return 'done';
         };
-        return [{ key: app, about: { app }, givesWay: false, due: 0, retry: RETRY_MS, run }];
+        return [{ key: app, subject: { app }, givesWay: false, due: 0, retry: RETRY_MS, run }];
       }),
   };
 }

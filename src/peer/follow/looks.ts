@@ -30,7 +30,7 @@ export interface LooksDeps {
   recognise: Recognise;
   /** The handler behind the authorization guard. */
   deploy: Handlers['Cluster']['Deploy'];
-  tellServer: TellServer;
+  sendStatus: TellServer;
   logger: Logger;
   times?: typeof TIMES_MS;
 }
@@ -55,7 +55,7 @@ interface PollState {
   /** The `Follow.asked` time of the last poll request that was handled. */
   asked: number;
   /** The start of the last poll, in Unix milliseconds. */
-  begun: number;
+  startedAt: number;
   due: number;
 }
 
@@ -65,8 +65,8 @@ interface PollState {
  */
 export function looks(deps: LooksDeps): Kind {
   const { node, kv, follows, git, engine, recognise, deploy, logger } = deps;
-  const { tellServer: sendStatus, times = TIMES_MS } = deps;
-  const statuses = createCommitStatuses({ kv, tellServer: sendStatus });
+  const { sendStatus, times = TIMES_MS } = deps;
+  const statuses = createCommitStatuses({ kv, sendStatus });
   const pollStates = new Map<string, PollState>();
   const failures = new Map<string, { of: string; count: number }>();
 
@@ -75,11 +75,11 @@ export function looks(deps: LooksDeps): Kind {
     const state = pollStates.get(app) ?? {
       // Honor a request that was made shortly before this peer started.
       asked: now - times.every,
-      begun: 0,
+      startedAt: 0,
       due: now + Math.random() * times.every,
     };
     pollStates.set(app, state);
-    if (requestedAt > state.asked) return Math.min(now, state.begun) + times.calm;
+    if (requestedAt > state.asked) return Math.min(now, state.startedAt) + times.calm;
     // A clock that was set back must not postpone the poll.
     return Math.min(state.due, now + 2 * times.every);
   }
@@ -178,7 +178,7 @@ export function looks(deps: LooksDeps): Kind {
     }
     const { code, message, reason } = failure.error;
     if (code === 'locked') return 'soon';
-    if (PASSING.has(code) && !failure.hasTouched && countFailure(app, commit) < TRIES) {
+    if (PASSING.has(code) && !failure.disrupted && countFailure(app, commit) < TRIES) {
       await wait(message, true);
       return 'later';
     }
@@ -193,7 +193,7 @@ export function looks(deps: LooksDeps): Kind {
     source: { repo: string; branch: string; requestId: string },
     caller: Caller,
     signal: AbortSignal,
-  ): Promise<{ error: CoveyError; hasTouched: boolean } | undefined> {
+  ): Promise<{ error: CoveyError; disrupted: boolean } | undefined> {
     // Keep the app on its current nodes.
     const placement = { master: '', slave: '', sameCommit: false, fromReplica: false, newestImages: false };
     const request = { ...source, ...placement, update: false, wait: false, planOnly: false, trial: null };
@@ -207,7 +207,7 @@ export function looks(deps: LooksDeps): Kind {
     } catch (thrown) {
       // An abort because the peer is stopping is not a failure of the commit.
       signal.throwIfAborted();
-      return { error: asCoveyError(thrown), hasTouched: disrupted };
+      return { error: asCoveyError(thrown), disrupted };
     }
   }
 
@@ -228,7 +228,7 @@ export function looks(deps: LooksDeps): Kind {
   return {
     failure: 'Cannot check the branch for new commits to deploy',
     // A slow build must not delay all other apps.
-    atOnce: 3,
+    concurrency: 3,
     changes: follows.changes,
     jobs: (view) => {
       const all = follows.get();
@@ -244,7 +244,7 @@ export function looks(deps: LooksDeps): Kind {
           const due = startedAt + times.every * (0.9 + Math.random() / 5);
           if (outcome === 'done') {
             await statuses.finishAbandoned(statusTarget(app, record), signal);
-            pollStates.set(app, { asked: requestedAt, begun: startedAt, due });
+            pollStates.set(app, { asked: requestedAt, startedAt, due });
             failures.delete(app);
           }
           return outcome;

@@ -24,7 +24,7 @@ export interface MergeRequestDeps {
   recognise: Recognise;
   /** The handlers behind the authorization guard. */
   cluster: Pick<Handlers['Cluster'], 'Deploy' | 'Follow' | 'Migrate'>;
-  tellServer: TellServer;
+  sendStatus: TellServer;
   logger: Logger;
   retry?: typeof RETRY_MS;
 }
@@ -45,11 +45,11 @@ export function mergeRequests(deps: MergeRequestDeps): Kind {
     git,
     recognise,
     cluster,
-    tellServer: sendStatus,
+    sendStatus,
     logger,
     retry = RETRY_MS,
   } = deps;
-  const statuses = createCommitStatuses({ kv, tellServer: sendStatus });
+  const statuses = createCommitStatuses({ kv, sendStatus });
   /**
    * The last handled state of each merge request. This bridges the delay until Consul reports it.
    */
@@ -99,7 +99,7 @@ export function mergeRequests(deps: MergeRequestDeps): Kind {
       await reportStatus({ state: 'pending', text: 'Deploying the preview.' });
       const { repo_url: repo, master, slave, volumes } = record;
       const previewName = await makeTryOut(callsFor(cluster, { signal, caller }, logger), {
-        of: { name: app, repo, master, slave: slave ?? '', volumes },
+        source: { name: app, repo, master, slave: slave ?? '', volumes },
         branch,
         until,
         label: '',
@@ -141,7 +141,7 @@ export function mergeRequests(deps: MergeRequestDeps): Kind {
   return {
     failure: 'Cannot deploy the preview of a merge request',
     // A slow build must not delay the previews of other apps.
-    atOnce: 2,
+    concurrency: 2,
     changes: follows.changes,
     jobs: (view) => {
       const all = recordedIn(view);
@@ -164,7 +164,7 @@ export function mergeRequests(deps: MergeRequestDeps): Kind {
           };
           // Closing the merge request does not abort a running deploy. The preview is removed
           // later.
-          return [{ key, about: { app }, isWhole: true, version, due: 0, retry, run }];
+          return [{ key, subject: { app }, isWhole: true, version, due: 0, retry, run }];
         });
       });
     },

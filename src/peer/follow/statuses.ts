@@ -58,9 +58,9 @@ const isSameCommit = (a: OpenStatus, b: OpenStatus): boolean => a.app === b.app 
 
 export function createCommitStatuses(deps: {
   kv: Pick<Kv, 'get' | 'cas'>;
-  tellServer: TellServer;
+  sendStatus: TellServer;
 }): CommitStatuses {
-  const { kv, tellServer: sendStatus } = deps;
+  const { kv, sendStatus } = deps;
 
   const openOf = async ({ owner }: StatusTarget, signal: AbortSignal) =>
     (await loadFollow(kv, owner, signal))?.statuses ?? [];

@@ -9,22 +9,22 @@ export interface Clocks {
    * Records a reply. `time` is in Unix milliseconds, or 0 if the reply has none. `roundTripMs` is
    * the duration of the exchange.
    */
-  heard(node: string, time: number, roundTripMs: number): void;
+  recordReply(node: string, time: number, roundTripMs: number): void;
   /** Returns false if the node's last reply had no time, as with peers of older versions. */
-  tells(node: string): boolean;
+  reportsTime(node: string): boolean;
   /**
    * Converts a timestamp from `node`'s clock to this node's clock, in Unix milliseconds. The
    * event's age is fixed at the first call and then grows with the uptime, even if either clock is
    * set. Returns 0 if the timestamp was in the future by the node's own clock.
    * @param eventKey identifies the event. A different `at` makes it a new event.
    */
-  dated(node: string, eventKey: string, at: number): number;
+  toLocalTime(node: string, eventKey: string, at: number): number;
   /**
    * Compares this node's clock with the others. It is considered wrong if at least as many nodes
    * disagree as agree, counting this one. With two nodes, either one could be wrong.
    */
-  standing(): Omit<ClockStanding, 'hasOthers'>;
-  keep(nodes: ReadonlySet<string>): void;
+  compare(): Omit<ClockStanding, 'hasOthers'>;
+  retainOnly(nodes: ReadonlySet<string>): void;
 }
 
 /**
@@ -57,7 +57,7 @@ export function createClocks({
   }
 
   return {
-    heard: (node, reportedTime, roundTripMs) => {
+    recordReply: (node, reportedTime, roundTripMs) => {
       if (reportedTime === 0) {
         withoutTime.add(node);
         clocks.delete(node);
@@ -66,8 +66,8 @@ export function createClocks({
       withoutTime.delete(node);
       clocks.set(node, { atBoot: reportedTime + roundTripMs / 2 - time.now(), error: roundTripMs / 2 });
     },
-    tells: (node) => !withoutTime.has(node),
-    dated: (node, eventKey, at) => {
+    reportsTime: (node) => !withoutTime.has(node),
+    toLocalTime: (node, eventKey, at) => {
       const clock = clockOf(node);
       // The node's clock is unknown so far. Store nothing, because it may be reported soon.
       if (at === 0 || clock === undefined) return at;
@@ -81,7 +81,7 @@ export function createClocks({
       const localTime = now() - (time.now() - event.atBoot);
       return Math.abs(localTime - at) > TOLERANCE_MS ? localTime : at;
     },
-    standing: () => {
+    compare: () => {
       const all = [...clocks].map(([node, { atBoot, error }]) => ({
         node,
         error,
@@ -91,7 +91,7 @@ export function createClocks({
       const isContradicted = disagreeing.length > 0 && disagreeing.length > all.length - disagreeing.length;
       return { wrong: isContradicted ? describe(disagreeing) : null, witnesses: all.length };
     },
-    keep: (nodes) => {
+    retainOnly: (nodes) => {
       for (const node of clocks.keys()) if (!nodes.has(node)) clocks.delete(node);
       for (const node of withoutTime) if (!nodes.has(node)) withoutTime.delete(node);
       for (const [eventKey, { node }] of events) if (!nodes.has(node)) events.delete(eventKey);

@@ -63,13 +63,13 @@ export interface NodeGossip {
   consulHasLeader(): boolean | undefined;
   contacts(): ReadonlyMap<string, Contact>;
   /** Converts another node's timestamp to this node's clock. Returns 0 if that is impossible. */
-  dated: Clocks['dated'];
+  toLocalTime: Clocks['toLocalTime'];
   /** Compares this node's clock with the clocks of the other nodes. */
   clock(): ClockStanding;
   /** Publishes facts. They reach the other nodes asynchronously. */
-  tell: Teller['tell'];
+  publish: Teller['publish'];
   leave(): void;
-  hear(request: Request): Reply;
+  handleRequest(request: Request): Reply;
   run(signal: AbortSignal): Promise<void>;
 }
 
@@ -110,13 +110,13 @@ export function createNodeGossip(deps: {
       const options = { signal: until, deadline: EXCHANGE_TIMEOUT_MS };
       const startedAt = performance.now();
       const reply = await peer.call(peerMethods.Gossip, wireRequest(request), options);
-      clocks.heard(name, timeIn(reply), performance.now() - startedAt);
+      clocks.recordReply(name, timeIn(reply), performance.now() - startedAt);
       return parseReply(reply);
     },
   };
   const rounds = { gossip, transport, random };
   const contacts = createContacts(Date.now);
-  const { tell: publish } = createTeller((key, value) => {
+  const { publish } = createTeller((key, value) => {
     replica.write(key, value);
     noteChange();
   });
@@ -141,7 +141,7 @@ export function createNodeGossip(deps: {
         logger.warn({ node: name }, `Cannot exchange gossip with ${name}: ${asCoveyError(error).message}`);
     }
     publish('reach', reachFacts(contacts));
-    const { wrong, witnesses } = clocks.standing();
+    const { wrong, witnesses } = clocks.compare();
     const clockResult = JSON.stringify([wrong, witnesses > 0]);
     if (clockResult !== lastClockResult) deps.onClock?.();
     lastClockResult = clockResult;
@@ -189,9 +189,9 @@ export function createNodeGossip(deps: {
     for await (const list of deps.members.watch(signal, callbacks)) {
       peers.update(list);
       const present = list.filter(({ state }) => state !== 'left').map(({ name }) => name);
-      deps.channels.keep(present);
+      deps.channels.retainOnly(present);
       contacts.keep(new Set(present));
-      clocks.keep(new Set(present));
+      clocks.retainOnly(new Set(present));
       const own = list.find(({ name }) => name === node);
       if (own) publish('peer', new Map([[undefined, { version, commit, address: own.address }]]));
       changed.set();
@@ -204,18 +204,18 @@ export function createNodeGossip(deps: {
     consulAnswers: peers.answers,
     consulHasLeader: () => hasLeader,
     contacts: contacts.all,
-    dated: clocks.dated,
+    toLocalTime: clocks.toLocalTime,
     // Until Consul has listed the members, assume that there are other nodes.
     clock: () => ({
-      ...clocks.standing(),
-      hasOthers: !peers.members() || [...peers.others().keys()].some(clocks.tells),
+      ...clocks.compare(),
+      hasOthers: !peers.members() || [...peers.others().keys()].some(clocks.reportsTime),
     }),
-    tell: publish,
+    publish,
     leave: () => {
       replica.leave();
       noteChange();
     },
-    hear: (request) => {
+    handleRequest: (request) => {
       counter?.heard(request);
       const reply = gossip.receive(request);
       noteChange();

@@ -8,13 +8,13 @@ const BUCKET_COUNT = 144;
  * needs about 600 bytes per name.
  */
 export interface Heights<Metric extends string> {
-  note(name: string, values: Record<Metric, number>): void;
+  record(name: string, values: Record<Metric, number>): void;
   /** Returns the sorted names that have a value from the last day. */
   names(): string[];
   /**
    * Returns one value per ten minutes for each metric, or -1 for no data. The last is still open.
    */
-  lines(name: string): Record<Metric, number[]>;
+  series(name: string): Record<Metric, number[]>;
   /** Returns the start of the current ten minutes, in Unix milliseconds. */
   since(): number;
 }
@@ -33,7 +33,7 @@ export function createHeights<Metric extends string>(
   }
 
   return {
-    note: (name, values) => {
+    record: (name, values) => {
       const bucket = currentBucket();
       const ring = rings.get(name) ?? {
         numbers: new Float32Array(BUCKET_COUNT * width).fill(-1),
@@ -53,7 +53,7 @@ export function createHeights<Metric extends string>(
       sweep();
       return [...rings.keys()].toSorted();
     },
-    lines: (name) => {
+    series: (name) => {
       const last = currentBucket();
       const numbers = rings.get(name)?.numbers;
       const all = Array.from({ length: BUCKET_COUNT }, (_, index) => last - BUCKET_COUNT + 1 + index);

@@ -12,10 +12,10 @@ import type { NodeGossip } from './gossip.ts';
 
 export function createMemory(deps: {
   node: string;
-  gossip: Pick<NodeGossip, 'states' | 'members' | 'consulAnswers' | 'consulHasLeader' | 'contacts' | 'dated'>;
+  gossip: Pick<NodeGossip, 'states' | 'members' | 'consulAnswers' | 'consulHasLeader' | 'contacts' | 'toLocalTime'>;
   view: () => View | undefined;
   changed: Pick<Watched<void>, 'changes'>;
-  signs: Pick<Signs, 'of'>;
+  signs: Pick<Signs, 'leaseOf'>;
   follows: Memory['follows'];
   backups: Memory['backups'];
 }): Memory {
@@ -59,8 +59,8 @@ export function createMemory(deps: {
     const eventKey = `${name} ${volume.volume}`;
     return {
       ...volume,
-      newestAt: gossip.dated(master, `${eventKey} newest`, volume.newestAt),
-      replicatedAt: gossip.dated(name, `${eventKey} replicated`, volume.replicatedAt),
+      newestAt: gossip.toLocalTime(master, `${eventKey} newest`, volume.newestAt),
+      replicatedAt: gossip.toLocalTime(name, `${eventKey} replicated`, volume.replicatedAt),
     };
   }
 
@@ -114,7 +114,7 @@ export function createMemory(deps: {
     consulAnswers: gossip.consulAnswers,
     consulHasLeader: gossip.consulHasLeader,
     follows: deps.follows,
-    lease: deps.signs.of,
+    lease: deps.signs.leaseOf,
     faultyCertificates: (name) => factsOf(name)?.faultyCertificates ?? [],
     backups: deps.backups,
     changes: changed.changes,

@@ -52,7 +52,7 @@ export interface Observing {
 
 export interface ObservingDeps {
   node: string;
-  tell: Teller['tell'];
+  publish: Teller['publish'];
   served: Pick<Served, 'generation' | 'quarantines'>;
   store: Pick<
     Store,
@@ -72,7 +72,7 @@ export interface ObservingDeps {
 }
 
 export function createObserving(deps: ObservingDeps): Observing {
-  const { node, tell: publish, served, store, replicas, pins, doubt, logger } = deps;
+  const { node, publish, served, store, replicas, pins, doubt, logger } = deps;
   let lastContainers: readonly Container[] | undefined;
   let outsideStore: ReadonlySet<string> = new Set();
   let view: View | undefined;

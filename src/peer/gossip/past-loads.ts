@@ -23,14 +23,14 @@ export function createPastLoads(
     for (const [name, state] of states()) {
       const { load } = toldBy(state);
       // The last load that an unreachable node published is outdated.
-      if (load && (name === node || contacts().get(name)?.reached)) peaks.note(name, metricsOf(load));
+      if (load && (name === node || contacts().get(name)?.reached)) peaks.record(name, metricsOf(load));
     }
   }
 
   return {
     reply: () => {
       sample();
-      const nodes = peaks.names().map((name) => ({ name, ...peaks.lines(name) }));
+      const nodes = peaks.names().map((name) => ({ name, ...peaks.series(name) }));
       return { since: peaks.since(), nodes };
     },
     run: async (signal) => {

@@ -28,7 +28,7 @@ export function createAppsPast(
     logger: Logger;
   },
   now: () => number = Date.now,
-): AppsPast & { look(signal: AbortSignal): Promise<void> } {
+): AppsPast & { sample(signal: AbortSignal): Promise<void> } {
   const { node, engine, containers, view, volumes, logger } = deps;
   const peaks = createHeights(['cpu', 'memoryMb', 'lagS'], now);
   /** For each container, its total CPU time in milliseconds and when that was read. */
@@ -57,7 +57,7 @@ export function createAppsPast(
       );
       // CPU usage is a percentage of one core. It can only be computed from the second sample on.
       const hasPreviousSample = own.some(({ id }) => previous.has(id));
-      peaks.note(name, {
+      peaks.record(name, {
         cpu: hasPreviousSample ? cpu : -1,
         memoryMb: memory / 1_000_000,
         lagS: Math.max(-1, ...ages),
@@ -67,8 +67,8 @@ export function createAppsPast(
   }
 
   return {
-    look: sample,
-    of: (app) => (peaks.names().includes(app) ? [{ node, ...peaks.lines(app) }] : []),
+    sample,
+    of: (app) => (peaks.names().includes(app) ? [{ node, ...peaks.series(app) }] : []),
     run: async (signal) => {
       await poll(
         () => sample(signal),

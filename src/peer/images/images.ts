@@ -40,7 +40,7 @@ export function startImageTransfers(deps: {
     pace,
     read: async (image) => readStoredImage(await engine.storage(), image),
   });
-  const acceptor = acceptStreams({ name: imageProtocol, take: send, logger });
+  const acceptor = acceptStreams({ name: imageProtocol, handle: send, logger });
   return {
     take: fetcher.take,
     protocols: { [imageProtocol]: acceptor.protocol },

@@ -40,14 +40,14 @@ export function partsOf(images: readonly LoadedImage[], missing: readonly Place[
  * the next one arrives.
  */
 export interface Landing {
-  from: number;
+  offset: number;
   write(bytes: Buffer): Promise<void>;
   finish(): Promise<void>;
   /**
    * Call this after an interrupted transfer. Resolves once Docker is idle, with the load that is
    * still waiting for bytes, if any.
    */
-  rest(): Promise<PendingLoad | undefined>;
+  suspend(): Promise<PendingLoad | undefined>;
 }
 
 interface PendingLoad {
@@ -97,7 +97,7 @@ export function land(
   }
 
   return {
-    from: current === undefined ? 0 : totalBytes(batches[0]?.files ?? []) - current.loading.missing(),
+    offset: current === undefined ? 0 : totalBytes(batches[0]?.files ?? []) - current.loading.missing(),
 
     write: (bytes) => {
       writing = write(bytes);
@@ -106,7 +106,7 @@ export function land(
 
     finish: () => previous,
 
-    async rest() {
+    async suspend() {
       const [written] = await Promise.allSettled([writing, previous]);
       if (written.status === 'fulfilled') return current;
       current?.loading.abort();

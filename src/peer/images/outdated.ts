@@ -61,7 +61,7 @@ export function outdatedOn(deps: OutdatedDeps): OutdatedHere {
     const current = releases.find((each) => each.record.deploy_id === record.deploy_id);
     const origins: Origins = current?.images.origins ?? {};
     const used: UsedImage[] = [];
-    for (const [service, { name, isBuilt, sealed }] of Object.entries(
+    for (const [service, { name, isBuilt, pinned: sealed }] of Object.entries(
       model ? imagesIn(model, projectOf(app)) : {},
     )) {
       const id = keptId(sealed ?? '');

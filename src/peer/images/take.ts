@@ -43,13 +43,13 @@ export function createImageTaker({ engine, free, open, times }: TakerDeps): {
   close(): Promise<void>;
 } {
   const withLock = keyedLock();
-  const interrupted = new Map<string, { landing: Landing; limit: NodeJS.Timeout }>();
+  const interrupted = new Map<string, { loader: Landing; timer: NodeJS.Timeout }>();
 
   async function takePendingLoad(key: string) {
     const entry = interrupted.get(key);
-    clearTimeout(entry?.limit);
+    clearTimeout(entry?.timer);
     interrupted.delete(key);
-    return entry?.landing.rest();
+    return entry?.loader.suspend();
   }
   const abandon = async (key: string) => (await takePendingLoad(key))?.loading.abort();
 
@@ -122,16 +122,16 @@ export function createImageTaker({ engine, free, open, times }: TakerDeps): {
     const batches = partsOf(images, missing);
     const loader = land(batches, load, pending);
     try {
-      const total = sizes.reduce((sum, bytes) => sum + bytes, 0) - loader.from;
-      meter.expect(total);
+      const total = sizes.reduce((sum, bytes) => sum + bytes, 0) - loader.offset;
+      meter.setTotal(total);
       const isCompressed = batches.some(({ files }) => files.some(({ type }) => type !== PLAIN_LAYER));
       await assertFreeSpace(total * (isCompressed ? COMPRESSED_SPACE_FACTOR : UNCOMPRESSED_SPACE_FACTOR));
       await streamLayers(link, loader, total, meter);
     } catch (thrown) {
       const key = names.join();
       interrupted.set(key, {
-        landing: loader,
-        limit: setTimeout(() => void abandon(key), RESUME_TIMEOUT_MS).unref(),
+        loader,
+        timer: setTimeout(() => void abandon(key), RESUME_TIMEOUT_MS).unref(),
       });
       throw thrown;
     }
@@ -164,7 +164,7 @@ async function streamLayers(link: Link, loader: Landing, total: number, meter: M
   }).on('error', reject);
   try {
     const ended = link.receive('end', sink);
-    link.send({ kind: 'send', from: loader.from, unpacks: canPack });
+    link.send({ kind: 'send', from: loader.offset, unpacks: canPack });
     await Promise.race([ended, failed]);
     if (link.received() !== total) {
       throw new CoveyError(

@@ -11,12 +11,12 @@ const MAX_TRACKED_ADDRESSES = 10_000;
 /** Limits the invalid tokens that browsers may send, for each client address. */
 export interface Attempts {
   /** @throws CoveyError `refused` if the address has recently sent too many invalid tokens */
-  assertLeft(address: string): void;
+  assertAllowed(address: string): void;
   /**
    * Records an invalid token. Repeating a token is not a new attempt, because an open page sends
    * its token with each request.
    */
-  failed(address: string, token: string): void;
+  recordFailure(address: string, token: string): void;
 }
 
 export function createAttempts(now: () => number = () => performance.now()): Attempts {
@@ -29,13 +29,13 @@ export function createAttempts(now: () => number = () => performance.now()): Att
     return MAX_ATTEMPTS - (tokens?.size ?? 0);
   };
   return {
-    assertLeft: (address) => {
+    assertAllowed: (address) => {
       if (attemptsLeft(address) > 0) return;
       throw new CoveyError('refused', `Too many invalid tokens from ${address}.`, {
         hint: 'Try again in a minute.',
       });
     },
-    failed: (address, token) => {
+    recordFailure: (address, token) => {
       if (attemptsLeft(address) <= 0) return;
       const tokens = failures.get(address) ?? new Map<string, number>();
       const digest = createHash('sha256').update(token).digest('base64');

@@ -26,7 +26,7 @@ const finishSchema = z.object({
  */
 export function createLogin(deps: {
   settings: Config['login'];
-  access: Pick<NodeAccess, 'named'>;
+  access: Pick<NodeAccess, 'authenticateSignedIn'>;
   sessions: Pick<Sessions, 'bind' | 'begin'>;
   logger: Pick<Logger, 'error' | 'warn' | 'info'>;
 }): Guests {
@@ -67,7 +67,7 @@ export function createLogin(deps: {
     const binding = await sessions.bind({ account: accountIn(claims), name: claimed, role }, signal);
     if (binding === undefined) throw withGroups(notAUser(claimed), claims);
     try {
-      const { user: name } = access.named({ name: binding.name, role });
+      const { user: name } = access.authenticateSignedIn({ name: binding.name, role });
       return await sessions.begin({ name, role, binding, by: host, milliseconds: session }, signal);
     } catch (thrown) {
       const error = asCoveyError(thrown);

@@ -19,7 +19,7 @@ export interface Page {
 /** Requests a page once. Errors: any error of the connection. */
 export async function lookAtPage(target: Target, signal: AbortSignal): Promise<Page> {
   const withTimeout = AbortSignal.any([signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)]);
-  const { status, body } = await newConnections(target).ask(withTimeout);
+  const { status, body } = await newConnections(target).send(withTimeout);
   return { status, title: titleIn(Buffer.from(body).toString()) };
 }
 
@@ -31,7 +31,7 @@ export async function lookAtPage(target: Target, signal: AbortSignal): Promise<P
  */
 export async function pageOf(
   target: Target,
-  { what, within: timeoutMs, signal }: { what: string; within: number; signal: AbortSignal },
+  { what, timeoutMs, signal }: { what: string; timeoutMs: number; signal: AbortSignal },
 ): Promise<Page> {
   const deadline = AbortSignal.timeout(timeoutMs);
   let last: Page | string | undefined;

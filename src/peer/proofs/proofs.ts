@@ -32,7 +32,7 @@ import { type Amount, amountIn, lookAtPage, pageOf, pageText } from './looks.ts'
 
 /** Verifies the backups of apps with a test restore on this node, one at a time. */
 export interface NodeProofs {
-  prove: TryBackup;
+  verify: TryBackup;
   /** Removes the remains of a test restore that was interrupted by a crash of the peer. */
   sweep(signal: AbortSignal): Promise<void>;
 }
@@ -46,8 +46,8 @@ interface BackupVerifierDeps {
   engine: Engine;
   store: Pick<Store, 'root' | 'newest' | 'snapshotPath'>;
   restic: Pick<Restic, 'load' | 'size'>;
-  where: Pick<BackupStore, 'open'>;
-  secrets: Pick<NodeSecretFiles, 'folder' | 'lend'>;
+  backupStore: Pick<BackupStore, 'open'>;
+  secrets: Pick<NodeSecretFiles, 'folder' | 'withTempDirectory'>;
   /** The address and ports on which clients reach this node's proxies. */
   edge: { address: string; http: number; https: number };
   logger: Pick<Logger, 'warn'>;
@@ -76,7 +76,7 @@ export function createProofs(deps: BackupVerifierDeps): NodeProofs {
     compose,
     store,
     restic,
-    where: backupStore,
+    backupStore,
     secrets,
     edge,
     logger,
@@ -116,13 +116,13 @@ export function createProofs(deps: BackupVerifierDeps): NodeProofs {
     {
       record,
       volumes,
-      memory: backupDir,
+      backupDir,
       put,
     }: {
       record: AppRecord;
       /** The restored volumes. */
       volumes: readonly string[];
-      memory: string;
+      backupDir: string;
       put: Parameters<TempSecretsWork>[1];
     },
     signal: AbortSignal,
@@ -205,7 +205,7 @@ export function createProofs(deps: BackupVerifierDeps): NodeProofs {
       };
       const page = await pageOf(target, {
         what: `${service}:${port} of the test restore`,
-        within: health.timeout,
+        timeoutMs: health.timeout,
         signal,
       });
       responses.push(`${service}:${port} responds with ${pageText(page)}`);
@@ -239,7 +239,7 @@ export function createProofs(deps: BackupVerifierDeps): NodeProofs {
     report('start', '');
     const { folder: releaseDir, warnings } = await prepareCopy(
       app,
-      { record, volumes, memory: backupDir, put },
+      { record, volumes, backupDir, put },
       signal,
     );
     const onLine = (line: string) => report('start', line);
@@ -273,7 +273,7 @@ export function createProofs(deps: BackupVerifierDeps): NodeProofs {
     let took = 0;
     let result: Awaited<ReturnType<typeof runTestRestore>>;
     try {
-      result = await secrets.lend(COPY, (...tempDir) => runTestRestore(backup, options, tempDir));
+      result = await secrets.withTempDirectory(COPY, (...tempDir) => runTestRestore(backup, options, tempDir));
       took = Math.round(performance.now() - startedAt);
     } catch (thrown) {
       await removeCopy(AbortSignal.timeout(CLEANUP_TIMEOUT_MS)).catch((cleanupError) =>
@@ -290,12 +290,12 @@ export function createProofs(deps: BackupVerifierDeps): NodeProofs {
   }
 
   return {
-    prove: (backup, options) => withLock('proof', () => verify(backup, options), options.signal),
+    verify: (backup, options) => withLock('proof', () => verify(backup, options), options.signal),
     sweep: (signal) => withLock('proof', () => removeCopy(signal), signal),
   };
 }
 
-type TempSecretsWork = Parameters<NodeSecretFiles['lend']>[1];
+type TempSecretsWork = Parameters<NodeSecretFiles['withTempDirectory']>[1];
 
 /** Returns the upstreams of the app's sites, with the container names of the copy. */
 function copyUpstreamsOf(record: AppRecord) {

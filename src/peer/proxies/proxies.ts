@@ -45,7 +45,7 @@ export interface Proxies {
   view(): View | undefined;
   progress: Routes['progress'];
   /** Waits for the first view from Consul. If the signal aborts first, returns the stored view. */
-  known(signal: AbortSignal): Promise<View | undefined>;
+  waitForView(signal: AbortSignal): Promise<View | undefined>;
   check(name: string, record: AppRecord, signal: AbortSignal): Promise<void>;
   /**
    * Returns `Applier.show` for the newest view, including all rejected parts.
@@ -93,7 +93,7 @@ export async function startProxies(deps: {
     trusted: config.edge.trusted,
     onLost: ({ message }) => {
       logger.error(`Reloading Caddy because it lost its configuration: ${message}`);
-      routes.again();
+      routes.reapply();
     },
   });
   let currentContainers: readonly Container[] = [];
@@ -103,7 +103,7 @@ export async function startProxies(deps: {
     requests: caddy.requests,
     signal,
   });
-  const diversions = asidesIn(config.run, { underWay: countInFlight, hold: config.cutover.hold });
+  const diversions = asidesIn(config.run, { inFlight: countInFlight, holdMs: config.cutover.hold });
   const holdServer = await serveQuestions(diversions, HOLD_SERVER_ADDRESS);
   const haproxyFailsToStart = () =>
     isFailingToStart(currentContainers.find(({ name }) => name === config.haproxyContainer));
@@ -120,7 +120,7 @@ export async function startProxies(deps: {
     settings: caddySettings(config),
     haproxySettings: haproxySettings(config),
     goodParts: { ...goodParts, save: savingParts.save },
-    asides: {
+    diversions: {
       ...diversions,
       // Leftover files divert no requests, so a failure to remove them must not block any app.
       clear: (apps) => diversions.clear(apps).catch(({ message }) => logger.warn(message)),
@@ -178,12 +178,12 @@ export async function startProxies(deps: {
       if (!wasFailing && haproxyFailsToStart()) {
         const hint = `Run \`docker logs --tail 20 ${config.haproxyContainer}\` to see the cause.`;
         logger.error({ hint }, "HAProxy does not start. Retrying without the apps' HAPROXY sections.");
-        routes.again();
+        routes.reapply();
       }
       routes.containers(containers);
       deps.onContainers(containers);
     },
-    () => routes.again(),
+    () => routes.reapply(),
   );
   const dnsServer = await serveNames(DNS_ADDRESS, (name) => lookUp(name, addresses, view()));
 
@@ -199,9 +199,9 @@ export async function startProxies(deps: {
     remembered,
     view,
     progress: routes.progress,
-    reload: routes.again,
+    reload: routes.reapply,
     detour: caddy.detour,
-    known: async (until) => {
+    waitForView: async (until) => {
       const aborted = Promise.withResolvers<void>();
       until.addEventListener('abort', () => aborted.resolve(), { once: true });
       await Promise.race([firstView.promise, aborted.promise]);
@@ -221,7 +221,7 @@ export async function startProxies(deps: {
     standIn: routes.standIn,
     balance: {
       set: routes.balance,
-      answers: async (app, scheme, until) => {
+      isServing: async (app, scheme, until) => {
         const record = recordOf(view(), app);
         const balance = record && haproxyBalance(record);
         // For a service without a site, HAProxy checks the service directly.

@@ -55,7 +55,7 @@ function nodeSecretOf({ consul }: Pick<Config, 'consul'>): Proof | undefined {
   }
   if (token === undefined) return undefined;
   const secret = createHash('sha256').update(`${token} between proxies`).digest('hex');
-  return { secret, isAsked: existsSync(join(dirname(consul.tokenFile), 'closed')) };
+  return { secret, isRequired: existsSync(join(dirname(consul.tokenFile), 'closed')) };
 }
 
 /**

@@ -67,7 +67,7 @@ export function createTraffic(
     logger: Logger;
   },
   now: () => number = Date.now,
-): Traffic & { look(signal: AbortSignal): Promise<void> } {
+): Traffic & { readLog(signal: AbortSignal): Promise<void> } {
   const { caddy, engine, logger } = deps;
   const sites = new Map<string, Site>();
   /** The buckets of the last day in which this peer has read the log. */
@@ -134,7 +134,7 @@ export function createTraffic(
   }
 
   return {
-    look: readLog,
+    readLog,
     of: (app) => {
       const last = currentBucket();
       const all = Array.from({ length: BUCKET_COUNT }, (_, index) => last - BUCKET_COUNT + 1 + index);

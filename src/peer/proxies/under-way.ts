@@ -25,7 +25,7 @@ export function underWayBy({
   containers: () => readonly Container[];
   requests: CaddyRequests['requests'];
   signal: AbortSignal;
-}): HeldRequestLimits['underWay'] {
+}): HeldRequestLimits['inFlight'] {
   return async (id, limit) => {
     const project = apps()
       .filter((name) => holdId(name) === id)

@@ -37,7 +37,7 @@ export interface Situation {
   /** The app may run here only with the lease, and this node does not hold it. */
   isForbidden: boolean;
   /** The kinds of work whose retry delay has not passed yet. */
-  later: Pick<ReadonlySet<Work>, 'has'>;
+  inBackOff: Pick<ReadonlySet<Work>, 'has'>;
   /**
    * The results of the queries that precede any work. They are undefined in the first call, whose
    * decision shows whether the queries are needed.
@@ -56,7 +56,7 @@ export interface Unrecorded {
   by: string;
   isReached: boolean;
   /** Consul's leader has been unreachable for longer than an election takes. */
-  isSilent: boolean;
+  isLeaderUnreachable: boolean;
 }
 
 export interface Asked {
@@ -129,7 +129,7 @@ function decideUncommitted({
   app,
   by: coordinator,
   isReached,
-  isSilent: isLeaderUnreachable,
+  isLeaderUnreachable,
 }: Unrecorded): Decision {
   const master = masterOf(app);
   // A new app runs nowhere else. A local coordinator undoes the operation when it loses its lock.
@@ -154,7 +154,7 @@ function decideUncommitted({
 
 /** Decides for an app whose master is this node. All of it must run, unless a user stopped it. */
 function decideAsMaster(situation: Situation, app: RecordedApp): Decision {
-  const { node, isDue, isForbidden, later: inBackOff, asked: preconditions } = situation;
+  const { node, isDue, isForbidden, inBackOff, asked: preconditions } = situation;
   if (!isDue && hasUnusedReleaseDirs(situation, app)) {
     if (inBackOff.has('clear')) return WAIT_FOR_RETRY;
     return preconditions?.isLocked ? WAIT_FOR_OPERATION : { verdict: 'clear' };
@@ -178,7 +178,7 @@ function decideAsMaster(situation: Situation, app: RecordedApp): Decision {
  * Decides for an app of another master. This node keeps only the parts that the record assigns it.
  */
 function decideForOtherMaster(situation: Situation, { name, record }: RecordedApp): Decision {
-  const { node, deployRoot, isBoot, isCurrent, later: inBackOff, asked: preconditions } = situation;
+  const { node, deployRoot, isBoot, isCurrent, inBackOff, asked: preconditions } = situation;
   const directory = deployFolder(deployRoot, name, record);
   const services = servicesOn(node, record);
   // Services of an older release would serve outdated responses.

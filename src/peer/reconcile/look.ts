@@ -46,7 +46,7 @@ export interface Here {
 }
 
 /** The part of an app's situation that the loop tracks itself. */
-export type Course = Pick<Situation, 'isBoot' | 'isCurrent' | 'isDue' | 'later'>;
+export type Course = Pick<Situation, 'isBoot' | 'isCurrent' | 'isDue' | 'inBackOff'>;
 
 export async function lookAt(
   { node, engine, store, deployments }: LookDeps,
@@ -73,7 +73,7 @@ export function namesOf({ apps }: View, { containers }: Here): string[] {
 
 export async function situationOf(
   deps: LookDeps,
-  { view, here: local, name }: { view: View; here: Here; name: string },
+  { view, local, name }: { view: View; local: Here; name: string },
   loopState: Course,
 ): Promise<Situation> {
   const { node, deployRoot, lease, remembered } = deps;

@@ -42,7 +42,7 @@ export interface Loop {
    * Resolves after the first attempt to stop the apps of other masters and start this node's own,
    * or when `run` ends.
    */
-  begun: Promise<void>;
+  ready: Promise<void>;
   /** Restarts an app that covey itself has stopped. */
   start: StartAgain;
   /**
@@ -122,7 +122,7 @@ export function createLoop(deps: LoopDeps): Loop {
     const version = versionOf(view, name);
     const inBackOff = { has: (work: Work) => !backOff.isDue(`${work} ${name}`, version) };
     const loopState = { isBoot, isCurrent: deps.isCurrent(), isDue: due.has(name), later: inBackOff };
-    return situationOf(deps, { view, here: local, name }, loopState);
+    return situationOf(deps, { view, local, name }, loopState);
   }
 
   /** Decides again for one app, with fresh state and the preconditions of the intended work. */
@@ -309,7 +309,7 @@ export function createLoop(deps: LoopDeps): Loop {
   };
 
   return {
-    begun: ready.promise,
+    ready: ready.promise,
     start,
     startWithLease: async (name, until) => !deps.isUnrecorded(name) && start(name, until),
     run: async (signal) => {

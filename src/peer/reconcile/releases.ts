@@ -23,7 +23,7 @@ export interface ReleasesDeps {
    */
   standBy(app: string, signal: AbortSignal): Promise<string | undefined>;
   /** Publishes the apps whose release is missing here for a failover, each with the reason. */
-  tell(missing: ReadonlyMap<string, string>): void;
+  publishMissing(missing: ReadonlyMap<string, string>): void;
 }
 
 /**
@@ -61,7 +61,7 @@ export function createReleases(deps: ReleasesDeps): Releases {
     const names = await retainedImages;
     if (!images.every((name) => names.has(name))) return false;
     // Earlier versions accepted the images of a master with another CPU architecture.
-    for (const { sealed, platform } of Object.values(imagesIn(model, '')))
+    for (const { pinned: sealed, platform } of Object.values(imagesIn(model, '')))
       if (sealed && (await foreignArchitecture(engine, sealed, { platform, signal: passSignal })))
         return !isOtherArchitecture(await deps.sourceArchitecture(app, passSignal));
     return true;
@@ -71,7 +71,7 @@ export function createReleases(deps: ReleasesDeps): Releases {
     if (missing.get(app) === reason) return;
     if (reason === undefined) missing.delete(app);
     else missing.set(app, reason);
-    deps.tell(missing);
+    deps.publishMissing(missing);
   }
 
   return {

@@ -38,7 +38,7 @@ export interface Uncommitted {
    * Returns true if a script of the release is running or has run, so volumes that the script
    * removed must be recreated.
    */
-  remakes(app: string): boolean;
+  recreatesVolumes(app: string): boolean;
   /** Runs until the signal aborts, and never throws. `start` starts an app as after a boot. */
   run(start: StartAgain, signal: AbortSignal): Promise<void>;
 }
@@ -47,16 +47,16 @@ interface StartedApp {
   by: string;
   index: number | undefined;
   /** When Consul's leader last confirmed the state of the operation. */
-  sureAt: number;
+  confirmedAt: number;
   isStopped: boolean;
-  isTold: boolean;
+  isLogged: boolean;
   /** The operation has run a script of the release. */
   isScripted: boolean;
 }
 
 interface OperationState {
   app: ViewedApp | undefined;
-  isSure: boolean;
+  isFromLeader: boolean;
   isOver: boolean;
 }
 
@@ -83,14 +83,14 @@ export function createUncommitted(deps: {
       // Read the journal first, so that the record is at least as recent as the commit.
       const isOver = await isOperationOver(kv, app, deadline.signal);
       const found = await kv.get(`${APP_PREFIX}${app}`, { consistent: true, signal: deadline.signal });
-      return { app: found && readApp(app, found.value, found.modifyIndex), isSure: true, isOver };
+      return { app: found && readApp(app, found.value, found.modifyIndex), isFromLeader: true, isOver };
     } catch (thrown) {
       logger.debug({ app }, `Cannot read the state of the app's operation: ${asCoveyError(thrown).message}`);
       const viewedApp = viewed(app);
       // A changed record that names this node as the master comes from the commit.
       return {
         app: viewedApp,
-        isSure: false,
+        isFromLeader: false,
         isOver: masterOf(viewedApp) === node && viewedApp?.index !== index,
       };
     } finally {
@@ -107,7 +107,7 @@ export function createUncommitted(deps: {
     const queriedAt = time.now();
     const state = await readOperationState(app, entry, signal);
     if (signal.aborted || started.get(app) !== entry) return;
-    if (state.isSure) entry.sureAt = queriedAt;
+    if (state.isFromLeader) entry.confirmedAt = queriedAt;
     if (state.isOver) {
       const needsRestart = entry.isStopped && masterOf(state.app) === node;
       // `start` uses this node's view of the records, which lags slightly behind the leader.
@@ -115,16 +115,16 @@ export function createUncommitted(deps: {
       if (isDone && started.get(app) === entry) started.delete(app);
       return;
     }
-    const isLeaderUnreachable = time.now() - entry.sureAt >= STOP_WHEN_UNREACHABLE_MS;
+    const isLeaderUnreachable = time.now() - entry.confirmedAt >= STOP_WHEN_UNREACHABLE_MS;
     const decision = decide({
       node,
       app: state.app,
       by: entry.by,
       isReached: reaches(entry.by),
-      isSilent: isLeaderUnreachable,
+      isLeaderUnreachable,
     });
-    if (decision.verdict === 'ask' && !entry.isTold) logger.error({ app }, decision.why);
-    entry.isTold ||= decision.verdict === 'ask';
+    if (decision.verdict === 'ask' && !entry.isLogged) logger.error({ app }, decision.why);
+    entry.isLogged ||= decision.verdict === 'ask';
     if (decision.verdict !== 'stop') return;
     entry.isStopped = true;
     const { ran } = await stop([app], { graceSeconds: STOP_GRACE_SECONDS });
@@ -153,14 +153,14 @@ export function createUncommitted(deps: {
       started.set(app, {
         by,
         index: viewedApp?.index,
-        sureAt: time.now(),
+        confirmedAt: time.now(),
         isStopped,
-        isTold: false,
+        isLogged: false,
         isScripted,
       });
     },
     has: (app) => started.has(app),
-    remakes: (app) => started.get(app)?.isScripted ?? false,
+    recreatesVolumes: (app) => started.get(app)?.isScripted ?? false,
     run: async (start, signal) => {
       const checking = new Map<StartedApp, Promise<void>>();
       while (!signal.aborted) {

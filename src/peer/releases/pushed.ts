@@ -27,9 +27,9 @@ interface PushedCommitsDeps extends PeerDirectory {
 export interface PushedCommits {
   here: PushedHere;
   /** Wraps a git client so that it can also resolve and check out pushed commits. */
-  read(git: Git): Git;
+  wrapGit(git: Git): Git;
   /** The jobs that fetch the copies that this node needs and remove those it no longer needs. */
-  kind: Kind;
+  jobKind: Kind;
 }
 
 /** The idle timeout of a fetch. It is long because the sender first packs the entire history. */
@@ -60,12 +60,12 @@ export function createPushed(deps: PushedCommitsDeps): PushedCommits {
   async function obtain(app: string, { commit, nodes }: Pushed, signal: AbortSignal): Promise<void> {
     const fetchCommit = async () => {
       if (await copies.has(app, commit, signal)) return;
-      const base = (await copies.newest(app, signal)) ?? '';
+      const base = (await copies.latestCommit(app, signal)) ?? '';
       const reasons: string[] = [];
       for (const other of nodes) {
         if (other === node) continue;
         try {
-          await copies.take(app, streamPack(other, { app, commit, known: base }, signal), { commit }, signal);
+          await copies.receivePack(app, streamPack(other, { app, commit, known: base }, signal), { commit }, signal);
           return;
         } catch (thrown) {
           signal.throwIfAborted();
@@ -141,14 +141,14 @@ export function createPushed(deps: PushedCommitsDeps): PushedCommits {
         withLock(
           app,
           async () => {
-            await copies.take(app, pack, incoming, signal);
+            await copies.receivePack(app, pack, incoming, signal);
             await onStored();
           },
           signal,
         ),
-      give: copies.give,
+      give: copies.sendPack,
     },
-    read: (git) => ({
+    wrapGit: (git) => ({
       ...git,
       resolve: async (repo, branch, options) => {
         if (!isPushed(repo)) return await git.resolve(repo, branch, options);
@@ -162,14 +162,14 @@ export function createPushed(deps: PushedCommitsDeps): PushedCommits {
           const { name: app } = identify(repo, branch);
           if (!(await copies.has(app, commit, signal)))
             await obtain(app, await findPushed(repo, branch, signal), signal);
-          return copies.of(app);
+          return copies.pathOf(app);
         };
         return await git.checkout(repo, branch, commit, dir, { ...options, copy });
       },
     }),
-    kind: {
+    jobKind: {
       failure: "Cannot sync this node's copy of the pushed commits",
-      atOnce: 3,
+      concurrency: 3,
       changes: async function* (signal) {
         for await (const { entries } of kv.watch(PUSHED_PREFIX, signal)) {
           pushedByApp = new Map(

@@ -19,14 +19,14 @@ import { createGiver, giveAll } from '../giver.ts';
 
 /** The dependencies for sending releases to other nodes and fetching releases from them. */
 interface ReleaseTransfersDeps extends PeerDirectory {
-  kept: ReleaseDeps;
+  releases: ReleaseDeps;
   tls: TlsMaterial | undefined;
   pace?: RateLimiter | undefined;
   logger: Logger;
 }
 
 export function startReleaseTransfers(deps: ReleaseTransfersDeps) {
-  const { kept: releases, port, tls, pace, logger } = deps;
+  const { releases, port, tls, pace, logger } = deps;
   const open = async (name: string, signal: AbortSignal) => {
     const host = await addressOf(name, deps.address);
     return openStream({ host, port, name }, { tls, protocol: releaseProtocol, signal });
@@ -38,7 +38,7 @@ export function startReleaseTransfers(deps: ReleaseTransfersDeps) {
     const content = Readable.from(releases.pack(join(dir, '.git'), link.signal), { objectMode: false });
     return giveAll(link, content, unpacks);
   });
-  const acceptor = acceptStreams({ name: releaseProtocol, take: send, logger });
+  const acceptor = acceptStreams({ name: releaseProtocol, handle: send, logger });
   return { take, protocols: { [releaseProtocol]: acceptor.protocol }, close: acceptor.close };
 }
 

@@ -26,13 +26,13 @@ const MAX_CLUSTER_BACKUP_AGE_MS = 24 * 60 * 60_000;
  */
 export function clusterBackups(deps: {
   node: string;
-  known: () => KnownBackups | undefined;
+  backupState: () => KnownBackups | undefined;
   members: () => Promise<readonly Pick<Member, 'name' | 'state'>[]>;
   digest: (signal: AbortSignal) => Promise<string>;
   backUp: (signal: AbortSignal) => Promise<unknown>;
   retry?: typeof RETRY_MS;
 }): Kind {
-  const { node, known: backupState, members, digest, backUp, retry = RETRY_MS } = deps;
+  const { node, backupState, members, digest, backUp, retry = RETRY_MS } = deps;
   let checkedAt = 0;
 
   async function run(signal: AbortSignal): Promise<'done'> {
@@ -48,12 +48,12 @@ export function clusterBackups(deps: {
 
   return {
     failure: "Cannot back up Consul's data",
-    atOnce: 1,
+    concurrency: 1,
     jobs: () => {
       const { every = 0, hours } = backupState() ?? {};
       if (every === 0) return [];
       const due = dueWithin(hours, Math.min(checkedAt, Date.now()) + CHANGE_CHECK_INTERVAL_MS);
-      return [{ key: OWN, about: {}, due, retry, run }];
+      return [{ key: OWN, subject: {}, due, retry, run }];
     },
   };
 }
@@ -66,7 +66,7 @@ export function clusterBackups(deps: {
 export function backupUpkeep(deps: {
   node: string;
   members: () => Promise<readonly Pick<Member, 'name' | 'state'>[]>;
-  known: Pick<Watched<KnownBackups | undefined>, 'get' | 'changes'>;
+  backupState: Pick<Watched<KnownBackups | undefined>, 'get' | 'changes'>;
   run: (task: UpkeepTask, signal: AbortSignal) => Promise<boolean>;
 }): Kind {
   async function isLeftToAnotherNode({ last }: KnownBackups): Promise<boolean> {
@@ -82,10 +82,10 @@ export function backupUpkeep(deps: {
 
   return {
     failure: 'Cannot check or prune the backup repository',
-    atOnce: 1,
-    changes: deps.known.changes,
+    concurrency: 1,
+    changes: deps.backupState.changes,
     jobs: () => {
-      const backupState = deps.known.get();
+      const backupState = deps.backupState.get();
       if (backupState === undefined) return [];
       if (backupState !== latest) version += 1;
       latest = backupState;
@@ -95,7 +95,7 @@ export function backupUpkeep(deps: {
         const ignoresHours = !Number.isFinite(due) || (task === 'prune' && isRetentionPending(backupState));
         return {
           key: task,
-          about: {},
+          subject: {},
           version,
           due: ignoresHours ? due : dueWithin(backupState.hours, due),
           retry: RETRY_MS,
@@ -123,11 +123,11 @@ function dueWithin(hours: Hours | undefined, due: number): number {
  */
 export function backups(deps: {
   node: string;
-  known: () => KnownBackups | undefined;
+  backupState: () => KnownBackups | undefined;
   backUp: (app: string, signal: AbortSignal) => Promise<{ at: number }>;
   retry?: typeof RETRY_MS;
 }): Kind {
-  const { node, known: backupState, backUp, retry = RETRY_MS } = deps;
+  const { node, backupState, backUp, retry = RETRY_MS } = deps;
   /**
    * The times of the latest backups started here. They bridge the delay until Consul reports them.
    */
@@ -145,7 +145,7 @@ export function backups(deps: {
 
   return {
     failure: 'Cannot back up the app',
-    atOnce: 1,
+    concurrency: 1,
     jobs: (view) => {
       const { every: defaultIntervalMs = 0, hours, last } = backupState() ?? {};
       if (defaultIntervalMs === 0) return [];
@@ -157,7 +157,7 @@ export function backups(deps: {
           const at = Math.max(last?.get(app)?.good?.at ?? 0, backedUpAt.get(app) ?? 0);
           // A clock that was set back must not postpone the backup.
           const due = dueWithin(hours, Math.min(at, Date.now()) + every);
-          return [{ key: app, about: { app }, due, retry, run: (signal) => backUpApp(app, signal) }];
+          return [{ key: app, subject: { app }, due, retry, run: (signal) => backUpApp(app, signal) }];
         });
     },
   };

@@ -200,7 +200,7 @@ export function commands({ node, kv, engine, logger, update }: CronJobDeps): Kin
   return {
     failure: 'Cannot run a scheduled job',
     // With a limit, the slow cron jobs of one app would delay those of all other apps.
-    atOnce: Number.POSITIVE_INFINITY,
+    concurrency: Number.POSITIVE_INFINITY,
     jobs: async (view) => {
       const own = recordedIn(view).filter(
         ({ record }) => record.master === node && (record.cron?.length || record.update),

@@ -7,7 +7,7 @@ import type { Kind } from './schedule.ts';
 
 export interface CopiesDeps {
   node: string;
-  take: TakeCertificates;
+  fetchCertificates: TakeCertificates;
   /** Reloads Caddy's configuration, so that it uses the copied certificates. */
   reload: () => void;
   logger: Logger;
@@ -36,7 +36,7 @@ interface CertificateCopy {
  */
 export function copies({
   node,
-  take: fetchCertificates,
+  fetchCertificates,
   reload,
   logger,
   times = TIMES_MS,
@@ -58,7 +58,7 @@ export function copies({
 
   return {
     failure: "Cannot copy the app's certificates from its master",
-    atOnce: 1,
+    concurrency: 1,
     jobs: (view) => {
       const keyOf = ({ app, master, hosts }: CertificateCopy) => JSON.stringify([app, master, hosts]);
       const keyed = copiesOf(node, view).map((copy) => ({ copy, key: keyOf(copy) }));

@@ -17,11 +17,11 @@ const DELAY_AFTER_FAILURE_MS = 24 * 60 * 60_000;
  */
 export function proofs(deps: {
   node: string;
-  known: () => KnownBackups | undefined;
-  prove: (app: string, signal: AbortSignal) => Promise<unknown>;
+  backupState: () => KnownBackups | undefined;
+  verify: (app: string, signal: AbortSignal) => Promise<unknown>;
   retry?: typeof RETRY_MS;
 }): Kind {
-  const { node, known: backupState, prove: verify, retry = RETRY_MS } = deps;
+  const { node, backupState, verify, retry = RETRY_MS } = deps;
   /**
    * When the verifications started here finished. This bridges the delay until Consul reports them.
    */
@@ -41,7 +41,7 @@ export function proofs(deps: {
 
   return {
     failure: 'Cannot verify the newest backup',
-    atOnce: 1,
+    concurrency: 1,
     jobs: (view) => {
       const { prove: every = 0, last, proofs: verifications } = backupState() ?? {};
       if (every === 0) return [];

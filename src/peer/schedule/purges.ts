@@ -103,12 +103,12 @@ export function purges({ node, times, kv, purger, logger, every = PURGE_INTERVAL
 
   const sweepJob = (): Job => {
     sweepAt = Math.min(sweepAt, Date.now() + every);
-    return { key: 'parts', about: {}, due: sweepAt, retry: RETRY_MS, run: sweep };
+    return { key: 'parts', subject: {}, due: sweepAt, retry: RETRY_MS, run: sweep };
   };
 
   return {
     failure: 'Cannot purge snapshots',
-    atOnce: 1,
+    concurrency: 1,
     jobs: async (view) => {
       const recordedVolumes = view === retainedFor ? undefined : volumesIn(view);
       if (recordedVolumes) await written(logger, times.retain(recordedVolumes));
@@ -120,7 +120,7 @@ export function purges({ node, times, kv, purger, logger, every = PURGE_INTERVAL
         const due = await dueAt(volume);
         return {
           key: JSON.stringify([app, volume]),
-          about: subject,
+          subject,
           version: index,
           due,
           retry: RETRY_MS,

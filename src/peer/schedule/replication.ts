@@ -57,7 +57,7 @@ export function replications({ node, replicas, replicate, logger }: ReplicationD
     const now = Date.now();
     // The replica's age is unknown in this case, so the volume is replicated again.
     if (replicas.of(volume, to).equalAt > now + CLOCK_TOLERANCE_MS)
-      await written(logger, replicas.doubt(volume, to));
+      await written(logger, replicas.resetSyncTime(volume, to));
     const planned = firstTimes.get(key) ?? now + Math.random() * Math.min(FIRST_RUN_SPREAD_MS, every / 10);
     // A clock that was set back must not postpone the first run. The capped time is stored, because
     // a time that is recomputed from now would never be reached.
@@ -74,16 +74,16 @@ export function replications({ node, replicas, replicate, logger }: ReplicationD
       const mandate = { app, fence: null, operation: `replicate-${randomUUID()}` };
       const done = await replicate(
         { volume, to, every, mandate, pending: replicas.of(volume, to).pending },
-        { signal, onSnapshot: (made) => written(logger, replicas.begun(volume, to, made)) },
+        { signal, onSnapshot: (made) => written(logger, replicas.recordPending(volume, to, made)) },
       );
-      await written(logger, replicas.equal(volume, to, done));
+      await written(logger, replicas.recordInSync(volume, to, done));
       const { snapshot, bytes, parent, durationMs } = done;
       if (bytes > 0)
         logger.info({ app, volume, to, snapshot, bytes, parent, durationMs }, 'Replicated the volume');
       return 'done';
     } catch (thrown) {
       const failure = { at: Date.now(), error: singleLine(asCoveyError(thrown).message) };
-      if (!signal.aborted) await written(logger, replicas.failed(volume, to, failure));
+      if (!signal.aborted) await written(logger, replicas.recordFailure(volume, to, failure));
       throw thrown;
     }
   }
@@ -91,7 +91,7 @@ export function replications({ node, replicas, replicate, logger }: ReplicationD
   return {
     failure: 'Cannot replicate the volume',
     // More parallel transfers would only slow each other down.
-    atOnce: 2,
+    concurrency: 2,
     jobs: async (view) => {
       const recordedVolumes = view === prunedFor ? undefined : volumesIn(view);
       if (recordedVolumes) await written(logger, replicas.retain(recordedVolumes));

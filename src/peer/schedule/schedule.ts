@@ -15,7 +15,7 @@ export interface Job {
    * The job's log fields. If `app` is set, the job does not start while that app's lock is held or
    * Consul is unavailable.
    */
-  about: { app?: string; volume?: string; to?: string; master?: string };
+  subject: { app?: string; volume?: string; to?: string; master?: string };
   /** Set to false to run the job regardless of the app's lock. */
   givesWay?: boolean;
   /**
@@ -39,7 +39,7 @@ export interface Job {
 export interface Kind {
   /** The log message for a failed job. The cause is appended. */
   failure: string;
-  atOnce: number;
+  concurrency: number;
   /** Lists all current jobs. Called after each change and whenever a job finishes. */
   jobs(view: View): Promise<readonly Job[]> | readonly Job[];
   /** Yields when another input of `jobs` changes, so that the jobs are listed again. */
@@ -81,10 +81,10 @@ export async function runSchedule(deps: ScheduleDeps, signal: AbortSignal): Prom
 
   const keyOf = (kind: Kind, { key }: Job) => `${kinds.indexOf(kind)} ${key}`;
   const versionOf = ({ version = 0 }: Job) => version + revision;
-  const isUnblocked = ({ about: { app }, givesWay = true }: Job) =>
+  const isUnblocked = ({ subject: { app }, givesWay = true }: Job) =>
     app === undefined || !givesWay || locks?.has(lockKey(app)) === false;
 
-  function warnOnce(key: string, fields: Job['about'], text: string): void {
+  function warnOnce(key: string, fields: Job['subject'], text: string): void {
     if (logFilter.isNew(text, key)) logger.warn(fields, text);
   }
 
@@ -102,7 +102,7 @@ export async function runSchedule(deps: ScheduleDeps, signal: AbortSignal): Prom
       } catch (thrown) {
         if (signal.aborted || stop.signal.aborted) return;
         backOff.failed(key, version, job.retry);
-        warnOnce(key, job.about, `${kind.failure}: ${asCoveyError(thrown).message}`);
+        warnOnce(key, job.subject, `${kind.failure}: ${asCoveyError(thrown).message}`);
       }
     };
     const done = work().finally(() => {
@@ -114,14 +114,14 @@ export async function runSchedule(deps: ScheduleDeps, signal: AbortSignal): Prom
 
   /** Starts the due jobs. Returns the milliseconds until the next one is due. */
   function startDueJobs(kind: Kind, jobs: readonly Job[]): number {
-    const freeSlots = kind.atOnce - [...running.values()].filter((entry) => entry.kind === kind).length;
+    const freeSlots = kind.concurrency - [...running.values()].filter((entry) => entry.kind === kind).length;
     if (freeSlots <= 0) return MAX_WAIT_MS;
     const now = Date.now();
     const waiting = jobs
       .filter((job) => !running.has(keyOf(kind, job)) && isUnblocked(job))
       .map((job) => ({
         job,
-        wait: Math.max(job.due - now, backOff.wait(keyOf(kind, job), versionOf(job))),
+        wait: Math.max(job.due - now, backOff.remainingMs(keyOf(kind, job), versionOf(job))),
       }));
     const due = waiting.filter(({ wait }) => wait <= 0).toSorted((a, b) => a.job.due - b.job.due);
     for (const { job } of due.slice(0, freeSlots)) startJob(kind, job);

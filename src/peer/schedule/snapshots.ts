@@ -52,7 +52,7 @@ export function snapshots({ node, store, snapshot, logger }: SnapshotDeps): Kind
   return {
     failure: 'Cannot create a scheduled snapshot',
     // Each snapshot starts with a disk sync, so more of them would only wait for each other.
-    atOnce: 2,
+    concurrency: 2,
     jobs: async (view) => {
       const keyOf = ({ app, volume }: VolumeToSnapshot) => JSON.stringify([app, volume]);
       const jobs = snapshotJobs(node, view).map((job) => ({ job, key: keyOf(job) }));

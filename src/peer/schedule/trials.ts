@@ -73,7 +73,7 @@ export function trials(deps: TrialDeps): Kind {
 
   return {
     failure: 'Cannot remove the preview',
-    atOnce: 1,
+    concurrency: 1,
     changes: follows.changes,
     jobs: (view) => {
       const recorded = recordedIn(view);

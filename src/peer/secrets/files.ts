@@ -67,7 +67,7 @@ export interface NodeSecretFiles extends SecretFiles {
    * Runs `work` with a temporary in-memory directory for the secrets of an app's copy, named after
    * the copy's project. `put` writes a file there in the form that the app would receive.
    */
-  lend<T>(project: string, work: (directory: string, put: WriteSecret) => Promise<T>): Promise<T>;
+  withTempDirectory<T>(project: string, work: (directory: string, put: WriteSecret) => Promise<T>): Promise<T>;
   /** Removes the secrets of the apps that are no longer on this node. */
   sweep(): Promise<void>;
   /** The doctor check of whether this node could start an app with secrets. */
@@ -207,14 +207,14 @@ export function createSecretFiles(deps: SecretFilesDeps): NodeSecretFiles {
     check: {
       name: 'secrets',
       hint: `Run \`ls -ld ${directory}\` to check the directory.`,
-      look: checkDirectory,
+      run: checkDirectory,
     },
-    during: ({ dir, project, owner, files }, work, signal = new AbortController().signal) =>
+    withFiles: ({ dir, project, owner, files }, work, signal = new AbortController().signal) =>
       whileStarting(project, async () => {
         await writeSecrets({ app: appOfReleaseDir(dir, project), owner }, files, signal);
         return work();
       }),
-    lend: (project, work) =>
+    withTempDirectory: (project, work) =>
       whileStarting(project, async () => {
         await ensureDirectory();
         const projectDir = join(directory, project);
@@ -226,7 +226,7 @@ export function createSecretFiles(deps: SecretFilesDeps): NodeSecretFiles {
           await rm(projectDir, { recursive: true, force: true });
         }
       }),
-    kept: async ({ dir, project, owner }, names, signal = new AbortController().signal) => {
+    findStored: async ({ dir, project, owner }, names, signal = new AbortController().signal) => {
       const holder = { app: appOfReleaseDir(dir, project), owner };
       const existing = await vault.list(holder, signal);
       const storedNames = names.filter((name) => existing.has(name));

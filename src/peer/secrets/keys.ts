@@ -21,14 +21,14 @@ export interface KeyGivers {
    * Fetches a key. Errors: also `not-found` if the node does not have it, and `invalid` if the node
    * sends another key.
    */
-  give(node: string, fingerprint: string, signal: AbortSignal): Promise<SecretKey>;
+  fetch(node: string, fingerprint: string, signal: AbortSignal): Promise<SecretKey>;
   /** Resolves once the node has the key, which it fetches from the node `from` if necessary. */
-  take(node: string, request: { fingerprint: string; from: string }, signal: AbortSignal): Promise<void>;
+  requestFetch(node: string, request: { fingerprint: string; from: string }, signal: AbortSignal): Promise<void>;
 }
 
 export function createKeyGivers(peers: PeerDirectory): KeyGivers {
   return {
-    give: async (node, fingerprint, signal) => {
+    fetch: async (node, fingerprint, signal) => {
       const peer = await connectionTo(peers, node);
       const options = { signal, deadline: DEADLINE_MS.give };
       const key = keyOf((await peer.call(peerMethods.SecretKey, { fingerprint }, options)).key);
@@ -38,7 +38,7 @@ export function createKeyGivers(peers: PeerDirectory): KeyGivers {
         `${node} sent an encryption key that does not match the fingerprint ${fingerprint}.`,
       );
     },
-    take: async (node, request, signal) => {
+    requestFetch: async (node, request, signal) => {
       const peer = await connectionTo(peers, node);
       await peer.call(peerMethods.SecretKey, request, { signal, deadline: DEADLINE_MS.take });
     },
@@ -47,7 +47,7 @@ export function createKeyGivers(peers: PeerDirectory): KeyGivers {
 
 interface NodeSecretKeysDeps extends Asking {
   ring: Keyring;
-  givers: KeyGivers;
+  client: KeyGivers;
   kv: Pick<Kv, 'get'>;
   logger: Pick<Logger, 'warn' | 'info'>;
   times?: typeof LOOKS;
@@ -58,11 +58,11 @@ export interface NodeKeys extends Keys {
   /** Fetches a key from the node `from`, unless this node has it. */
   take(fingerprint: string, from: string, signal: AbortSignal): Promise<void>;
   /** Keeps fetching the keys that the cluster uses, until the signal aborts. */
-  follow(signal: AbortSignal): Promise<void>;
+  run(signal: AbortSignal): Promise<void>;
 }
 
 export function createNodeKeys(deps: NodeSecretKeysDeps): NodeKeys {
-  const { node, ring, givers: client, kv, logger, times = LOOKS } = deps;
+  const { node, ring, client, kv, logger, times = LOOKS } = deps;
 
   async function store(key: SecretKey): Promise<SecretKey> {
     await ring.add(key);
@@ -73,7 +73,7 @@ export function createNodeKeys(deps: NodeSecretKeysDeps): NodeKeys {
   const getKey = async (fingerprint: string, signal: AbortSignal, first = ''): Promise<SecretKey> => {
     const own = await ring.find(fingerprint);
     if (own) return own;
-    const fetchFrom = (name: string) => client.give(name, fingerprint, signal);
+    const fetchFrom = (name: string) => client.fetch(name, fingerprint, signal);
     const result = await askOthers(deps, first, fetchFrom, signal);
     if ('given' in result) return store(result.given);
     throw new CoveyError(
@@ -102,12 +102,12 @@ export function createNodeKeys(deps: NodeSecretKeysDeps): NodeKeys {
     make: () => store(newKey()),
     take: async (fingerprint, from, signal) => {
       if ((await ring.find(fingerprint)) === undefined)
-        await store(await client.give(from, fingerprint, signal));
+        await store(await client.fetch(from, fingerprint, signal));
     },
     spread: async (fingerprint, signal) => {
       const attempts = (await liveOthers(deps)).map(async (name) => {
         try {
-          await client.take(name, { fingerprint, from: node }, signal);
+          await client.requestFetch(name, { fingerprint, from: node }, signal);
           return [];
         } catch (thrown) {
           signal.throwIfAborted();
@@ -116,7 +116,7 @@ export function createNodeKeys(deps: NodeSecretKeysDeps): NodeKeys {
       });
       return (await Promise.all(attempts)).flat();
     },
-    follow: (signal) => {
+    run: (signal) => {
       const logFailure = ({ message, hint = '' }: CoveyError) =>
         logger.warn(`Apps with secrets cannot start on this node: ${joinSentences([message, hint])}`);
       return poll(

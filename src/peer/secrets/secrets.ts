@@ -38,7 +38,7 @@ export function createSecrets(
   const { node, run, state } = config;
   const ring = openKeyring(state);
   const client = createKeyGivers(deps);
-  const keys = createNodeKeys({ node, members: () => members.list(), ring, givers: client, kv, logger });
+  const keys = createNodeKeys({ node, members: () => members.list(), ring, client, kv, logger });
   const vault = createVault({ node, kv, keys });
   const hasContainers = async (project: string) => (await engine.containers({ project })).length > 0;
   const files = createSecretFiles({ node, run, state, vault, view, hasContainers, logger });
@@ -55,7 +55,7 @@ export function createSecrets(
     files,
     here: { encrypted, find: ring.find, take: keys.take },
     run: async (signal) => {
-      await Promise.all([keys.follow(signal), sweep(signal)]);
+      await Promise.all([keys.run(signal), sweep(signal)]);
     },
   };
 }

@@ -52,7 +52,7 @@ export async function startLease(deps: {
         if (current !== last.view) last = { view: current, own: ownApps(node, current) };
         return last.own;
       };
-      keeper.follow(own, start);
+      keeper.trackApps(own, start);
     },
     close: async () => {
       await keeper.close();

@@ -52,7 +52,7 @@ export async function followLeases(
   { kv, signs }: Pick<TakeoverDeps, 'kv' | 'signs'>,
   signal: AbortSignal,
 ): Promise<void> {
-  for await (const { entries } of kv.watch(LEASE_PREFIX, signal)) signs.leases(entries);
+  for await (const { entries } of kv.watch(LEASE_PREFIX, signal)) signs.updateLeases(entries);
 }
 
 /** Fails over this slave's apps when their master is lost. Runs until the signal aborts. */
@@ -87,11 +87,11 @@ export async function takeOverWhenLost(deps: TakeoverDeps, signal: AbortSignal):
   async function probeMaster(master: string): Promise<void> {
     const { signs, time } = deps;
     const address = memory.members().find(({ name }) => name === master)?.address;
-    const silentFor = signs.of(master)?.silentFor ?? 0;
+    const silentFor = signs.leaseOf(master)?.silentFor ?? 0;
     if (address === undefined || silentFor < SILENT_AFTER || probing.has(master)) return;
     probing.add(master);
     const now = time.now();
-    if (await deps.answers(address)) signs.alive(master, now);
+    if (await deps.answers(address)) signs.markAlive(master, now);
     probing.delete(master);
   }
 
@@ -145,8 +145,8 @@ export async function takeOverWhenLost(deps: TakeoverDeps, signal: AbortSignal):
 /** Records signs of life from Consul and gossip. Both lag, so the signs are backdated. */
 function recordSignsOfLife({ memory, signs, time }: TakeoverDeps, master: string): void {
   const isAlive = memory.members().some(({ name, state }) => name === master && state === 'alive');
-  if (isAlive && memory.consulAnswers()) signs.alive(master, time.now() - CONSUL_LAG);
-  if (reachersOf(memory, master).length > 0) signs.alive(master, time.now() - GOSSIP_LAG);
+  if (isAlive && memory.consulAnswers()) signs.markAlive(master, time.now() - CONSUL_LAG);
+  if (reachersOf(memory, master).length > 0) signs.markAlive(master, time.now() - GOSSIP_LAG);
 }
 
 /** Returns true if Consul's leader has the same lease as the one that was last observed. */

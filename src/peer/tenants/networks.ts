@@ -39,7 +39,7 @@ export interface TenantNetworks {
    * Keeps Caddy connected to the networks that have containers, even after its container is
    * recreated, and removes the unused networks. Runs until the signal aborts.
    */
-  tend(
+  reconcile(
     containers: Pick<Watched<readonly Container[]>, 'get' | 'changes'>,
     signal: AbortSignal,
   ): Promise<void>;
@@ -57,8 +57,8 @@ export function createTenantNetworks({
   engine: Pick<
     Engine,
     | 'networks'
-    | 'joined'
-    | 'makeNetwork'
+    | 'containersByNetwork'
+    | 'createNetwork'
     | 'removeNetwork'
     | 'connect'
     | 'disconnect'
@@ -87,7 +87,7 @@ export function createTenantNetworks({
 
   async function reconcileNetwork(
     network: string,
-    { isHere: exists, on: attached }: { isHere: boolean; on: readonly string[] },
+    { exists, attached }: { exists: boolean; attached: readonly string[] },
     signal: AbortSignal,
   ): Promise<void> {
     if (!exists) {
@@ -108,11 +108,11 @@ export function createTenantNetworks({
 
   async function reconcileAll(containers: readonly Container[], signal: AbortSignal): Promise<void> {
     const existing = (await engine.networks({ signal })).filter(isTenantNetwork);
-    const joined = await engine.joined({ signal });
+    const joined = await engine.containersByNetwork({ signal });
     for (const network of new Set([...existing, ...[...joined.keys()].filter(isTenantNetwork)]))
       await reconcileNetwork(
         network,
-        { isHere: existing.includes(network), on: joined.get(network) ?? [] },
+        { exists: existing.includes(network), attached: joined.get(network) ?? [] },
         signal,
       );
     for (const { container, network, aliases } of mistaken(containers)) {
@@ -155,13 +155,13 @@ export function createTenantNetworks({
       const work = async () => {
         requestedAt.set(network, Date.now());
         if (!(await engine.networks({ signal })).includes(network))
-          await engine.makeNetwork(network, { bridge: bridgeOf(network), signal });
+          await engine.createNetwork(network, { bridge: bridgeOf(network), signal });
         await connectCaddy(network, signal);
       };
       return serialized(work, signal);
     },
 
-    async tend(containers, signal) {
+    async reconcile(containers, signal) {
       const attempt = (current: readonly Container[]) =>
         serialized(() => reconcileAll(current, signal), signal).catch((thrown) => {
           // The next change or the next periodic pass retries.

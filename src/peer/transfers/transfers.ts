@@ -60,7 +60,7 @@ export async function startTransfers(deps: {
     keys: tls,
     admit: admission({ node: config.node, kv, fences }),
   });
-  const acceptor = acceptStreams({ name: volumeProtocol, take: receive, logger });
+  const acceptor = acceptStreams({ name: volumeProtocol, handle: receive, logger });
 
   const open = async (name: string, signal: AbortSignal | undefined) => {
     const host = await addressOf(name, address);

@@ -15,13 +15,13 @@ export interface Patience {
   timeout: number;
   tries: number;
   /** The delay before the first retry. It doubles with each further failure. */
-  pause: number;
+  retryDelay: number;
   /** A message that is older than this is dropped after its next failed attempt. */
-  age: number;
-  most: number;
+  maxAge: number;
+  maxQueued: number;
 }
 
-export const PATIENCE: Patience = { timeout: 5_000, tries: 8, pause: 1_000, age: 600_000, most: 1_000 };
+export const PATIENCE: Patience = { timeout: 5_000, tries: 8, retryDelay: 1_000, maxAge: 600_000, maxQueued: 1_000 };
 
 /** Delivers the messages for one receiver in order, one at a time. */
 export interface Queue {
@@ -58,7 +58,7 @@ export function createQueue(receiver: Receiver, logger: Logger, limits: Patience
     { message, since }: { message: Message; since: number },
     signal: AbortSignal,
   ): Promise<void> {
-    const deadline = since + limits.age;
+    const deadline = since + limits.maxAge;
     for (let attempt = 1; ; attempt++) {
       try {
         await post(receiver, message, AbortSignal.any([signal, AbortSignal.timeout(limits.timeout)]));
@@ -66,7 +66,7 @@ export function createQueue(receiver: Receiver, logger: Logger, limits: Patience
       } catch (thrown) {
         if (signal.aborted) return;
         recordFailure(thrown);
-        const delayMs = backoffDelay(attempt, { first: limits.pause, longest: Number.POSITIVE_INFINITY });
+        const delayMs = backoffDelay(attempt, { first: limits.retryDelay, longest: Number.POSITIVE_INFINITY });
         const isExhausted = attempt >= limits.tries || Date.now() + delayMs > deadline;
         if (isExhausted || asCoveyError(thrown).code === 'refused') {
           lost += 1;
@@ -80,7 +80,7 @@ export function createQueue(receiver: Receiver, logger: Logger, limits: Patience
   return {
     push: (message) => {
       waiting.push({ message, since: Date.now() });
-      if (waiting.length > limits.most) {
+      if (waiting.length > limits.maxQueued) {
         waiting.shift();
         lost += 1;
       }

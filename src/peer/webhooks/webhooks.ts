@@ -34,7 +34,7 @@ export function createWebhooks(
   limits: Patience = PATIENCE,
 ): Webhooks {
   const { node, logger } = deps;
-  const hooks = settings.map(({ wanted: filter, receiver }) => {
+  const hooks = settings.map(({ filter, receiver }) => {
     return { wanted: filter, queue: createQueue(receiver, logger, limits) };
   });
   let sending: Promise<unknown> | undefined;
@@ -73,7 +73,7 @@ function messageOf({ kind, at, app = '', node = '', text, details }: Occurrence,
 
 export interface Hook {
   receiver: Receiver;
-  wanted: Wanted;
+  filter: Wanted;
 }
 
 export async function readHooks(settings: Config['webhooks']): Promise<Hook[]> {
@@ -85,7 +85,7 @@ export async function readHooks(settings: Config['webhooks']): Promise<Hook[]> {
       secret: secretFile === undefined ? secret : (await readSettingFile(secretFile)).trim(),
       ca: ca === undefined ? undefined : await readSettingFile(ca),
     };
-    hooks.push({ receiver, wanted: { app: '', node: '', kinds: readKinds(kinds) } });
+    hooks.push({ receiver, filter: { app: '', node: '', kinds: readKinds(kinds) } });
   }
   return hooks;
 }

@@ -145,7 +145,7 @@ export function createCaddy({
   const removeStaleSockets = async () => {
     const running = await runningSlot(AbortSignal.timeout(LOAD_TIMEOUT_MS));
     // Caddy may have restarted with an older configuration than the one that it last served.
-    if (running) sockets.point(running);
+    if (running) sockets.switchTo(running);
     // Until Caddy opens the next slot, all sockets except the running ones are stale.
     if (running) await sockets.clear([running]);
   };
@@ -169,8 +169,8 @@ export function createCaddy({
     const polling = new AbortController();
     let isSwitched = false;
     // Caddy responds only after the old servers have shut down. The new ones serve much earlier.
-    const opened = sockets.opened(addresses, AbortSignal.any([signal, polling.signal])).then(() => {
-      sockets.point(slot);
+    const opened = sockets.waitUntilOpen(addresses, AbortSignal.any([signal, polling.signal])).then(() => {
+      sockets.switchTo(slot);
       isSwitched = true;
     });
     try {
@@ -180,7 +180,7 @@ export function createCaddy({
     }
     if (!isSwitched) {
       if (!(await sockets.areOpen(addresses))) throw notOpen();
-      sockets.point(slot);
+      sockets.switchTo(slot);
     }
     oldServersClosed = loadResponse.catch((thrown) => onLost(asCoveyError(thrown)));
   };
@@ -198,7 +198,7 @@ export function createCaddy({
     load: (caddyfile, signal, outdated = signal) =>
       serialize(async () => {
         await oldServersClosed;
-        await pace.turn(outdated);
+        await pace.waitForTurn(outdated);
         signal.throwIfAborted();
         const startedAt = performance.now();
         const sections: Pieces = typeof caddyfile === 'string' ? [caddyfile] : caddyfile;
@@ -212,7 +212,7 @@ export function createCaddy({
         live = desired;
         // Pause only after a success. A rejected load is followed by one without the faulty part,
         // which must not be delayed.
-        pace.rest(Math.min(LOAD_PAUSE.factor * (performance.now() - startedAt), LOAD_PAUSE.maxMs));
+        pace.pause(Math.min(LOAD_PAUSE.factor * (performance.now() - startedAt), LOAD_PAUSE.maxMs));
       }),
     detour: (work) =>
       serialize(async () => {

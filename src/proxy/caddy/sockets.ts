@@ -23,14 +23,14 @@ export interface CaddySockets {
    * Resolves once Caddy listens on all of these addresses.
    * @throws CoveyError `unavailable` if the signal aborts
    */
-  opened(addresses: readonly string[], signal: AbortSignal): Promise<void>;
+  waitUntilOpen(addresses: readonly string[], signal: AbortSignal): Promise<void>;
   /** Whether Caddy listens on all of these addresses now. */
   areOpen(addresses: readonly string[]): Promise<boolean>;
   /**
    * Routes new connections to this slot. The call is synchronous because the previous servers have
    * only a short time left, and on a busy machine each turn of the event loop uses some of it.
    */
-  point(slot: Slot): void;
+  switchTo(slot: Slot): void;
 }
 
 const POLL_INTERVAL_MS = 3;
@@ -86,7 +86,7 @@ export function caddySockets({
     replaceSymlink(join(containerDirectory, basename(socketOf(https, slot))), links.https);
   };
   return {
-    point: switchTo,
+    switchTo,
     areOpen,
     clear: async (keep) => {
       const directory = dirname(http);
@@ -96,7 +96,7 @@ export function caddySockets({
         if (slot && isOurs && !keep.includes(slot)) await rm(join(directory, name), { force: true });
       }
     },
-    opened: async (addresses, signal) => {
+    waitUntilOpen: async (addresses, signal) => {
       while (!(await areOpen(addresses))) await waitForNextPoll(signal);
     },
   };

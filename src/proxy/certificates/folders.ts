@@ -27,7 +27,7 @@ export interface Folders {
    * Whether the root directory exists or can be created. Caddy creates it when it first stores
    * something.
    */
-  isThere(): Promise<boolean>;
+  isAccessible(): Promise<boolean>;
   /** Returns the names of the subdirectories, or none if the directory is missing. */
   list(...path: string[]): Promise<string[]>;
   /** Returns the text of a file, or undefined if it is missing. */
@@ -119,7 +119,7 @@ export function createFolders(root: string, move = rename): Folders {
   }
 
   return {
-    isThere: () =>
+    isAccessible: () =>
       stat(dirname(root)).then(
         (found) => found.isDirectory(),
         () => false, // not mounted, or otherwise unusable

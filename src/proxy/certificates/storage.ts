@@ -16,7 +16,7 @@ const READ_RETRY = { intervalMs: 50, attempts: 4 };
  */
 export interface CaddyStorage {
   /** False if the peer cannot access Caddy's directory. */
-  isThere(): Promise<boolean>;
+  isAccessible(): Promise<boolean>;
   /** Returns the complete certificates of these hosts, from all issuers. */
   certificates(hosts: readonly string[]): Promise<SiteCertificate[]>;
   /**
@@ -24,7 +24,7 @@ export interface CaddyStorage {
    * long. Caddy uses it when it loads a configuration with that host, and does not request another
    * one.
    */
-  keep(received: SiteCertificate): Promise<'kept' | 'is here' | 'is of no use'>;
+  store(received: SiteCertificate): Promise<'kept' | 'is here' | 'is of no use'>;
   /**
    * Returns the root of the internal CA, or undefined if Caddy has not created it or it is
    * incomplete.
@@ -39,17 +39,17 @@ export interface CaddyStorage {
    * Installs the root. On its next load, Caddy creates an intermediate certificate that chains to
    * it.
    */
-  placeRoot(root: KeyPair): Promise<void>;
+  installRoot(root: KeyPair): Promise<void>;
   /**
    * Removes the internal certificates that chain to another root, except those of hosts in the
    * Caddyfile `served`.
    */
-  dropOfOtherRoots(root: KeyPair, served: string): Promise<void>;
+  removeFromOtherRoots(root: KeyPair, served: string): Promise<void>;
   /**
    * Returns the complete internal certificates that chain to another root, each with its managed
    * name.
    */
-  ofOtherRoots(root: KeyPair): Promise<(SiteCertificate & { name: string })[]>;
+  listFromOtherRoots(root: KeyPair): Promise<(SiteCertificate & { name: string })[]>;
   /**
    * Removes a certificate. Caddy cannot renew a certificate that it has in memory but not on disk.
    */
@@ -113,7 +113,7 @@ export function openCaddyStorage(path: string): CaddyStorage {
   }
 
   return {
-    isThere: directories.isThere,
+    isAccessible: directories.isAccessible,
     certificates: async (hosts) => {
       const found: SiteCertificate[] = [];
       const names = [...new Set(hosts.map(folderOf))].filter(isFolderName);
@@ -125,7 +125,7 @@ export function openCaddyStorage(path: string): CaddyStorage {
       }
       return found;
     },
-    keep: async (received) => {
+    store: async (received) => {
       const { issuer, host, certificate, key, metadata } = received;
       const until = leafOf(received)?.validToDate.getTime() ?? 0;
       if (until <= Date.now()) return 'is of no use';
@@ -145,9 +145,9 @@ export function openCaddyStorage(path: string): CaddyStorage {
       return found === undefined || chain === undefined || endsIn(chain, found.certificate);
     },
     // Replace the entire directory, or Caddy would keep signing with the old root's intermediate.
-    placeRoot: ({ certificate, key }) =>
+    installRoot: ({ certificate, key }) =>
       directories.put(CA_PATH, { 'root.crt': certificate, 'root.key': key }),
-    dropOfOtherRoots: async ({ certificate: root }, served) => {
+    removeFromOtherRoots: async ({ certificate: root }, served) => {
       // A host that is only a substring of a served one also keeps its certificate, which is
       // harmless.
       const servedNames = folderOf(served);
@@ -155,7 +155,7 @@ export function openCaddyStorage(path: string): CaddyStorage {
         if (!servedNames.includes(host.replace(/^wildcard_/, '')))
           await directories.remove('certificates', LOCAL, host);
     },
-    ofOtherRoots: async ({ certificate: root }) => {
+    listFromOtherRoots: async ({ certificate: root }) => {
       const found: (SiteCertificate & { name: string })[] = [];
       for (const host of await hostsWithOtherRoot(root)) {
         const certificate = await readConsistent(LOCAL, host);

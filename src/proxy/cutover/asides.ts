@@ -49,7 +49,7 @@ export interface Asides {
    * Returns the `holdId` of each diverted app, including those that a previous peer process
    * diverted.
    */
-  led(): Promise<ReadonlySet<string>>;
+  divertedIds(): Promise<ReadonlySet<string>>;
   /**
    * Removes the sockets and `stay-` files that are no longer needed. HAProxy does not remove its
    * unused sockets.
@@ -66,7 +66,7 @@ export interface Questions {
    * @param release called once the app is served on this node, or HAProxy has a route to it
    * @returns a function that cancels the registration
    */
-  ask(id: string, release: () => void): () => void;
+  register(id: string, release: () => void): () => void;
 }
 
 /**
@@ -86,13 +86,13 @@ export interface HeldRequestLimits {
    * Returns undefined if the number is unknown.
    * @param id the app's `holdId`
    */
-  underWay(id: string, limit: number): Promise<number | undefined>;
+  inFlight(id: string, limit: number): Promise<number | undefined>;
   /** The maximum time that a request is held. */
-  hold: number;
+  holdMs: number;
 }
 
 /** @param run the socket directory, as the peer sees it */
-export function asidesIn(run: string, { underWay: inFlight, hold: holdMs }: HeldRequestLimits): Asides & Questions {
+export function asidesIn(run: string, { inFlight, holdMs }: HeldRequestLimits): Asides & Questions {
   /**
    * The IDs of the apps whose requests are held. Undefined until the first `set` after the peer has
    * started.
@@ -134,7 +134,7 @@ export function asidesIn(run: string, { underWay: inFlight, hold: holdMs }: Held
       if (pattern.test(name) && !needed.includes(name)) await rm(join(run, name), { force: true });
   };
   return {
-    led: () => withDirectoryInError(run, divertedIds),
+    divertedIds: () => withDirectoryInError(run, divertedIds),
     set: (apps, changed = []) =>
       withDirectoryInError(run, async () => {
         const files = await readdir(run);
@@ -155,7 +155,7 @@ export function asidesIn(run: string, { underWay: inFlight, hold: holdMs }: Held
         );
         setHeld(new Set(apps.flatMap(({ name, waits }) => (waits ? [holdId(name)] : []))));
       }),
-    ask: (id, release) => {
+    register: (id, release) => {
       if (heldIds && !heldIds.has(id)) release();
       else pending.set(release, { id, since: performance.now() });
       return () => pending.delete(release);

@@ -11,7 +11,7 @@ import type { Questions } from './asides.ts';
  * @throws CoveyError `unavailable` if the port is in use
  */
 export async function serveQuestions(
-  { ask: register }: Questions,
+  { register }: Questions,
   { host, port }: { host: string; port: number },
 ): Promise<{ port: number; close(): Promise<void> }> {
   const server = createServer((request, response) => {

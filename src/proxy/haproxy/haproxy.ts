@@ -119,8 +119,8 @@ export function createHaproxy(options: {
       }
       // A newly installed HAProxy has no map.
       if (live !== undefined) await domains.putReachable(map, signal);
-      await pace.turn(outdated);
-      pace.rest(RELOAD_INTERVAL_MS);
+      await pace.waitForTurn(outdated);
+      pace.pause(RELOAD_INTERVAL_MS);
       const before = { config: await readIfThere(paths.config), map: await readIfThere(paths.map) };
       await write();
       try {

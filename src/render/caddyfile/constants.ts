@@ -14,12 +14,12 @@ export interface Constants {
    * If set, the app may connect only to the hosts (in lower case) that this function accepts, and
    * must not refer to any file in Caddy's container.
    */
-  readonly isOwnHost?: ((host: string) => boolean) | undefined;
+  readonly isAllowedHost?: ((host: string) => boolean) | undefined;
   /**
    * Returns every string that a text with placeholders can expand to. Returns undefined if a
    * client, or anything else outside the CADDYFILE, can influence the result.
    */
-  all(text: string): readonly string[] | undefined;
+  expand(text: string): readonly string[] | undefined;
 }
 
 /**
@@ -55,7 +55,7 @@ export function constantsOf({ sites }: Pick<Caddyfile, 'sites'>, nodes: readonly
     }
     return [...results];
   };
-  return { hosts, nodes, all: (text) => expand(text, []) };
+  return { hosts, nodes, expand: (text) => expand(text, []) };
 }
 
 /** Caddy's built-in placeholder shorthands. A `map` that assigns one of them has no effect. */

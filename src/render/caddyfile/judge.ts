@@ -26,11 +26,11 @@ interface Validation {
 export function judge(
   file: Caddyfile,
   nodes: readonly string[],
-  isAllowedHost?: Constants['isOwnHost'],
+  isAllowedHost?: Constants['isAllowedHost'],
 ): CoveyError[] {
   const { sites } = withoutSnippets(file);
   const validation: Validation = {
-    context: { ...constantsOf({ sites }, nodes), isOwnHost: isAllowedHost },
+    context: { ...constantsOf({ sites }, nodes), isAllowedHost },
     faults: [],
   };
   for (const { addresses, directives } of sites) {

@@ -56,8 +56,8 @@ const isAllowedPath = (kind: keyof typeof allowedDirs, path: string): boolean =>
   allowedDirs[kind].test(posix.resolve(WORKING_DIR, path));
 
 function checkPath({ text, position }: Word, kind: keyof typeof hints, context: Constants): void {
-  if (context.isOwnHost) throw caddyfileError(position, `"${text}" is a path on the node`, OWN_FILES_HINT);
-  const paths = context.all(text);
+  if (context.isAllowedHost) throw caddyfileError(position, `"${text}" is a path on the node`, OWN_FILES_HINT);
+  const paths = context.expand(text);
   if (paths?.every((path) => isAllowedPath(kind, path))) return;
   const reason = paths ? 'is outside the allowed directories' : 'lets a client choose the path';
   throw caddyfileError(position, `"${text}" ${reason}`, hints[kind]);
@@ -69,7 +69,7 @@ type Check = (line: Directive, context: Constants) => void;
  * Rejects file access for an app with restricted hosts. Even without a `root`, Caddy reads files
  * from its working directory.
  */
-export const filesOfNode: Check = ({ name: { text, position } }, { isOwnHost: isAllowedHost }) => {
+export const filesOfNode: Check = ({ name: { text, position } }, { isAllowedHost }) => {
   if (isAllowedHost) throw caddyfileError(position, `"${text}" reads files on the node`, OWN_FILES_HINT);
 };
 
@@ -129,7 +129,7 @@ const FOREIGN = 'is not a container of this app on the network cluster_default';
 function isAllowedAddress(
   address: string,
   form: RegExp,
-  { nodes, isOwnHost: isAllowedHost }: Constants,
+  { nodes, isAllowedHost }: Constants,
 ): boolean {
   const [, host = '', first = '80', last = first] = form.exec(address) ?? [];
   if (isAllowedHost) return isAllowedHost(host.toLowerCase());
@@ -139,16 +139,16 @@ function isAllowedAddress(
 }
 
 function checkHost({ text, position }: Word, form: RegExp, context: Constants): void {
-  const expansions = context.all(text);
+  const expansions = context.expand(text);
   const isAllowed = (address: string) => {
     const [, socket] = SOCKET.exec(address) ?? [];
     if (socket !== undefined)
-      return !context.isOwnHost && form === UPSTREAM && isAllowedPath('sockets', socket);
+      return !context.isAllowedHost && form === UPSTREAM && isAllowedPath('sockets', socket);
     // A `map` without a match for the request yields an empty host, which is harmless.
     return isAllowedAddress(address, form, context) || (address !== text && form.exec(address)?.[1] === '');
   };
   if (expansions?.every(isAllowed)) return;
-  if (context.isOwnHost) throw caddyfileError(position, `"${text}" ${FOREIGN}`, OWN_CONTAINER_HINT);
+  if (context.isAllowedHost) throw caddyfileError(position, `"${text}" ${FOREIGN}`, OWN_CONTAINER_HINT);
   const reason = expansions
     ? 'is not the address of a container or an external host'
     : 'lets a client choose the address';
@@ -178,7 +178,7 @@ export const fetched: Check = ({ args }, context) => {
   for (const { text, position } of args) {
     if (text === 'none') continue;
     if (isAllowedAddress(text, HTTP_URL, context)) continue;
-    if (context.isOwnHost) throw caddyfileError(position, `"${text}" ${FOREIGN}`, OWN_CONTAINER_HINT);
+    if (context.isAllowedHost) throw caddyfileError(position, `"${text}" ${FOREIGN}`, OWN_CONTAINER_HINT);
     throw caddyfileError(
       position,
       `"${text}" is not the URL of a container or an external host`,
@@ -191,7 +191,7 @@ export const fetched: Check = ({ args }, context) => {
  * Rejects custom resolvers for an app with restricted hosts. A DNS server other than Docker's could
  * resolve a container name to any address.
  */
-export const otherResolvers: Check = ({ name: { text, position } }, { isOwnHost: isAllowedHost }) => {
+export const otherResolvers: Check = ({ name: { text, position } }, { isAllowedHost }) => {
   if (isAllowedHost)
     throw caddyfileError(
       position,
@@ -204,7 +204,7 @@ export const otherResolvers: Check = ({ name: { text, position } }, { isOwnHost:
  * Rejects a directive that exposes data about all sites and their containers, for an app with
  * restricted hosts.
  */
-export const ofAllApps: Check = ({ name: { text, position } }, { isOwnHost: isAllowedHost }) => {
+export const ofAllApps: Check = ({ name: { text, position } }, { isAllowedHost }) => {
   if (isAllowedHost)
     throw caddyfileError(
       position,

@@ -27,7 +27,7 @@ export const refuseStrangers = (
   isFromNode: string,
   extraCondition = '',
 ): string[] =>
-  proof?.isAsked
+  proof?.isRequired
     ? [
         `${action} if ${isFromNode} !{ fc_pp_tlv(${TLV_TYPE}) -m str ${proof.secret} } ${extraCondition}`.trim(),
       ]

@@ -5,7 +5,7 @@
 export interface Proof {
   readonly secret: string;
   /** True once all nodes send the secret. Connections without it are then rejected. */
-  readonly isAsked: boolean;
+  readonly isRequired: boolean;
 }
 
 /** The addresses, paths, ports and limits that HAProxy uses on a node. */

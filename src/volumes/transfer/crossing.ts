@@ -247,15 +247,15 @@ export function createRoute(canCompress: boolean): (sent: number, wireBytes: num
   let plainRate = 0;
   return (sent, wireBytes, at) => {
     if (startedAt !== undefined) {
-      if (isCompressed) tuner.packed(sent, wireBytes);
-      tuner.crossed(sent, at);
+      if (isCompressed) tuner.recordCompressed(sent, wireBytes);
+      tuner.recordSent(sent, at);
       bytes += sent;
       const rate = bytes / Math.max(1, at - startedAt);
       if (!isCompressed) plainRate = rate;
       const targetSize = Math.floor(rate * (isCompressed ? COMPRESSED_CHUNK_MS : PLAIN_CHUNK_MS));
       size = Math.max(MIN_CHUNK_BYTES, Math.min(targetSize, 2 * size, MAX_CHUNK_BYTES));
     }
-    const compressesNext = canCompress && tuner.isWorth();
+    const compressesNext = canCompress && tuner.shouldCompress();
     if (startedAt === undefined || compressesNext !== isCompressed) {
       [startedAt, bytes] = [at, 0];
       size = compressesNext ? FIRST_COMPRESSED_CHUNK_BYTES : FIRST_PLAIN_CHUNK_BYTES;

@@ -68,5 +68,5 @@ export async function sendResumably({
     }
   }
 
-  return sendVolume({ ...options, inParts: { least: leastPart, send } });
+  return sendVolume({ ...options, inParts: { minPartBytes: leastPart, send } });
 }

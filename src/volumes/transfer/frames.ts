@@ -15,7 +15,7 @@ export interface FrameHandlers {
   /** Receives a chunk of the stream. Chunk boundaries need not match frame boundaries. */
   onData(chunk: Buffer): void;
   /** Receives one complete compressed chunk, as `compressChunk` produced it. */
-  onPacked(content: Buffer): void;
+  onCompressed(content: Buffer): void;
 }
 
 /** Far more than a message needs. The longest message lists the snapshots of one volume. */
@@ -57,7 +57,7 @@ export function pingFrame(): Buffer {
 export function frameParser({
   onMessage,
   onData,
-  onPacked: onCompressed,
+  onCompressed,
 }: FrameHandlers): (bytes: Buffer) => void {
   /** The start of a header or a payload whose remainder has not arrived yet. */
   let partial: Buffer = Buffer.alloc(0);
@@ -65,13 +65,13 @@ export function frameParser({
   let missing = 0;
 
   /** Appends to `partial` until it has `size` bytes. Returns undefined while it has fewer. */
-  function complete(bytes: Buffer, size: number): { whole: Buffer; rest: Buffer } | undefined {
+  function complete(bytes: Buffer, size: number): { completed: Buffer; rest: Buffer } | undefined {
     const consumed = bytes.subarray(0, size - partial.length);
     partial = partial.length === 0 ? consumed : Buffer.concat([partial, consumed]);
     if (partial.length < size) return undefined;
     const completed = partial;
     partial = Buffer.alloc(0);
-    return { whole: completed, rest: bytes.subarray(consumed.length) };
+    return { completed, rest: bytes.subarray(consumed.length) };
   }
 
   return (bytes) => {
@@ -80,8 +80,8 @@ export function frameParser({
       if (type === undefined) {
         const header = complete(remaining, HEADER_BYTES);
         if (!header) return;
-        type = header.whole.readUInt8(0);
-        missing = header.whole.readUInt32BE(1);
+        type = header.completed.readUInt8(0);
+        missing = header.completed.readUInt32BE(1);
         remaining = header.rest;
         checkHeader(type, missing);
       }
@@ -95,8 +95,8 @@ export function frameParser({
         const body = complete(remaining, missing);
         if (!body) return;
         remaining = body.rest;
-        if (type === frameType.packed) onCompressed(body.whole);
-        else onMessage(parseJson(body.whole));
+        if (type === frameType.packed) onCompressed(body.completed);
+        else onMessage(parseJson(body.completed));
       }
       type = undefined;
     }

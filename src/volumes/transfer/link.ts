@@ -105,7 +105,7 @@ export function createLink(
       }
     },
     onData: writeToSink,
-    onPacked: (content) => writeToSink(unpack(content)),
+    onCompressed: (content) => writeToSink(unpack(content)),
   });
 
   function writeToSink(chunk: Buffer): void {
@@ -208,7 +208,7 @@ export function createLink(
     },
 
     sendAll: (source, onBytes, canCompress = false) =>
-      sendFrames(socket, source, { signal, pace, packs: canCompress, onBytes }),
+      sendFrames(socket, source, { signal, pace, canCompress, onBytes }),
 
     close: () => finish(undefined),
     fail: (error) => finish(hasRemoteError ? undefined : messageFrame(errorMessage(error))),

@@ -9,7 +9,7 @@ export interface OutletOptions {
   signal: AbortSignal;
   pace: RateLimiter;
   /** Whether the other side accepts compressed data. */
-  packs: boolean;
+  canCompress: boolean;
   /** Called with the number of source bytes in each frame that is sent. */
   onBytes: (bytes: number) => void;
 }
@@ -24,7 +24,7 @@ const CONCURRENT_COMPRESSIONS = 2;
  * because its owner reports the cause.
  */
 export async function sendFrames(socket: Duplex, source: Readable, options: OutletOptions): Promise<void> {
-  const { signal, pace, packs: canCompress, onBytes } = options;
+  const { signal, pace, canCompress, onBytes } = options;
   const tuner = createJudge();
   const compressing: { length: number; content: Promise<[type: number, bytes: Buffer]> }[] = [];
   let buffered: Buffer[] = [];
@@ -41,7 +41,7 @@ export async function sendFrames(socket: Duplex, source: Readable, options: Outl
     socket.uncork();
     onBytes(length);
     if (socket.writableNeedDrain) await once(socket, 'drain', { signal });
-    tuner.crossed(length, performance.now());
+    tuner.recordSent(length, performance.now());
   }
 
   async function flushCompressed(maxPending: number): Promise<void> {
@@ -58,7 +58,7 @@ export async function sendFrames(socket: Duplex, source: Readable, options: Outl
    */
   async function tryCompress(chunk: Buffer): Promise<[type: number, bytes: Buffer]> {
     const content = await pack(chunk);
-    return tuner.packed(chunk.length, content.length) ? [frameType.packed, content] : [frameType.data, chunk];
+    return tuner.recordCompressed(chunk.length, content.length) ? [frameType.packed, content] : [frameType.data, chunk];
   }
 
   async function compressBuffered(): Promise<void> {
@@ -77,7 +77,7 @@ export async function sendFrames(socket: Duplex, source: Readable, options: Outl
     for await (const chunk of source as AsyncIterable<Buffer>) {
       if (missing <= 0) {
         missing = PIECE;
-        isCompressed = canCompress && tuner.isWorth();
+        isCompressed = canCompress && tuner.shouldCompress();
       }
       missing -= chunk.length;
       if (isCompressed) {

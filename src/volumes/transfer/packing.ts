@@ -32,11 +32,11 @@ export function unpack(compressed: Buffer): Buffer {
  */
 export interface Judge {
   /** Whether to compress the next chunk. Call it once per chunk. */
-  isWorth(): boolean;
+  shouldCompress(): boolean;
   /** Records a chunk's size before and after compression. Returns whether it shrank enough. */
-  packed(before: number, after: number): boolean;
+  recordCompressed(before: number, after: number): boolean;
   /** Records that this many source bytes were sent by the time `at`, in milliseconds. */
-  crossed(bytes: number, at: number): void;
+  recordSent(bytes: number, at: number): void;
 }
 
 /** A chunk that does not shrink below this ratio is not worth decompressing. */
@@ -81,9 +81,9 @@ export function createJudge(): Judge {
   }
 
   return {
-    isWorth: () => isCompressing,
+    shouldCompress: () => isCompressing,
 
-    packed(before, after) {
+    recordCompressed(before, after) {
       const isSmaller = after < before * MAX_COMPRESSED_RATIO;
       incompressibleChunks = isSmaller ? 0 : incompressibleChunks + 1;
       if (isCompressing && incompressibleChunks >= MIN_SAMPLE_CHUNKS) {
@@ -94,7 +94,7 @@ export function createJudge(): Judge {
       return isSmaller;
     },
 
-    crossed(sentBytes, at) {
+    recordSent(sentBytes, at) {
       if (sampleStartedAt === undefined) {
         // These bytes were sent in the previous mode, or include the wait for this mode's first
         // chunk.

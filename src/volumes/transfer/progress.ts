@@ -17,8 +17,8 @@ const RATE_WEIGHT = 0.4;
 export interface Meter {
   add(bytes: number): void;
   /** Sets the estimated total, in bytes. */
-  expect(total: number): void;
-  isKnown(): boolean;
+  setTotal(total: number): void;
+  hasTotal(): boolean;
   bytes(): number;
   elapsedMs(): number;
   stop(): void;
@@ -47,10 +47,10 @@ export function createMeter(onProgress: (progress: TransferProgress) => void): M
     add: (count) => {
       bytes += count;
     },
-    expect: (expected) => {
+    setTotal: (expected) => {
       total = expected;
     },
-    isKnown: () => total !== null,
+    hasTotal: () => total !== null,
     bytes: () => bytes,
     elapsedMs: () => Math.round(performance.now() - startedAt),
     stop: () => {

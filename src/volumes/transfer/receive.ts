@@ -162,7 +162,7 @@ export async function openReceiver(deps: ReceiverDeps): Promise<ReceiveVolume> {
         answer,
         checkAdmission,
         isFull: common === null,
-        beside: dataChannel,
+        dataChannel,
       });
       if (bytes === null) return { snapshot, from, bytes: 0, parent, later: true };
     }
@@ -223,8 +223,8 @@ export async function openReceiver(deps: ReceiverDeps): Promise<ReceiveVolume> {
       answer,
       checkAdmission,
       isFull,
-      beside: dataChannel,
-    }: Pick<StreamOptions, 'answer' | 'beside'> & {
+      dataChannel,
+    }: Pick<StreamOptions, 'answer' | 'dataChannel'> & {
       checkAdmission: () => Promise<void>;
       isFull: boolean;
     },
@@ -232,14 +232,14 @@ export async function openReceiver(deps: ReceiverDeps): Promise<ReceiveVolume> {
     const staging = await openStaging(store);
     try {
       const disablesCopyOnWrite = isFull && !copyOnWrite;
-      const bytes = await receiveStream(link, staging.folder, {
+      const bytes = await receiveStream(link, staging.directory, {
         answer,
-        setsNoCopy: disablesCopyOnWrite,
-        beside: dataChannel,
+        disablesCopyOnWrite,
+        dataChannel,
       });
       if (bytes === null) return null;
       await checkAdmission();
-      await staging.land(snapshot, identity);
+      await staging.publish(snapshot, identity);
       return bytes;
     } finally {
       await staging.discard();
@@ -267,9 +267,9 @@ async function chooseParent(
 interface StreamOptions {
   /** Requests the stream. With a ticket, the sender uses a data channel. */
   answer: (ticket?: string) => void;
-  setsNoCopy: boolean;
+  disablesCopyOnWrite: boolean;
   /** The parameters of a data channel, if both sides support one. */
-  beside: { other: string; keys: Keys; invite: Invite } | undefined;
+  dataChannel: { other: string; keys: Keys; invite: Invite } | undefined;
 }
 
 /**
@@ -279,7 +279,7 @@ interface StreamOptions {
 async function receiveStream(
   link: Link,
   directory: string,
-  { answer, setsNoCopy: disablesCopyOnWrite, beside: dataChannel }: StreamOptions,
+  { answer, disablesCopyOnWrite, dataChannel }: StreamOptions,
 ): Promise<number | null> {
   const stop = new AbortController();
   const signal = AbortSignal.any([link.signal, stop.signal]);

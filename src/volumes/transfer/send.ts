@@ -57,7 +57,7 @@ export interface SendOptions extends Mandate {
 /** How to send a large initial copy if the other node accepts parts. */
 interface InParts {
   /** The size of the smallest part, in bytes. */
-  least: number;
+  minPartBytes: number;
   /**
    * Sends the complete snapshot, split at `cuts`. `parent` is the last part that the other node
    * already has, or null.
@@ -156,7 +156,7 @@ async function runSession(
     }
     if (!have) {
       const since = all.find(({ name }) => name === parent) ?? null;
-      const cuts = inParts && answer.parts ? await findCuts(options, inParts.least, since, link.signal) : [];
+      const cuts = inParts && answer.parts ? await findCuts(options, inParts.minPartBytes, since, link.signal) : [];
       if (inParts && answer.parts && (cuts.length > 0 || since?.kind === 'part')) {
         link.send({ kind: 'end', bytes: 0, later: true });
         await link.close();
@@ -169,10 +169,10 @@ async function runSession(
       // are ignored. It is aborted with the transfer, but not at once if it is waiting for its
       // initial sync. Generations cannot show which data a part is missing, so a part as the parent
       // gets no estimate.
-      if (!meter.isKnown() && since?.kind !== 'part') {
+      if (!meter.hasTotal() && since?.kind !== 'part') {
         const estimateSignal = AbortSignal.any([link.signal, stop.signal]);
         void estimateStream(from, since?.subvolume ?? null, estimateSignal).then(
-          meter.expect,
+          meter.setTotal,
           () => undefined,
         );
       }
@@ -231,7 +231,7 @@ async function findCuts(
     const finder = cutFinder(minPartBytes, cut && { cut, generation });
     await listExtents(from, 0, signal, finder.add);
     const { total, cuts } = finder.end();
-    meter.expect(total);
+    meter.setTotal(total);
     return cuts;
   } catch (thrown) {
     signal.throwIfAborted();

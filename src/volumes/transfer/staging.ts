@@ -11,12 +11,12 @@ type StagingStore = Pick<Store, 'root' | 'snapshotPath'>;
  * A hidden directory that receives one snapshot, so that an incomplete snapshot is never visible.
  */
 export interface Staging {
-  folder: string;
+  directory: string;
   /**
    * Publishes the received data as the snapshot `name`, atomically and durably. Errors: `failed` if
    * its content does not have `identity`, `conflict` if the name exists.
    */
-  land(name: string, identity: string): Promise<void>;
+  publish(name: string, identity: string): Promise<void>;
   /** Removes the directory and its content. */
   discard(): Promise<void>;
 }
@@ -28,8 +28,8 @@ export async function openStaging(store: StagingStore): Promise<Staging> {
   const directory = path.join(store.root, 'snapshots', `${PREFIX}${randomUUID()}`);
   await mkdir(directory);
   return {
-    folder: directory,
-    async land(name, identity) {
+    directory,
+    async publish(name, identity) {
       const entries = await readdir(directory);
       const [entry] = entries;
       if (entry === undefined || entries.length > 1) {

@@ -42,8 +42,8 @@ it('no request of a continuous load fails during a redeploy, a move and the move
   await expect
     .poll(
       async () => {
-        const lanes = await lanesOf(targets, { signal, apart: 0 });
-        for (const { asker } of lanes) asker.close();
+        const lanes = await lanesOf(targets, { signal, probeIntervalMs: 0 });
+        for (const { client: asker } of lanes) asker.close();
         return lanes.length;
       },
       { timeout: 20_000 },
@@ -67,7 +67,7 @@ it('no request of a continuous load fails during a redeploy, a move and the move
     },
     'redeploy',
   );
-  await load.underWay(signal);
+  await load.waitForAllLanes(signal);
 
   const redeployHold = { node: 'n1', from: 'n1' } as const;
   await cluster.hold(redeployHold, 'held');

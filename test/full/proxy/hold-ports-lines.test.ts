@@ -74,7 +74,7 @@ describe('custom HAProxy lines of a port with held connections', () => {
     await cluster.hold(STAYS, 'held');
     await cluster.apps.n1.stop();
     const wires = [await connect('n1'), await connect('n3')];
-    const responses = wires.map((wire) => wire.ask('hi\n', 'hi\n'));
+    const responses = wires.map((wire) => wire.exchange('hi\n', 'hi\n'));
     await cluster.apps.n1.start('second');
     await cluster.hold(STAYS, 'open', undefined, 'n1');
     for (const received of await Promise.all(responses))
@@ -154,7 +154,7 @@ describe('custom HAProxy lines of a port with held connections', () => {
     await cluster.hold(STAYS, 'held');
     await cluster.apps.n1.stop();
     const wires = await Promise.all((['n1', 'n3'] as const).map(connect));
-    const responses = wires.map((wire) => wire.ask('hi\n', 'second: hi\n'));
+    const responses = wires.map((wire) => wire.exchange('hi\n', 'second: hi\n'));
     await cluster.apps.n1.start('second');
     // The first DNS query fails, so HAProxy must retry.
     lookup = () => {

@@ -88,7 +88,7 @@ function fakeDocker(name: string) {
 
 async function setUp({ has = '' } = {}) {
   const url = await mkdtemp(join(directory, 'repository-'));
-  const restic = createRestic({ place: join(directory, 'own'), ssh: async () => 'ssh' });
+  const restic = createRestic({ workDir: join(directory, 'own'), ssh: async () => 'ssh' });
   const repository = { url, password: 'correct horse', credentials: {} };
   await restic.create(repository, options.signal);
   const workDir = join(directory, 'place');

@@ -31,7 +31,7 @@ afterAll(async () => {
 });
 
 const restic = () =>
-  createRestic({ place: join(directory, 'own'), ssh: async () => `ssh -F ${sshd?.config ?? ''}` });
+  createRestic({ workDir: join(directory, 'own'), ssh: async () => `ssh -F ${sshd?.config ?? ''}` });
 const repositoryAt = (url: string, more: Partial<Repository> = {}): Repository => ({
   url,
   password: 'correct horse',
@@ -104,7 +104,7 @@ it('lists directories and reads files in a backup, and rejects links and missing
   await writeFile(join(targetDir, 'no bytes'), '');
   await symlink('/etc/passwd', join(targetDir, 'link'));
   const { id } = await restic().save(repository, saveInput(), { signal });
-  const readPath = (path: string) => Array.fromAsync(restic().look(repository, { id, path }, signal));
+  const readPath = (path: string) => Array.fromAsync(restic().readPath(repository, { id, path }, signal));
   const all = (await readPath('/volumes/shop_db')) as { name: string; kind: string; size: number }[];
   expect(all.map(({ name, kind, size }) => [name, kind, size]).toSorted()).toEqual([
     ['a file', 'file', bytes.length],

@@ -51,7 +51,7 @@ export async function resticFixture(options: Partial<Parameters<typeof createRes
   await installRestic();
   const root = await mkdtemp(join(tmpdir(), 'covey-stores-'));
   onTestFinished(() => rm(root, { recursive: true, force: true }));
-  const restic = createRestic({ place: join(root, 'own'), ssh: async () => 'ssh', ...options });
+  const restic = createRestic({ workDir: join(root, 'own'), ssh: async () => 'ssh', ...options });
   const sourceDir = join(root, 'source');
   await mkdir(join(sourceDir, 'data'), { recursive: true });
   const source = { folder: sourceDir, paths: ['data'], host: 'n1', tags: ['shop'], at: Date.now(), limit: 0 };

@@ -50,14 +50,14 @@ describe('commands over SSH', () => {
     expect(await destinationOf('root@bench', signal)).toBe('127.0.0.1');
     const machine = machineAt('root@bench');
     const argv = ['sh', '-c', 'printf "%s|" "$@"; cat', 'sh', "it's", '$HOME *', 'two\nlines'];
-    expect(await machine.run(argv, { what: 'it', signal, input: 'the input' })).toBe(
+    expect(await machine.run(argv, { label: 'it', signal, input: 'the input' })).toBe(
       "it's|$HOME *|two\nlines|the input",
     );
     const lines: string[] = [];
     const onLine = (line: string) => lines.push(line);
-    await machine.run(['printf', 'a\\nb\\n'], { what: 'it', signal, onLine });
+    await machine.run(['printf', 'a\\nb\\n'], { label: 'it', signal, onLine });
     expect(lines).toEqual(['a', 'b']);
-    const failing = machine.run(['sh', '-c', 'echo no room >&2; exit 3'], { what: 'The copy', signal });
+    const failing = machine.run(['sh', '-c', 'echo no room >&2; exit 3'], { label: 'The copy', signal });
     await expect(failing).rejects.toMatchObject({
       message: 'The copy failed on root@bench with exit status 3.\n    no room',
     });
@@ -65,7 +65,7 @@ describe('commands over SSH', () => {
 
   it('fail with a hint if the client key is rejected or the host key is unknown', async () => {
     const settings = await readFile(sshd.config, 'utf8');
-    const connect = () => machineAt('root@bench').run(['true'], { what: 'it', signal });
+    const connect = () => machineAt('root@bench').run(['true'], { label: 'it', signal });
     await useSshConfig(settings.replace(/IdentityFile .*/, 'IdentityFile /dev/null\n  IdentitiesOnly yes'));
     await expect(connect()).rejects.toMatchObject({
       hint: expect.stringContaining('ssh-copy-id root@bench'),
@@ -80,7 +80,7 @@ describe('commands over SSH', () => {
     await useSshConfig(await readFile(sshd.config, 'utf8'));
     // Kill the sshd process that serves this connection.
     const interrupted = machineAt('root@bench').run(['sh', '-c', 'kill -9 $PPID; sleep 60'], {
-      what: 'it',
+      label: 'it',
       signal,
     });
     await expect(interrupted).rejects.toMatchObject({
@@ -100,7 +100,7 @@ describe('the cluster CA', () => {
     expect(dir).toBe(join(directory, '.covey/authorities/office'));
     expect(await openAuthority(dir)).toBeUndefined();
     const ca = await makeAuthority(dir, '10.0.0.1', 'internal');
-    const { digest, first } = (await openAuthority(dir)) ?? {};
+    const { digest, firstNodeAddress: first } = (await openAuthority(dir)) ?? {};
     expect({ digest, first }).toEqual({ digest: ca.digest, first: '10.0.0.1' });
 
     const firstBundle = await ca.bundle(nodeAt('a', '10.0.0.1'), []);
@@ -222,9 +222,9 @@ describe('the connection to a node', () => {
     const cleanup = createCleanup();
     try {
       const port = await silentPort(cleanup);
-      expect(await reachedBy(['127.0.0.1'], { port, patience: 200 })).toBeUndefined();
+      expect(await reachedBy(['127.0.0.1'], { port, timeoutMs: 200 })).toBeUndefined();
       // Nothing listens on 127.0.0.2, but a refused connection shows that the address is reachable.
-      expect(await reachedBy(['127.0.0.1', '127.0.0.2'], { port, patience: 200 })).toBe('127.0.0.2');
+      expect(await reachedBy(['127.0.0.1', '127.0.0.2'], { port, timeoutMs: 200 })).toBe('127.0.0.2');
     } finally {
       await cleanup.run();
     }
@@ -236,7 +236,7 @@ describe('the connection to a node', () => {
     expect(await waysTo('10.0.0.1', 'bench.invalid')).toEqual(['10.0.0.1']);
     vi.stubEnv('HOME', directory);
     const ca = await makeAuthority(authorityDir('nat'), '10.0.0.1', '');
-    const bundle = await ca.bundle({ name: 'a', address: '10.0.0.1', reached: '203.0.113.1' }, []);
+    const bundle = await ca.bundle({ name: 'a', address: '10.0.0.1', cliAddress: '203.0.113.1' }, []);
     const [, certificate = ''] = /^== node[.]pem\n(.+?\n-----END CERTIFICATE-----)/ms.exec(bundle) ?? [];
     const { subjectAltName } = new X509Certificate(certificate);
     expect(subjectAltName).toMatch(/IP Address:10[.]0[.]0[.]1, IP Address:203[.]0[.]113[.]1$/);

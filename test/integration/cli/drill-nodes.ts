@@ -31,7 +31,7 @@ interface FakeNode {
   address: string;
   /** The HTTP status that clients receive. */
   status: number;
-  seen: number;
+  requestCount: number;
   /** Responds with 503 to that many requests, all of which the client started after this call. */
   failNewRequests(count: number): Promise<void>;
   close(): Promise<void>;
@@ -85,7 +85,7 @@ async function startNode(name: string): Promise<FakeNode> {
     name,
     address,
     status: 200,
-    seen: 0,
+    requestCount: 0,
     failNewRequests: (count) =>
       new Promise((done) => {
         failing = { left: count, answered: new Set(), done };
@@ -105,7 +105,7 @@ async function startNode(name: string): Promise<FakeNode> {
     return isNew;
   };
   const respond = (request: ReceivedRequest, response: { statusCode: number; end(body: string): void }) => {
-    node.seen += 1;
+    node.requestCount += 1;
     response.statusCode = shouldFail(request) ? 503 : node.status;
     response.end(PAGE);
   };

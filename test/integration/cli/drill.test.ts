@@ -32,7 +32,7 @@ describe('covey drill', () => {
         '   3  move back to node1',
       ].join('\n'),
     });
-    expect([requests, nodes.map(({ seen: requestCount }) => requestCount)]).toEqual([[], [0, 0, 0]]);
+    expect([requests, nodes.map(({ requestCount }) => requestCount)]).toEqual([[], [0, 0, 0]]);
   });
 
   test('redeploys the same commit, moves the app away and back, and reports no failed requests', async () => {
@@ -45,7 +45,7 @@ describe('covey drill', () => {
     expect(stdout).toMatch(/\nshop: redeploying on node1\nPlan: (.*\n)+.*done, deploy id-1/);
     expect(stdout).toMatch(/\nmove back to node1 +\d+ +0 +\d+ +\d+ ms +.* 1\.5 MB\nall /);
     expect(stdout.split('\n').at(-1)).toBe('No request failed.');
-    for (const { seen: requestCount } of nodes) expect(requestCount).toBeGreaterThan(40);
+    for (const { requestCount } of nodes) expect(requestCount).toBeGreaterThan(40);
   });
 
   test('--json prints the report as its last line, and exits with 1 if a request failed', async () => {
@@ -158,7 +158,7 @@ describe('covey drill', () => {
     const node2 = nodes[1];
     if (!node2) throw new Error('three nodes');
     // The initial probes send two requests per protocol, so any further requests are the load.
-    await vi.waitFor(() => expect(node2.seen).toBeGreaterThan(10), 15_000);
+    await vi.waitFor(() => expect(node2.requestCount).toBeGreaterThan(10), 15_000);
     node2.status = 503;
     const { exitCode, stderr } = await running;
     expect(exitCode).toBe(72);

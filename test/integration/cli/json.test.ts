@@ -38,7 +38,7 @@ function expectDescribed(command: string, document: unknown): void {
   expect(page).toContain(`- \`${command}\`: \`{${Object.keys(document as object).join(', ')}}\``);
 }
 
-describe.each(Object.entries(asking))('%s --json', (command, { args, answers: handlers, last: lastLine }) => {
+describe.each(Object.entries(asking))('%s --json', (command, { args, handlers, lastLine }) => {
   test('prints the result as its last line', async () => {
     const served = await start(handlers);
     const { stdout, stderr, exitCode } = await covey([command, ...args, '--json', ...at(served)]);

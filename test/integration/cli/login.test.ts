@@ -72,7 +72,7 @@ describe('covey login', () => {
     const peer = await startPeer();
     const keys = { ca: node.ca, cert: '', key: '', token };
     await saveCluster({ name: 'office', peers: [peer], keys });
-    people.forget('bob');
+    people.revoke('bob');
     expect(await runCli(['apps'])).toMatchObject({
       exitCode: 77,
       stderr: expect.stringContaining('nor a valid token'),

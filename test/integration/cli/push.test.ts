@@ -33,10 +33,10 @@ async function commit(text = 'one'): Promise<string> {
 /** Starts a peer that has the commit in `there` and accepts at most `maxBytes`. */
 async function startPushPeer({
   there = {},
-  most: maxBytes = 1e9,
+  maxBytes = 1e9,
 }: {
   there?: PushThere;
-  most?: number;
+  maxBytes?: number;
 } = {}) {
   const requests: PushInput['start'][] = [];
   const deployed: string[] = [];
@@ -115,7 +115,7 @@ it('sends nothing if the cluster has all commits, and only the difference if it 
 });
 
 it('prints the error and does not deploy if the peer rejects the upload', async () => {
-  const { push, deployed } = await startPushPeer({ most: 100 });
+  const { push, deployed } = await startPushPeer({ maxBytes: 100 });
   const noise = Array.from({ length: 3_000_000 }, (_, at) =>
     String.fromCharCode(32 + ((at * at * 31 + at) % 89)),
   );

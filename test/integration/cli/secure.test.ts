@@ -100,7 +100,7 @@ it("does not restart the next node's Consul until the previous one is healthy", 
   const findings = [CONSUL_OPEN, { check: 'consul', state: 'error', found: 'no leader' }];
   await writeFile(machinePath('a', 'after'), JSON.stringify({ findings }));
   const targets = ['root@a', 'root@b'];
-  await expect(secure(targets, { json: false, patience: 1 }, signal)).rejects.toMatchObject({
+  await expect(secure(targets, { json: false, timeoutMs: 1 }, signal)).rejects.toMatchObject({
     code: 'timeout',
     message: 'Step "a ready" failed: Consul is still unhealthy after its restart:\n  consul: no leader',
   });

@@ -5,8 +5,8 @@ import { at, covey, messages, plan, shop, start } from './runs.ts';
 /** A command's arguments, the fake peer's handlers, and the expected last line of JSON output. */
 interface Case {
   readonly args: readonly string[];
-  readonly answers: Partial<Handlers['Cluster']>;
-  readonly last: object;
+  readonly handlers: Partial<Handlers['Cluster']>;
+  readonly lastLine: object;
 }
 
 async function* operation() {
@@ -16,164 +16,164 @@ export const done = { outcome: { app: plan.app, deployId: 'id-1', generation: 42
 
 /** A test case for each command that calls a peer. */
 export const asking: Record<string, Case> = {
-  deploy: { args: [...shop, '--master', 'node1'], answers: { Deploy: operation }, last: done },
-  destroy: { args: [...shop, '--yes'], answers: { Destroy: operation }, last: done },
+  deploy: { args: [...shop, '--master', 'node1'], handlers: { Deploy: operation }, lastLine: done },
+  destroy: { args: [...shop, '--yes'], handlers: { Destroy: operation }, lastLine: done },
   move: {
     args: ['shop', '--to', 'node2'],
-    answers: { Apps: async () => ({ apps: [{ name: 'shop', master: 'node1' }] }), Deploy: operation },
-    last: done,
+    handlers: { Apps: async () => ({ apps: [{ name: 'shop', master: 'node1' }] }), Deploy: operation },
+    lastLine: done,
   },
   drain: {
     args: ['n', '--yes'],
-    answers: {
+    handlers: {
       Apps: async () => ({}),
       Nodes: async () => ({ nodes: [{ name: 'n', state: 'alive' }] }),
     },
-    last: { node: 'n', moves: [], replicas: [], services: [], moved: [], failed: [] },
+    lastLine: { node: 'n', moves: [], replicas: [], services: [], moved: [], failed: [] },
   },
   drill: {
     args: ['shop', '--redeploy-only', '--plan'],
-    answers: {
+    handlers: {
       Apps: async () => ({ apps: [{ name: 'shop', master: 'n', urls: ['http://shop.lab'] }] }),
       Nodes: async () => ({ nodes: [{ name: 'n', state: 'alive' }] }),
     },
-    last: { app: 'shop', sites: ['http://shop.lab/'], rate: 50, all: { requests: 0 }, failures: [] },
+    lastLine: { app: 'shop', sites: ['http://shop.lab/'], rate: 50, all: { requests: 0 }, failures: [] },
   },
-  leave: { args: ['n'], answers: { Leave: async () => ({ node: 'n' }) }, last: { node: 'n' } },
-  remove: { args: ['n'], answers: { RemoveNode: async () => ({ node: 'n' }) }, last: { node: 'n' } },
+  leave: { args: ['n'], handlers: { Leave: async () => ({ node: 'n' }) }, lastLine: { node: 'n' } },
+  remove: { args: ['n'], handlers: { RemoveNode: async () => ({ node: 'n' }) }, lastLine: { node: 'n' } },
   maintenance: {
     args: ['on', 'shop'],
-    answers: { Maintenance: async () => ({}) },
-    last: { app: 'shop', maintenance: true },
+    handlers: { Maintenance: async () => ({}) },
+    lastLine: { app: 'shop', maintenance: true },
   },
   outdated: {
     args: [],
-    answers: { Outdated: async () => ({ images: [{ app: 'shop', image: 'node:24' }] }) },
-    last: { images: [{ app: 'shop', image: 'node:24', newest: '', outdated: false }], problems: [] },
+    handlers: { Outdated: async () => ({ images: [{ app: 'shop', image: 'node:24' }] }) },
+    lastLine: { images: [{ app: 'shop', image: 'node:24', newest: '', outdated: false }], problems: [] },
   },
   update: {
     args: ['shop'],
-    answers: { Apps: async () => ({ apps: [{ name: 'shop', repo: 'r', branch: 'b' }] }), Deploy: operation },
-    last: done,
+    handlers: { Apps: async () => ({ apps: [{ name: 'shop', repo: 'r', branch: 'b' }] }), Deploy: operation },
+    lastLine: done,
   },
   follow: {
     args: ['shop', '--webhook'],
-    answers: { Follow: async ({ app, webhook }) => ({ app, branch: 'main', secret: webhook ? 's' : '' }) },
-    last: { app: 'shop', branch: 'main', notBetween: '', url: '', secret: 's' },
+    handlers: { Follow: async ({ app, webhook }) => ({ app, branch: 'main', secret: webhook ? 's' : '' }) },
+    lastLine: { app: 'shop', branch: 'main', notBetween: '', url: '', secret: 's' },
   },
   preview: {
     args: ['shop', 'cart'],
-    answers: {
+    handlers: {
       Apps: async () => ({ apps: [{ name: 'shop', repo: 'r', branch: 'b', master: 'n', slave: 'm' }] }),
       Deploy: operation,
       Follow: async () => ({}),
     },
-    last: done,
+    lastLine: done,
   },
   secret: {
     args: ['list', 'shop'],
-    answers: { Secrets: async () => ({ app: 'shop', secrets: [{ name: 'key', changed: 1, by: 'alice' }] }) },
-    last: { app: 'shop', secrets: [{ name: 'key', changed: 1, by: 'alice', services: [] }] },
+    handlers: { Secrets: async () => ({ app: 'shop', secrets: [{ name: 'key', changed: 1, by: 'alice' }] }) },
+    lastLine: { app: 'shop', secrets: [{ name: 'key', changed: 1, by: 'alice', services: [] }] },
   },
-  backup: { args: ['shop'], answers: { Backup: operation }, last: done },
-  verify: { args: ['shop'], answers: { ProveBackup: operation }, last: done },
+  backup: { args: ['shop'], handlers: { Backup: operation }, lastLine: done },
+  verify: { args: ['shop'], handlers: { ProveBackup: operation }, lastLine: done },
   backups: {
     args: [],
-    answers: { Backups: async () => ({ backups: [{ app: 'shop', id: 'a', at: 1, node: 'n' }] }) },
-    last: { backups: [{ app: 'shop', id: 'a', at: 1, node: 'n', bytes: 0, volumes: [] }] },
+    handlers: { Backups: async () => ({ backups: [{ app: 'shop', id: 'a', at: 1, node: 'n' }] }) },
+    lastLine: { backups: [{ app: 'shop', id: 'a', at: 1, node: 'n', bytes: 0, volumes: [] }] },
   },
   'backup-store': {
     args: ['--every', '1d'],
-    answers: { SetBackupStore: async ({ every }) => ({ url: '/b', every }) },
-    last: { url: '/b', every: '1d' },
+    handlers: { SetBackupStore: async ({ every }) => ({ url: '/b', every }) },
+    lastLine: { url: '/b', every: '1d' },
   },
   apps: {
     args: [],
-    answers: { Apps: async () => ({ apps: [{ name: 'a' }] }) },
-    last: { apps: [{ name: 'a' }] },
+    handlers: { Apps: async () => ({ apps: [{ name: 'a' }] }) },
+    lastLine: { apps: [{ name: 'a' }] },
   },
   app: {
     args: ['shop'],
-    answers: { App: async () => ({ app: { name: 'shop' } }) },
-    last: { app: { name: 'shop' }, nodes: [], containers: [], volumes: [], releases: [], problems: [] },
+    handlers: { App: async () => ({ app: { name: 'shop' } }) },
+    lastLine: { app: { name: 'shop' }, nodes: [], containers: [], volumes: [], releases: [], problems: [] },
   },
-  nodes: { args: [], answers: { Nodes: async () => ({ nodes: [] }) }, last: { nodes: [] } },
+  nodes: { args: [], handlers: { Nodes: async () => ({ nodes: [] }) }, lastLine: { nodes: [] } },
   status: {
     args: [],
-    answers: { Status: async () => ({}) },
-    last: { nodes: [], problems: [], notices: [], details: [], balanced: [] },
+    handlers: { Status: async () => ({}) },
+    lastLine: { nodes: [], problems: [], notices: [], details: [], balanced: [] },
   },
   watch: {
     args: ['shop', '--kind', 'node'],
-    answers: {
+    handlers: {
       async *Watch() {
         yield { kind: 'node.back', at: 1, node: 'node2', text: 'node2 is back', details: { a: 'b' } };
       },
     },
-    last: { kind: 'node.back', at: 1, app: '', node: 'node2', text: 'node2 is back', details: { a: 'b' } },
+    lastLine: { kind: 'node.back', at: 1, app: '', node: 'node2', text: 'node2 is back', details: { a: 'b' } },
   },
   logs: {
     args: ['shop'],
-    answers: {
+    handlers: {
       async *Logs() {
         yield { service: 'web', container: 'shop-web-1', stream: 'STDERR', line: Buffer.from('oh') };
       },
     },
-    last: { service: 'web', container: 'shop-web-1', stream: 'STDERR', time: '', line: 'oh', partial: false },
+    lastLine: { service: 'web', container: 'shop-web-1', stream: 'STDERR', time: '', line: 'oh', partial: false },
   },
   exec: {
     args: ['shop', 'ls'],
-    answers: {
+    handlers: {
       async *Exec() {
         yield { exitCode: 0 };
       },
     },
-    last: { exitCode: 0 },
+    lastLine: { exitCode: 0 },
   },
-  volumes: { args: [], answers: { Volumes: async () => ({}) }, last: { volumes: [], retention: [] } },
+  volumes: { args: [], handlers: { Volumes: async () => ({}) }, lastLine: { volumes: [], retention: [] } },
   files: {
     args: ['shop', 'data'],
-    answers: {
+    handlers: {
       async *Files({ volume }) {
         yield { entry: { name: volume, kind: 'FOLDER' } };
       },
     },
-    last: { entries: [{ name: 'data', kind: 'FOLDER', size: 0, modifiedAt: 0 }] },
+    lastLine: { entries: [{ name: 'data', kind: 'FOLDER', size: 0, modifiedAt: 0 }] },
   },
   snapshots: {
     args: ['shop'],
-    answers: { Snapshots: async () => ({}) },
-    last: { snapshots: [], problems: [] },
+    handlers: { Snapshots: async () => ({}) },
+    lastLine: { snapshots: [], problems: [] },
   },
-  snapshot: { args: ['shop'], answers: { Snapshot: operation }, last: done },
-  restore: { args: ['shop', '--yes'], answers: { Restore: operation }, last: done },
-  clone: { args: ['shop', '--volume', 'db', '--to', 'x'], answers: { Clone: operation }, last: done },
-  migrate: { args: ['p', 'q', '--yes'], answers: { Migrate: operation }, last: done },
-  releases: { args: ['shop'], answers: { Releases: async () => ({}) }, last: { releases: [], problem: '' } },
-  history: { args: [], answers: { History: async () => ({}) }, last: { operations: [], problems: [] } },
+  snapshot: { args: ['shop'], handlers: { Snapshot: operation }, lastLine: done },
+  restore: { args: ['shop', '--yes'], handlers: { Restore: operation }, lastLine: done },
+  clone: { args: ['shop', '--volume', 'db', '--to', 'x'], handlers: { Clone: operation }, lastLine: done },
+  migrate: { args: ['p', 'q', '--yes'], handlers: { Migrate: operation }, lastLine: done },
+  releases: { args: ['shop'], handlers: { Releases: async () => ({}) }, lastLine: { releases: [], problem: '' } },
+  history: { args: [], handlers: { History: async () => ({}) }, lastLine: { operations: [], problems: [] } },
   event: {
     args: ['destroy', '{"repo":"r"}'],
-    answers: {
+    handlers: {
       async *Event() {
         yield { id: 'e-1', name: 'destroy', state: 'fired' };
       },
     },
-    last: { id: 'e-1', name: 'destroy', state: 'fired', apps: [] },
+    lastLine: { id: 'e-1', name: 'destroy', state: 'fired', apps: [] },
   },
-  records: { args: [], answers: { Records: async () => ({}) }, last: { records: [] } },
-  rollback: { args: ['shop', '--yes'], answers: { Rollback: operation }, last: done },
-  render: { args: [], answers: { Render: async () => ({ node: 'n' }) }, last: { node: 'n', files: [] } },
-  doctor: { args: [], answers: { Doctor: async () => ({}) }, last: { findings: [] } },
+  records: { args: [], handlers: { Records: async () => ({}) }, lastLine: { records: [] } },
+  rollback: { args: ['shop', '--yes'], handlers: { Rollback: operation }, lastLine: done },
+  render: { args: [], handlers: { Render: async () => ({ node: 'n' }) }, lastLine: { node: 'n', files: [] } },
+  doctor: { args: [], handlers: { Doctor: async () => ({}) }, lastLine: { findings: [] } },
   whoami: {
     args: [],
-    answers: { WhoAmI: async () => ({ name: 'alice', role: 'admin' }) },
-    last: { name: 'alice', role: 'admin', token: '', limits: null, apps: [] },
+    handlers: { WhoAmI: async () => ({ name: 'alice', role: 'admin' }) },
+    lastLine: { name: 'alice', role: 'admin', token: '', limits: null, apps: [] },
   },
-  user: { args: ['list'], answers: { Users: async () => ({}) }, last: { users: [] } },
+  user: { args: ['list'], handlers: { Users: async () => ({}) }, lastLine: { users: [] } },
   token: {
     args: ['add', 'ci'],
-    answers: { MakeToken: async () => ({ text: 'covey_x', token: { id: 'x' } }) },
-    last: { text: 'covey_x', token: { id: 'x', user: '', until: 0 } },
+    handlers: { MakeToken: async () => ({ text: 'covey_x', token: { id: 'x' } }) },
+    lastLine: { text: 'covey_x', token: { id: 'x', user: '', until: 0 } },
   },
 };
 

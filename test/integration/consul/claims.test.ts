@@ -143,10 +143,10 @@ describe("the agent's event history", () => {
   it('is marked as done once per node, without changing queued events', async () => {
     const fresh = createClaims(consul.client, 'node9');
     await two.enqueue(event('new'));
-    await fresh.settleHistory([event('old'), event('new')]);
+    await fresh.markHistoryDone([event('old'), event('new')]);
     expect(await record('old')).toMatchObject({ state: 'done' });
     expect(await record('new')).toMatchObject({ state: 'queued' });
-    await fresh.settleHistory([event('later')]);
+    await fresh.markHistoryDone([event('later')]);
     expect(await record('later')).toBeUndefined();
   });
 });

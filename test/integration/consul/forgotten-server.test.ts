@@ -33,7 +33,7 @@ it('lists a dead server after a restart, removes it, and reports the loss of the
 
   await until(() => hasLeader(restarted), 30_000);
   const members = createMembers(restarted.client);
-  await members.expel('node3', { forget: false, signal });
+  await members.forceLeave('node3', { forget: false, signal });
   await expect.poll(() => restarted.client.getJson('/status/peers'), { timeout: 10_000 }).toHaveLength(2);
   expect(await states(restarted)).not.toContain('node3 failed');
 

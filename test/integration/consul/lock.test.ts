@@ -68,12 +68,12 @@ describe('a lock', () => {
       const key = 'lock/app/between';
       const { signal } = new AbortController();
       const before = await acquireNow(key);
-      expect(await locks.fenceOfNobody(key, signal)).toBeUndefined();
+      expect(await locks.fenceWithoutLock(key, signal)).toBeUndefined();
       await before.release();
       if (state === 'was deleted') await kv.remove(key);
-      const fence = await locks.fenceOfNobody(key, signal);
+      const fence = await locks.fenceWithoutLock(key, signal);
       expect(fence).toBeGreaterThan(before.fence);
-      expect(await locks.fenceOfNobody(key, signal)).toBe(fence);
+      expect(await locks.fenceWithoutLock(key, signal)).toBe(fence);
       const after = await acquireNow(key);
       expect(after.fence).toBeGreaterThan(fence ?? Number.POSITIVE_INFINITY);
       await after.release();

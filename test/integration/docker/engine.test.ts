@@ -39,7 +39,7 @@ describe('containers', () => {
     const first = await engine.usage(id);
     const cpu = async () => (await engine.usage(id))?.cpu;
     await expect.poll(cpu, { timeout: 30_000 }).toBeGreaterThan((first?.cpu ?? 0) + 50);
-    expect(first?.moved).toBeGreaterThanOrEqual(0);
+    expect(first?.diskBytes).toBeGreaterThanOrEqual(0);
     expect(first?.memory).toBeGreaterThan(10_000);
     await engine.stopContainer(id, { graceSeconds: 0 });
     expect(await engine.usage(id)).toBeUndefined();

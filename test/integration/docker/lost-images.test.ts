@@ -15,7 +15,7 @@ it('a release with a removed image starts if another node sends the image, and n
   // No local image has this ID, as after `docker system prune -a`.
   const name = keptName(project, `sha256:${'0'.repeat(64)}`);
   await write('compose.yml', service('    command: ["/bin/sleep", "600"]\n    stop_grace_period: 0s\n'));
-  await compose.seal(dir, project, { images: { web: name }, logBounds: undefined });
+  await compose.pin(dir, project, { images: { web: name }, logLimits: undefined });
   const release = { folder: dir, project };
   try {
     const withoutSource = { compose, engine, regainImage: async () => false };

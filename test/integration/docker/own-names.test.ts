@@ -42,7 +42,7 @@ async function writeRelease(
   await writeFile(path.join(dir, 'compose.yaml'), JSON.stringify({ services, networks }));
   const active = Object.entries(services).filter(([, each]) => !('profiles' in each));
   const images = Object.fromEntries(active.map(([name]) => [name, TINY_IMAGE]));
-  await compose.seal(dir, project, { images, logBounds: undefined });
+  await compose.pin(dir, project, { images, logLimits: undefined });
 }
 
 async function deploy(app: string, services: Record<string, object>): Promise<void> {

@@ -48,7 +48,7 @@ async function deploy(tenant: string, app: string, services: object, files: Reco
   for (const [name, text] of Object.entries(files)) await writeFile(path.join(dir, name), text);
   const images = Object.fromEntries(Object.keys(services).map((name) => [name, TINY_IMAGE]));
   const before = await compose.config(dir, projectOf(app));
-  await compose.seal(dir, projectOf(app), { images, logBounds: undefined, tenant: { name: tenant } });
+  await compose.pin(dir, projectOf(app), { images, logLimits: undefined, tenant: { name: tenant } });
   expect(await compose.config(dir, projectOf(app))).toEqual(before);
   stack.defer(() => compose.down(dir, projectOf(app)));
   await compose.up(dir, projectOf(app));
@@ -87,7 +87,7 @@ async function startCaddy(): Promise<void> {
 
 beforeAll(async () => {
   const { dockerConfig } = await dockerTools();
-  compose = makeCompose({ dockerConfig, join: networks.join });
+  compose = makeCompose({ dockerConfig, joinNetwork: networks.join });
   root = await mkdtemp(path.join(tmpdir(), 'covey-tenants-'));
   stack.defer(() => rm(root, { recursive: true }));
   stack.defer(async () => {
@@ -98,7 +98,7 @@ beforeAll(async () => {
   const watching = (async () => {
     for await (const now of engine.watchContainers({ signal })) containers.set(now);
   })();
-  const reconciling = networks.tend(containers, signal);
+  const reconciling = networks.reconcile(containers, signal);
   stack.defer(async () => {
     shutdown.abort();
     await Promise.all([watching, reconciling]);
@@ -204,7 +204,7 @@ it("a tenant's network is removed after its last container, and Caddy restarts w
   for (const app of ['wiki', 'mine', 'eater']) await compose.down(path.join(root, app), projectOf(app));
   const controller = new AbortController();
   const eager = createTenantNetworks({ engine, caddy, port: 9, logger, soon: 100 });
-  const reconciling = eager.tend(containers, controller.signal);
+  const reconciling = eager.reconcile(containers, controller.signal);
   await expect.poll(() => engine.networks(), { timeout: 30_000 }).not.toContain(networkOf(bob));
   controller.abort();
   await reconciling;

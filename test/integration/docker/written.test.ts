@@ -61,7 +61,7 @@ async function checkOutRelease(
 }
 
 const pin = (volumes: object[]) =>
-  writeSealed(dir, 'app', sealed({ services: { web: { volumes } } }, { images: {}, logBounds: undefined }));
+  writeSealed(dir, 'app', sealed({ services: { web: { volumes } } }, { images: {}, logLimits: undefined }));
 
 const remove = (past: string[] = []) => removeFolders(root, 'app', { keep: '', past }, signal);
 

@@ -31,7 +31,7 @@ async function deploy(keys: string, image = TINY_IMAGE): Promise<void> {
     ${keys}`,
   );
   const declared = await compose.config(dir, project);
-  await compose.seal(dir, project, { images: {}, logBounds: undefined });
+  await compose.pin(dir, project, { images: {}, logLimits: undefined });
   expect(await compose.config(dir, project)).toEqual(declared);
   await compose.up(dir, project);
 }

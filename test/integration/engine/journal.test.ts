@@ -178,7 +178,7 @@ describe('a fetch before the plan exists', () => {
       ],
       committed: false,
     });
-    journal.forget(fetch('n2'));
+    journal.dropPrepared(fetch('n2'));
     await journal.close();
     expect(await stored()).toBeUndefined();
   });
@@ -187,7 +187,7 @@ describe('a fetch before the plan exists', () => {
     const journal = unplanned();
     await journal.prepare(fetch('n2'));
     await journal.prepare(fetch('n1'));
-    journal.forget(fetch('n2'));
+    journal.dropPrepared(fetch('n2'));
     journal.plan(plan, draft);
     expect(journal.isPending()).toBe(false);
     await journal.begin(stop);

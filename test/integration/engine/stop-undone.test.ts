@@ -47,7 +47,7 @@ afterEach(async () => {
 const container = async () => (await engine.containers({ project, signal }))[0];
 const actions = () => actionsWith({ compose, engine, dockerConfig: '' } as unknown as StepFakes);
 const action = (): Action => ({ kind: 'stop', folder, project, images: {}, running: true });
-const stoppingIds = () => engine.ending(project, { signal });
+const stoppingIds = () => engine.stoppingContainers(project, { signal });
 
 /** Asserts that the container is running, was restarted, and has no stop in progress. */
 async function expectRestarted(previousStart: Date | undefined): Promise<void> {

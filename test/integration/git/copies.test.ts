@@ -61,51 +61,51 @@ it('stores pushed commits, and transfers only new objects for the next push or t
   const copies = createCopies(root);
   const first = await commit(randomText(200_000));
   expect(await copies.has(APP, first, signal)).toBe(false);
-  await copies.take(APP, pack(first), { commit: first }, signal);
+  await copies.receivePack(APP, pack(first), { commit: first }, signal);
   expect(await copies.has(APP, first, signal)).toBe(true);
   const second = await commit('small');
   expect(await copies.has(APP, second, signal)).toBe(false);
-  await copies.take(APP, pack(second, first), { commit: second, after: first }, signal);
-  expect(await copies.newest(APP, signal)).toBe(second);
+  await copies.receivePack(APP, pack(second, first), { commit: second, after: first }, signal);
+  expect(await copies.latestCommit(APP, signal)).toBe(second);
 
   const other = createCopies(join(dir, 'other'));
-  await other.take(APP, copies.give(APP, first, '', signal), { commit: first }, signal);
-  expect(await sizeOf(copies.give(APP, second, first, signal))).toBeLessThan(1_000);
-  await other.take(APP, copies.give(APP, second, first, signal), { commit: second }, signal);
+  await other.receivePack(APP, copies.sendPack(APP, first, '', signal), { commit: first }, signal);
+  expect(await sizeOf(copies.sendPack(APP, second, first, signal))).toBeLessThan(1_000);
+  await other.receivePack(APP, copies.sendPack(APP, second, first, signal), { commit: second }, signal);
   expect(await other.has(APP, first, signal)).toBe(true);
-  const { stdout } = await run('git', ['fsck', '--full', '--strict'], { cwd: other.of(APP) });
+  const { stdout } = await run('git', ['fsck', '--full', '--strict'], { cwd: other.pathOf(APP) });
   expect(stdout).toBe('');
 
-  await expect(sizeOf(copies.give(APP, 'a'.repeat(40), '', signal))).rejects.toThrow(
+  await expect(sizeOf(copies.sendPack(APP, 'a'.repeat(40), '', signal))).rejects.toThrow(
     `This node does not have commit ${'a'.repeat(40)} of ${APP}.`,
   );
   await copies.remove(APP);
-  expect(await copies.newest(APP, signal)).toBeUndefined();
+  expect(await copies.latestCommit(APP, signal)).toBeUndefined();
   expect(await readdir(root)).toEqual(['.pushed']);
 });
 
 it('replaces the history only on a forced push, and then deletes the old objects', async () => {
   const copies = createCopies(root);
   const first = await commit(randomText(300_000));
-  await copies.take(APP, pack(first), { commit: first }, signal);
+  await copies.receivePack(APP, pack(first), { commit: first }, signal);
   await inWork('checkout', '-q', '--orphan', 'other');
   const other = await commit('other');
-  await expect(copies.take(APP, pack(other), { commit: other, after: first }, signal)).rejects.toMatchObject({
+  await expect(copies.receivePack(APP, pack(other), { commit: other, after: first }, signal)).rejects.toMatchObject({
     code: 'refused',
     message: `The branch does not contain the previously pushed commit ${first}.`,
   });
-  expect(await copies.newest(APP, signal)).toBe(first);
-  await copies.take(APP, pack(other), { commit: other }, signal);
-  expect(await copies.newest(APP, signal)).toBe(other);
+  expect(await copies.latestCommit(APP, signal)).toBe(first);
+  await copies.receivePack(APP, pack(other), { commit: other }, signal);
+  expect(await copies.latestCommit(APP, signal)).toBe(other);
   expect(await copies.has(APP, first, signal)).toBe(false);
-  expect((await run('du', ['-sk', copies.of(APP)])).stdout).toMatch(/^\d{2}\t/);
+  expect((await run('du', ['-sk', copies.pathOf(APP)])).stdout).toMatch(/^\d{2}\t/);
 });
 
 it('rejects an oversized pack early and an incomplete pack, and leaves the repository unchanged', async () => {
-  const copies = createCopies(root, { most: 100_000 });
+  const copies = createCopies(root, { maxBytes: 100_000 });
   const first = await commit('small');
-  await copies.take(APP, pack(first), { commit: first }, signal);
-  const before = await readdir(copies.of(APP), { recursive: true });
+  await copies.receivePack(APP, pack(first), { commit: first }, signal);
+  const before = await readdir(copies.pathOf(APP), { recursive: true });
   const large = await commit(randomText(2_000_000));
   let sent = 0;
   async function* counted() {
@@ -114,25 +114,25 @@ it('rejects an oversized pack early and an incomplete pack, and leaves the repos
       yield chunk;
     }
   }
-  await expect(copies.take(APP, counted(), { commit: large }, signal)).rejects.toMatchObject({
+  await expect(copies.receivePack(APP, counted(), { commit: large }, signal)).rejects.toMatchObject({
     code: 'refused',
     message: 'The pushed branch and its history exceed the limit of 0.1 MB.',
   });
   expect(sent).toBeLessThan(400_000);
   await inWork('reset', '-q', '--hard', first);
   const [second, third] = [await commit('two'), await commit('three')];
-  await expect(copies.take(APP, pack(third, second), { commit: third }, signal)).rejects.toThrow(
+  await expect(copies.receivePack(APP, pack(third, second), { commit: third }, signal)).rejects.toThrow(
     /git index-pack exited with 128|The received pack is missing objects of commit/,
   );
   // This pack has no delta against a missing file, so only the history is incomplete.
   const incomplete = await inWork('commit-tree', '-p', second, '-m', 'lone', `${first}^{tree}`);
   await expect(
-    copies.take(APP, pack(incomplete, second), { commit: incomplete }, signal),
+    copies.receivePack(APP, pack(incomplete, second), { commit: incomplete }, signal),
   ).rejects.toMatchObject({
     code: 'invalid',
     message: expect.stringContaining(`The received pack is missing objects of commit ${incomplete}`),
   });
-  expect(await readdir(copies.of(APP), { recursive: true })).toEqual(before);
+  expect(await readdir(copies.pathOf(APP), { recursive: true })).toEqual(before);
 });
 
 it.each(['../shop', '.git', 'a/b', '', '--help'])(
@@ -140,7 +140,7 @@ it.each(['../shop', '.git', 'a/b', '', '--help'])(
   async (name) => {
     const copies = createCopies(root);
     const first = await commit('one');
-    await expect(copies.take(name, pack(first), { commit: first }, signal)).rejects.toThrow(
+    await expect(copies.receivePack(name, pack(first), { commit: first }, signal)).rejects.toThrow(
       `${JSON.stringify(name)} is not a valid name for a pushed app.`,
     );
     await expect(copies.has(APP, '--all', signal)).rejects.toThrow('"--all" is not a full commit hash');

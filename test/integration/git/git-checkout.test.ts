@@ -103,7 +103,7 @@ describe('checkout', () => {
     unresponsive.listen(0, '127.0.0.1');
     await once(unresponsive, 'listening');
     const { port } = unresponsive.address() as AddressInfo;
-    const shortTimeoutGit = makeGit({ silenceSeconds: 1 });
+    const shortTimeoutGit = makeGit({ idleTimeoutSeconds: 1 });
     const commit = '0123456789012345678901234567890123456789';
     const startedAt = performance.now();
     await expect(

@@ -43,7 +43,7 @@ async function startKeeper(): Promise<Keeper> {
     file: await openLeaseFile(directory, logger),
     stop: async (apps) => ({ ran: apps.filter((app) => running.delete(app)), failed: [] }),
   });
-  keeper.follow(
+  keeper.trackApps(
     () => ['a'],
     async (app) => {
       running.add(app);

@@ -29,7 +29,7 @@ test('a peer exports its gossip facts, and is ready once its proxies have applie
     gossip: {
       states: () => new Map([['node1', { stamp, entries }]]),
       consulAnswers: () => true,
-      tell: () => undefined,
+      publish: () => undefined,
     },
     memory: memoryOf({}),
     kv: plainKv(),
@@ -99,7 +99,7 @@ test('a peer exports failed backups and updates, and the members of a dead node'
   const kv = plainKv();
   kv.write('covey/cron/shop', JSON.stringify({ ':update': { schedule: '', at: 1, error: 'update: 429' } }));
   const server = await monitoring.serve({
-    gossip: { states: () => new Map(), consulAnswers: () => true, tell: () => undefined },
+    gossip: { states: () => new Map(), consulAnswers: () => true, publish: () => undefined },
     proxies: { view: memory.view, progress: () => ({ hasApplied: true, behindSince: undefined }) },
     server: { isServing: () => true },
     memory,

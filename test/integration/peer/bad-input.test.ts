@@ -79,7 +79,7 @@ describe("the peer's port keeps serving after bad input", () => {
     const transfers = acceptStreams({
       name: 'transfer',
       logger,
-      take: async (socket, caller, closing) => {
+      handle: async (socket, caller, closing) => {
         const link = createLink(socket, { other: caller.name, signal: closing });
         await link.receive('release').finally(() => socket.destroy());
       },
@@ -88,7 +88,7 @@ describe("the peer's port keeps serving after bad input", () => {
     const protocols = Object.fromEntries(
       [volumeProtocol, imageProtocol, releaseProtocol].map((name) => [name, transfers.protocol]),
     );
-    const server = await start({ Cluster: { Apps: apps } }, { ...access, onBrowser: pages.take, protocols });
+    const server = await start({ Cluster: { Apps: apps } }, { ...access, onBrowser: pages.accept, protocols });
     const port: number = server.port;
     const dialTls =
       (protocol: string, identity: object = {}): Dial =>

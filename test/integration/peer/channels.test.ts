@@ -47,19 +47,19 @@ async function connectThroughProxy(
 }
 
 /** Waits for a call to fail. Returns its error and the elapsed milliseconds. */
-async function measureFailure(call: Promise<unknown>): Promise<{ error: CoveyError; after: number }> {
+async function measureFailure(call: Promise<unknown>): Promise<{ error: CoveyError; elapsedMs: number }> {
   const startedAt = performance.now();
   const error = await call.then(
     () => new Error('It went well'),
     (thrown: unknown) => thrown,
   );
   if (!(error instanceof CoveyError)) throw error;
-  return { error, after: performance.now() - startedAt };
+  return { error, elapsedMs: performance.now() - startedAt };
 }
 
 /** Asserts that a call fails quickly with `unavailable` or `timeout`. */
 async function expectQuickFailure(connection: Connection): Promise<void> {
-  const { error, after: elapsedMs } = await measureFailure(
+  const { error, elapsedMs } = await measureFailure(
     connection.call(peerMethods.Hello, {}, { deadline: 1_000 }),
   );
   expect(['unavailable', 'timeout']).toContain(error.code);
@@ -108,7 +108,7 @@ describe.each([
     const stream = connection.stream(peerMethods.RunStep, {});
     expect((await stream.next()).value).toMatchObject({ detail: 'begun' });
     proxy.stall();
-    const { error, after } = await measureFailure(stream.next());
+    const { error, elapsedMs: after } = await measureFailure(stream.next());
     expect(error.code).toBe('unavailable');
     expect(after).toBeLessThan(2_000);
   });
@@ -120,7 +120,7 @@ describe('a call', () => {
     await server.stop(0);
     const connection = connect({ host: '127.0.0.1', port: server.port, name: 'node1' }, { tls: node2 });
     cleanup.add(() => connection.close());
-    const { error, after } = await measureFailure(connection.call(peerMethods.Hello, {}));
+    const { error, elapsedMs: after } = await measureFailure(connection.call(peerMethods.Hello, {}));
     expect(error).toMatchObject({
       code: 'unavailable',
       message: expect.stringMatching(/^Cannot connect to node1 \(127.*ECONNREFUSED/),
@@ -133,7 +133,7 @@ describe('a call', () => {
     const connection = connect({ host: '127.0.0.1', port, name: 'node1' }, { tls: node2, times });
     cleanup.add(() => connection.close());
     for (let attempt = 0; attempt < 2; attempt++) {
-      const { error, after } = await measureFailure(connection.call(peerMethods.Hello, {}));
+      const { error, elapsedMs: after } = await measureFailure(connection.call(peerMethods.Hello, {}));
       expect(error).toMatchObject({
         code: 'unavailable',
         message: expect.stringContaining('did not respond within'),
@@ -179,7 +179,7 @@ describe('a call', () => {
     cleanup.add(() => connection.close());
     const stream = connection.stream(peerMethods.RunStep, {});
     await stream.next();
-    const { error, after } = await measureFailure(connection.call(peerMethods.Hello, {}, { deadline: 200 }));
+    const { error, elapsedMs: after } = await measureFailure(connection.call(peerMethods.Hello, {}, { deadline: 200 }));
     expect(error.code).toBe('timeout');
     expect(after).toBeLessThan(1_000);
     gate.resolve();
@@ -201,7 +201,7 @@ describe('a call', () => {
     await expect(connection.call(peerMethods.Hello, {}, { signal })).rejects.toThrow('enough');
     await expect(connection.stream(peerMethods.RunStep, {}, { signal }).next()).rejects.toThrow('enough');
     proxy.stall();
-    const { error, after } = await measureFailure(
+    const { error, elapsedMs: after } = await measureFailure(
       connection.call(peerMethods.Hello, {}, { signal: AbortSignal.timeout(50) }),
     );
     expect(error.code).toBe('timeout');
@@ -247,9 +247,9 @@ describe('the connection pool', () => {
     expect(after).not.toBe(before);
     expect(await after.call(peerMethods.Hello, {})).toMatchObject({ name: 'moved' });
     await expect(before.call(peerMethods.Hello, {})).rejects.toMatchObject({ code: 'unavailable' });
-    channels.keep(['node1']);
+    channels.retainOnly(['node1']);
     expect(await after.call(peerMethods.Hello, {})).toMatchObject({ name: 'moved' });
-    channels.keep(['node2']);
+    channels.retainOnly(['node2']);
     await expect(after.call(peerMethods.Hello, {})).rejects.toThrow(/^The connection to \S+ .*is closed\.$/);
   });
 

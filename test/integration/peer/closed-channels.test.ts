@@ -44,7 +44,7 @@ describe('closing a connection that is in use', () => {
     });
     const response = connection.call(peerMethods.Leave, {});
     await started.promise;
-    channels.keep([]);
+    channels.retainOnly([]);
     expect(await response).toEqual({ node: 'node1' });
     await waitUntilClosed();
   });
@@ -83,7 +83,7 @@ describe('closing a connection that is in use', () => {
     });
     const response = connection.call(peerMethods.Leave, {});
     await started.promise;
-    channels.keep([]);
+    channels.retainOnly([]);
     proxy.stall();
     await expect(response).rejects.toMatchObject({ code: 'unavailable' });
     await waitUntilClosed();

@@ -89,7 +89,7 @@ async function startPeer() {
   });
   cleanup.add(() => pages.close());
   const takesWebhooks = () => [...follows().values()].some(({ webhook }) => webhook !== undefined);
-  const server = await start({}, { ...admission, onBrowser: pages.take, takesWebhooks });
+  const server = await start({}, { ...admission, onBrowser: pages.accept, takesWebhooks });
   const agent = new Agent({ ca: node1.ca, keepAlive: true, maxSockets: 20 });
   cleanup.add(() => agent.destroy());
 

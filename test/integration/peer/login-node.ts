@@ -88,7 +88,7 @@ export async function startNode(
   const WhoAmI = whoAmI({ memory: memoryOf({}) });
   const server = await start(
     { Cluster: { WhoAmI, ...Cluster } },
-    { ...access, takesTokens: () => true, onBrowser: pages.take },
+    { ...access, takesTokens: () => true, onBrowser: pages.accept },
   );
   const callApi = async (path: string, body: object = {}, key?: string) => {
     const payload = JSON.stringify(body);

@@ -34,7 +34,7 @@ async function startPeer(Cluster: Partial<Handlers['Cluster']>, limits = strange
     listens: () => ({ host: '127.0.0.1', port: server.port }),
   });
   cleanup.add(() => pages.close());
-  const server = await start({ Cluster }, { ...access, onBrowser: pages.take });
+  const server = await start({ Cluster }, { ...access, onBrowser: pages.accept });
   const agent = new Agent({ ca: node1.ca, keepAlive: true });
   cleanup.add(() => agent.destroy());
   const send = async (path: string, key?: string, method = 'POST') => {
@@ -125,13 +125,13 @@ test('closes a live stream when its token is revoked', async () => {
   const { ask: send, token, people: users } = peer;
   const live = await send('/api/live', token);
   await once(live, 'data');
-  users.forget('bob');
+  users.revoke('bob');
   await text(live);
   expect((await send('/api/live', token)).statusCode).toBe(401);
 });
 
 test('closes an unauthenticated connection after the timeout, but not an authenticated one', async () => {
-  const { ask: send, token, port } = await startPeer({ Apps: apps }, { silence: 500, strangers: 100 });
+  const { ask: send, token, port } = await startPeer({ Apps: apps }, { timeoutMs: 500, maxConnections: 100 });
   const live = await send('/api/live', token);
   const unauthenticated = connectTls({ port, ca: node1.ca, ALPNProtocols: ['http/1.1'] });
   await once(unauthenticated, 'secureConnect');

@@ -142,7 +142,7 @@ export async function cluster() {
     const server = await startServer(tls, handlers, { config });
     port = server.port;
     const stopping = new AbortController();
-    const kinds = [pushed.kind];
+    const kinds = [pushed.jobKind];
     const scheduler = runSchedule({ kinds, view, volumes: changes, kv, logger }, stopping.signal);
     let checkouts = 0;
     const stop = async () => {
@@ -154,7 +154,7 @@ export async function cluster() {
       channels.close();
     };
     cleanup.add(stop);
-    const pushedGit = pushed.read(makeGit());
+    const pushedGit = pushed.wrapGit(makeGit());
     nodes.set(name, {
       stop,
       checkout: async () => {

@@ -77,7 +77,7 @@ async function startNode(
     putAway: (app: string) => putAwayOf(deployRoot, app),
     pack,
   };
-  const releases = startReleaseTransfers({ kept: releaseDeps, channels, port, address, tls, logger });
+  const releases = startReleaseTransfers({ releases: releaseDeps, channels, port, address, tls, logger });
   const actions = actionsWith({
     git,
     engine: testEngine.engine,
@@ -149,14 +149,14 @@ beforeAll(async () => {
     deployRoot: slave.deployRoot,
     peer: slave.peer,
     performerFor: slave.performerFor,
-    fenceOfNobody: locks.fenceOfNobody,
+    fenceOfNobody: locks.fenceWithoutLock,
   } as unknown as Deps;
   const local = { node: 'n2', engine: slave.engine, deployRoot: slave.deployRoot };
   const releases = createReleases({
     ...local,
     sourceArchitecture: (app, stopSignal) => releaseArchitecture(deps, app, stopSignal),
     standBy: (app, stopSignal) => standBy(deps, app, stopSignal),
-    tell: (missing) => {
+    publishMissing: (missing) => {
       missingReleases = Object.fromEntries(missing);
     },
   });

@@ -19,7 +19,7 @@ afterAll(() => browser?.close());
 async function startUi() {
   const container = await startContainer('node2', 'web', SLEEPER, ['--volume', '/usr/bin/stty:/bin/stty:ro']);
   const { node1 } = await cluster();
-  const desk = createDesk({ connection: async () => node1, leave: () => undefined });
+  const desk = createDesk({ connection: async () => node1, discard: () => undefined });
   const responses: Record<string, object> = {
     WhoAmI: { name: 'alice', role: 'admin' },
     Apps: { apps: [] },
@@ -47,12 +47,12 @@ async function startUi() {
       ],
     },
   };
-  const ask: Desk['ask'] = async function* (method) {
+  const ask: Desk['call'] = async function* (method) {
     if (responses[method]) yield responses[method];
   };
   const key = randomBytes(16).toString('hex');
   const directory = new URL('../../../dist/web/', import.meta.url);
-  const server = await serveUi({ desk: { ...desk, ask }, key, folder: directory }, 0);
+  const server = await serveUi({ session: { ...desk, call: ask }, key, directory }, 0);
   cleanup.add(() => server.close());
   return { served: server, key };
 }

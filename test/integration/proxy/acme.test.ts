@@ -208,7 +208,7 @@ it('serves a certificate that was copied to the new master, without issuing anot
   const issued = await ca.issued();
   const [from, to] = [nodes.n2, nodes.n1].map(({ data }) => openCaddyStorage(join(data, 'caddy')));
   for (const each of (await from?.certificates([host('plain')])) ?? [])
-    expect(await to?.keep(each)).toBe('kept');
+    expect(await to?.store(each)).toBe('kept');
   put('plain', '', { master: 'n1', ip: nodes.n1.address });
   await apply();
   expect(await servedSerial('plain')).toBe(before);

@@ -41,7 +41,7 @@ it('applies the full configuration again after a proxy has restarted and the cac
   await apply();
   await node.kill('caddy');
   await node.start('caddy');
-  applier.forget();
+  applier.invalidate();
   put('foo', 'second');
   await apply();
   expect(await said('foo')).toBe('second');

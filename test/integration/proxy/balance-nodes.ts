@@ -140,7 +140,7 @@ export async function apply(
 
 /** Clears the node's cached configuration, so that the next `apply` reloads Caddy. */
 export function forget(name: Name): void {
-  appliers[name].forget();
+  appliers[name].invalidate();
 }
 
 /** Returns whether the node's check site reports the app as up. Queries it as the peer does. */
@@ -238,7 +238,7 @@ export function useBalance(settings: Partial<Record<Name, CaddySettings>> = {}):
         proof: PROOF,
       };
       const own = settings[node] ?? { internalCa: true };
-      return nodeApplier(node, nodes[node], state, { settings: own, haproxySettings, asides });
+      return nodeApplier(node, nodes[node], state, { settings: own, haproxySettings, diversions: asides });
     };
     appliers = { n1: await applier('n1'), n2: await applier('n2') };
     await apply();

@@ -29,7 +29,7 @@ async function copy(host: string, hosts: object): Promise<void> {
   const certificates = () => storage('n1').certificates([host]);
   await expect.poll(certificates, { timeout: 20_000 }).toHaveLength(1);
   for (const each of await certificates())
-    expect(await storage('n2').keep({ ...each, issuer: ISSUER })).toBe('kept');
+    expect(await storage('n2').store({ ...each, issuer: ISSUER })).toBe('kept');
   forget('n2');
   await apply({}, hosts);
 }

@@ -22,8 +22,8 @@ export async function carriedRate(
     const onSample = ({ wait }: { wait: number }) => {
       if (waits.push(wait) >= 2 * rate) enough.resolve();
     };
-    const load = startLoad({ lanes: await lanesOf(targets, { signal, apart: 0 }), rate, onSample }, 'trial');
-    await load.underWay(signal);
+    const load = startLoad({ lanes: await lanesOf(targets, { signal, probeIntervalMs: 0 }), rate, onSample }, 'trial');
+    await load.waitForAllLanes(signal);
     await enough.promise;
     await load.stop();
     // Use only the samples of the second second, because the first one includes opening

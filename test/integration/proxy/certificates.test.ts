@@ -77,7 +77,7 @@ it('a site that moves to another node is served with the copied certificate, and
   const serial = await servedSerial('n1', HOST);
   const copied = await storages.n1.certificates([HOST]);
   expect(copied.map(({ issuer, host }) => [issuer, host])).toEqual([['local', HOST]]);
-  for (const each of copied) expect(await storages.n2.keep(each)).toBe('kept');
+  for (const each of copied) expect(await storages.n2.store(each)).toBe('kept');
 
   await serve('n2', HOST);
   // The certificate still chains to the root of n1, which issued it.
@@ -110,8 +110,8 @@ it("a node adopts another node's root while serving, and new certificates chain 
   previousRoot = (await rootOf('n2')).certificate;
   const serial = await servedSerial('n2', 'b.example.com');
   const root = await rootOf('n1');
-  await storages.n2.placeRoot(root);
-  await storages.n2.dropOfOtherRoots(root, 'https://b.example.com {\n}');
+  await storages.n2.installRoot(root);
+  await storages.n2.removeFromOtherRoots(root, 'https://b.example.com {\n}');
   expect(await storages.n2.isConsistent()).toBe(true);
 
   await serve('n2', 'b.example.com', 'c.example.com');

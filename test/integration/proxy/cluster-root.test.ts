@@ -108,11 +108,11 @@ async function startPeer(name: Name, port: number) {
       list: async () => names.map((each) => ({ name: each, state: 'alive' })),
     } as unknown as Members,
     proxies: {
-      known: async () => view(),
+      waitForView: async () => view(),
       show: () => applier.show(view()),
       detour: caddy.detour,
       reload: () => {
-        applier.forget();
+        applier.invalidate();
         apply().catch(() => undefined); // A failed load shows up in the responses that the tests check.
       },
     },

@@ -21,7 +21,7 @@ beforeAll(async () => {
 afterAll(() => node.dispose());
 
 const closeLanes = (lanes: readonly Lane[]): number => {
-  for (const { asker } of lanes) asker.close();
+  for (const { client: asker } of lanes) asker.close();
   return lanes.length;
 };
 
@@ -64,7 +64,7 @@ it('a drill counts no failed requests while Caddy reloads', async () => {
   const targets = [target('http', await node.port(80)), target('https', await node.port(443))];
   // Caddy must issue its certificate first.
   await expect
-    .poll(() => lanesOf(targets, { signal, apart: 0 }).then(closeLanes, String), { timeout: 20_000 })
+    .poll(() => lanesOf(targets, { signal, probeIntervalMs: 0 }).then(closeLanes, String), { timeout: 20_000 })
     .toBe(5);
   const rate = await carriedRate(targets, 300, signal);
   const samples: Sample[] = [];
@@ -75,7 +75,7 @@ it('a drill counts no failed requests while Caddy reloads', async () => {
     const lanes = await lanesOf(targets, { signal });
     stall = watchStalls();
     const load = startLoad({ lanes, rate, onSample: (sample) => samples.push(sample) }, 'reloads');
-    await load.underWay(signal);
+    await load.waitForAllLanes(signal);
     for (let number = 1; number <= LOADS; number++) await node.caddy.load(text(number), signal);
     await node.caddy.idle();
     await load.stop();

@@ -137,7 +137,7 @@ it('in-flight responses finish during the drain, while new requests are held', a
   const { drained, isDrained, progress } = draining(held);
   await expect.poll(progress, { timeout: 10_000 }).toContain('4 in flight');
   // The app completes its in-flight responses. It must not receive the requests that arrived later.
-  const remainders = slow.map((wire) => wire.ask('', 'second half'));
+  const remainders = slow.map((wire) => wire.exchange('', 'second half'));
   expect(isDrained()).toBe(false);
   held.apps.n1.finish();
   for (const remainder of await Promise.all(remainders)) expect(remainder).toContain('second half');

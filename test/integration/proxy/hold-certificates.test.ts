@@ -49,7 +49,7 @@ async function connectClient(node: (typeof names)[number], certificate?: Shown):
  * Returns the certificate subject that the app sees, or the status if the request did not reach it.
  */
 async function userOf(client: RawVisitor): Promise<string> {
-  const { status, body } = await client.ask(`GET /echo HTTP/1.1\r\nHost: ${HOST}\r\n\r\n`);
+  const { status, body } = await client.send(`GET /echo HTTP/1.1\r\nHost: ${HOST}\r\n\r\n`);
   if (status !== 200) return String(status);
   const { headers } = JSON.parse(body) as { headers: string[] };
   return headers[headers.indexOf('X-User') + 1] ?? 'no header';

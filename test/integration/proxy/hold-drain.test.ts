@@ -49,10 +49,10 @@ it('drain does not wait for streams, which close when the app stops, and new str
   expect(progress()).toEqual([]);
   expect(performance.now() - startedAt).toBeLessThan(MAX_IDLE_DRAIN_MS);
   // The drained app still serves its streams until it is stopped.
-  for (const wire of open) await wire.ask('still there\n', 'first: still there\n');
+  for (const wire of open) await wire.exchange('still there\n', 'first: still there\n');
   await held.apps.n1.stop();
   expect(await Promise.all(open.map(({ closed }) => closed))).toEqual(open.map(() => 'end'));
-  for (const wire of open) expect(wire.heard().subarray(-CLOSE_FRAME.length)).toEqual(CLOSE_FRAME);
+  for (const wire of open) expect(wire.received().subarray(-CLOSE_FRAME.length)).toEqual(CLOSE_FRAME);
   await Promise.all(listening.map(({ closed }) => closed));
 
   const reopened = [...sockets('second'), ...events('second')];
@@ -81,7 +81,7 @@ it('drain waits for in-flight requests even when streams are open', async () => 
   await held.hold(where, 'held');
   const { drained, isDrained, progress } = draining(held);
   await expect.poll(progress, { timeout: 10_000 }).toEqual(['12 in flight']);
-  const remainders = slow.map((wire) => wire.ask('', 'second half'));
+  const remainders = slow.map((wire) => wire.exchange('', 'second half'));
   expect(isDrained()).toBe(false);
   held.apps.n1.finish();
   for (const remainder of await Promise.all(remainders)) expect(remainder).toContain('second half');

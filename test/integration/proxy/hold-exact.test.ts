@@ -63,7 +63,7 @@ async function connectClients(address: string): Promise<{ all(): Promise<Record<
       const client = await rawVisitor(address, scheme);
       clients.push(client);
       return async () => {
-        const { status, body } = await client.ask(bytes);
+        const { status, body } = await client.send(bytes);
         return [
           `${label}, by ${scheme}`,
           { status, ...(status === 200 ? JSON.parse(body) : { body }) },

@@ -86,7 +86,7 @@ export async function holdNodes({
       proof: PROOF,
       questions: `${apps.n1.host}:${questions.port}`,
     };
-    return { ...nodeApplier(node, nodes[node], state, { haproxySettings, asides }), questions };
+    return { ...nodeApplier(node, nodes[node], state, { haproxySettings, diversions: asides }), questions };
   };
   const peers = { n1: await startPeer('n1'), n2: await startPeer('n2'), n3: await startPeer('n3') };
   let index = 1;

@@ -23,7 +23,7 @@ const connect = async (node: Name): Promise<Wire> => {
 
 const expectEcho = async (node: Name, by: string): Promise<Wire> => {
   const wire = await connect(node);
-  await wire.ask('hello\n', `${by}: hello\n`);
+  await wire.exchange('hello\n', `${by}: hello\n`);
   return wire;
 };
 
@@ -33,7 +33,7 @@ const expectEcho = async (node: Name, by: string): Promise<Wire> => {
  */
 async function openHeld() {
   const open = await Promise.all(names.map(connect));
-  const replies = open.map((wire) => wire.ask('hi\n', ': hi\n'));
+  const replies = open.map((wire) => wire.exchange('hi\n', ': hi\n'));
   for (const each of replies) each.catch(() => undefined); // The returned function awaits it.
   const first = Promise.race([...replies, ...open.map(({ closed }) => closed)]);
   expect(await Promise.race([first, new Promise((resolve) => setTimeout(resolve, 1_000, 'none'))])).toBe(
@@ -42,7 +42,7 @@ async function openHeld() {
   return async (by: string) => {
     for (const reply of await Promise.all(replies)) expect(reply).toContain(`${by}: hi\n`);
     // Connections that were held continue to work like any other, also after the hold has ended.
-    for (const wire of open) await wire.ask('and again\n', `${by}: and again\n`);
+    for (const wire of open) await wire.exchange('and again\n', `${by}: and again\n`);
   };
 }
 
@@ -52,7 +52,7 @@ describe("connections to an app's HAPROXY port", () => {
     const old = await Promise.all(names.map((name) => expectEcho(name, 'first')));
     const where = { node: 'n1', from: 'n1' } as const;
     await held.hold(where, 'held');
-    for (const wire of old) await wire.ask('still there\n', 'first: still there\n');
+    for (const wire of old) await wire.exchange('still there\n', 'first: still there\n');
     await held.apps.n1.stop();
     expect(await Promise.all(old.map(({ closed }) => closed))).toEqual(old.map(() => 'end'));
     const expectReleased = await openHeld();
@@ -87,7 +87,7 @@ describe("connections to an app's HAPROXY port", () => {
     await held.apply('n2');
     await expectReleased('second');
     await expectMoreReleased('second');
-    await early.ask('hi\n', 'second: hi\n');
+    await early.exchange('hi\n', 'second: hi\n');
     for (const name of names) await expectEcho(name, 'second');
     await held.end();
     for (const name of names) await expectEcho(name, 'second');

@@ -11,7 +11,7 @@ it('extends the hold timeout for an app that takes long to stop', async () => {
   await held.serving();
   const visit = async () => {
     const client = await rawVisitor(held.nodes.n1.address, 'https');
-    return client.ask(`GET / HTTP/1.1\r\nHost: ${HOST}\r\nConnection: close\r\n\r\n`);
+    return client.send(`GET / HTTP/1.1\r\nHost: ${HOST}\r\nConnection: close\r\n\r\n`);
   };
   const where = { node: 'n1', from: 'n1' } as const;
   await held.hold(where, 'held', ['n1']);

@@ -43,10 +43,10 @@ it.each([
     for (const state of node === 'n1' ? (['held'] as const) : (['preparing', 'held'] as const))
       await held.hold(where, state);
     // Open WebSockets continue to work during the hold, across reloads of Caddy and HAProxy.
-    for (const wire of old) await wire.ask('still there\n', 'first: still there\n');
+    for (const wire of old) await wire.exchange('still there\n', 'first: still there\n');
     await held.apps.n1.stop();
     expect(await Promise.all(old.map(({ closed }) => closed))).toEqual(old.map(() => 'end'));
-    for (const wire of old) expect(wire.heard().subarray(-CLOSE_FRAME.length)).toEqual(CLOSE_FRAME);
+    for (const wire of old) expect(wire.received().subarray(-CLOSE_FRAME.length)).toEqual(CLOSE_FRAME);
 
     if (node === 'n2') await held.apps.n2.stop();
     const reopened = open('second');
@@ -54,7 +54,7 @@ it.each([
     await held.another();
     await held.apps[node].start('second');
     await held.hold(where, 'open', names, node);
-    for (const wire of await Promise.all(reopened)) await wire.ask('hi\n', 'second: hi\n');
+    for (const wire of await Promise.all(reopened)) await wire.exchange('hi\n', 'second: hi\n');
   },
   120_000,
 );

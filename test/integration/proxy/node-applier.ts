@@ -21,7 +21,7 @@ export const nodeApplier = (
     caddy,
     haproxy,
     settings: { internalCa: true },
-    asides: asidesIn(run, AT_ONCE),
+    diversions: asidesIn(run, AT_ONCE),
     goodParts: goodPartsIn(join(state, name), createLogger({ level: 'silent' })),
     ...overrides,
   });

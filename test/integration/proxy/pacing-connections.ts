@@ -39,14 +39,14 @@ export async function openAll(node: Node) {
     for (const wire of [keepAlive, ...Object.values(echoing), ...Object.values(slow)]) wire.close();
   });
   const request = `GET / HTTP/1.1\r\nHost: ${host('other')}\r\n\r\n`;
-  await keepAlive.ask(request, 'at once');
+  await keepAlive.exchange(request, 'at once');
   let sequence = 0;
   return {
     /** Expects each WebSocket and TCP connection to still work in both directions. */
     echo: async () => {
       for (const [name, wire] of Object.entries(echoing)) {
         sequence += 1;
-        await expect(wire.ask(`${name} ${sequence}\n`, `${name} ${sequence}\n`), name).resolves.toBeDefined();
+        await expect(wire.exchange(`${name} ${sequence}\n`, `${name} ${sequence}\n`), name).resolves.toBeDefined();
       }
     },
     /**
@@ -54,12 +54,12 @@ export async function openAll(node: Node) {
      * it, which servers are allowed to do.
      */
     reuseKeepAlive: async () => {
-      await expect(keepAlive.ask(request, 'at once'), 'keep-alive connection').resolves.toContain('200 OK');
+      await expect(keepAlive.exchange(request, 'at once'), 'keep-alive connection').resolves.toContain('200 OK');
     },
     /** Completes the slow responses, and expects each to arrive in full. */
     finish: async (finish: () => void) => {
       const remainders = Object.entries(slow).map(async ([name, wire]) => {
-        await expect(wire.ask('', 'second half'), name).resolves.toContain('second half');
+        await expect(wire.exchange('', 'second half'), name).resolves.toContain('second half');
       });
       finish();
       await Promise.all(remainders);

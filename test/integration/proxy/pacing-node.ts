@@ -100,4 +100,4 @@ export async function setUp({
 }
 
 /** Returns a pace that never delays a reload. */
-export const none = (): ReloadThrottle => ({ turn: async () => undefined, rest: () => undefined });
+export const none = (): ReloadThrottle => ({ waitForTurn: async () => undefined, pause: () => undefined });

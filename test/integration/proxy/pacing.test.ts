@@ -63,7 +63,7 @@ it('a burst of changes causes one immediate reload and then at most one per seco
 it('changes that need no HAProxy reload are applied while a reload is pending', async () => {
   let gate = Promise.resolve();
   const { node, put, port, follow, members, routes, sources } = await setUp({
-    pace: { haproxy: { turn: () => gate, rest: () => undefined }, caddy: none() },
+    pace: { haproxy: { waitForTurn: () => gate, pause: () => undefined }, caddy: none() },
   });
   put('mine');
   put('other');

@@ -12,7 +12,7 @@ export interface Shown {
 /** A client with one keep-alive connection. */
 export interface RawVisitor {
   /** Sends exactly these bytes, and resolves with the complete response. */
-  ask(request: string): Promise<{ status: number; head: string; body: string }>;
+  send(request: string): Promise<{ status: number; head: string; body: string }>;
   close(): void;
 }
 
@@ -26,7 +26,7 @@ export async function rawVisitor(address: string, scheme: Scheme, certificate?: 
   socket.on('error', reject);
   await promise;
   return {
-    ask: (request) => exchange(socket, request),
+    send: (request) => exchange(socket, request),
     close: () => socket.destroy(),
   };
 }

@@ -119,7 +119,7 @@ it("counts a stream separately by dialling the container's name with a trailing 
   expect(await dialled()).toEqual({ requests: 1, streams: 1 });
   for (const by of ['requests', 'connections'] as const)
     expect((await runDrain(by, DRAIN_TIMEOUT_MS)).progress.at(-1)).toBe(timedOut);
-  const rest = slow.ask('', 'second half');
+  const rest = slow.exchange('', 'second half');
   await engine.exec(container, ['node', '-e', 'fetch("http://127.0.0.1:8080/go")']);
   await rest;
   for (const by of ['requests', 'connections'] as const) {

@@ -21,14 +21,14 @@ export interface Wire {
    * Sends `text`, and resolves with everything received since then once it contains `expected`.
    * Rejects if the connection closes first.
    */
-  ask(text: string, expected: string): Promise<string>;
+  exchange(text: string, expected: string): Promise<string>;
   /**
    * Resolves when the connection has closed: with `end` if the other side closed it cleanly, or
    * with an error code such as ECONNRESET.
    */
   closed: Promise<string>;
   /** Returns the bytes received since the last `exchange`. */
-  heard(): Buffer;
+  received(): Buffer;
   close(): void;
 }
 
@@ -66,11 +66,11 @@ export async function openWire(port: number, host?: string): Promise<Wire> {
   });
   return {
     closed: closed.promise,
-    heard: () => Buffer.concat(chunks),
+    received: () => Buffer.concat(chunks),
     close: () => {
       socket.destroy();
     },
-    ask: (text, expected) =>
+    exchange: (text, expected) =>
       new Promise((resolve, reject) => {
         const timer = setTimeout(
           () => reject(new CoveyError('timeout', `no "${expected}" in "${buffer}" after "${text}"`)),
@@ -107,14 +107,14 @@ export async function openWebsocket(
     ...['Connection: Upgrade', 'Upgrade: websocket', 'Sec-WebSocket-Version: 13'],
     `Sec-WebSocket-Key: ${randomBytes(16).toString('base64')}`,
   ];
-  await wire.ask(`${head.join('\r\n')}\r\n\r\n`, ready);
+  await wire.exchange(`${head.join('\r\n')}\r\n\r\n`, ready);
   return wire;
 }
 
 /** Opens a stream of server-sent events, as a browser does. */
 export async function openEvents(port: number, host: string, tls: boolean, ready: string): Promise<Wire> {
   const wire = await openWire(port, tls ? host : undefined);
-  await wire.ask(`GET /events HTTP/1.1\r\nHost: ${host}\r\nAccept: text/event-stream\r\n\r\n`, ready);
+  await wire.exchange(`GET /events HTTP/1.1\r\nHost: ${host}\r\nAccept: text/event-stream\r\n\r\n`, ready);
   return wire;
 }
 
@@ -127,7 +127,7 @@ export async function openSlow(
 ): Promise<Wire> {
   const wire = await openWire(port, tls ? host : undefined);
   const head = [`${method} /slow HTTP/1.1`, `Host: ${host}`, ...fields];
-  await wire.ask(`${head.join('\r\n')}\r\n\r\n`, 'first half');
+  await wire.exchange(`${head.join('\r\n')}\r\n\r\n`, 'first half');
   return wire;
 }
 

@@ -68,7 +68,7 @@ export interface Node {
 }
 
 /** Disables pacing, for tests that make many changes in a row and do not test pacing. */
-const noPace: ReloadThrottle = { turn: async () => undefined, rest: () => undefined };
+const noPace: ReloadThrottle = { waitForTurn: async () => undefined, pause: () => undefined };
 
 /**
  * How long Caddy's old servers stay up by default. It is short because each test reloads many

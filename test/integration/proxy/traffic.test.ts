@@ -31,7 +31,7 @@ it("counts requests and errors from Caddy's access log, even if the site has its
   });
   for (const path of ['/', '/', '/broken']) await node.visit(HOST, path);
   const counts = async () => {
-    await traffic.look(signal);
+    await traffic.readLog(signal);
     return traffic.of(APP).sites.map(({ requests, errors }) => [requests.at(-1), errors.at(-1)]);
   };
   // A line appears in Docker's log a moment after Caddy writes it.

@@ -131,7 +131,7 @@ describe('an unauthenticated client', () => {
   ];
 
   test('gets the same response for every path', async () => {
-    const { port } = await startWithToken({}, { patience: { refusals: 1_000 } });
+    const { port } = await startWithToken({}, { limits: { maxRejectedCalls: 1_000 } });
     const session = await rawSession(port);
     const responses = new Map<string, string[]>();
     for (const path of paths) {
@@ -184,7 +184,7 @@ describe('an unauthenticated client', () => {
   });
 
   test('is disconnected after the timeout, unlike one that has sent a valid token', async () => {
-    const { port, token } = await startWithToken({ Cluster: { Apps: apps } }, { patience: { silence: 500 } });
+    const { port, token } = await startWithToken({ Cluster: { Apps: apps } }, { limits: { timeoutMs: 500 } });
     const [authenticated, silent] = [await rawSession(port), await rawSession(port)];
     expect(await answerOf(authenticated, APPS, bearerHeader(token))).toMatchObject(ACCEPTED);
     const later = await rawSession(port);
@@ -193,7 +193,7 @@ describe('an unauthenticated client', () => {
   });
 
   test('is disconnected if it is the oldest and there are too many', async () => {
-    const { port, token } = await startWithToken({ Cluster: { Apps: apps } }, { patience: { strangers: 2 } });
+    const { port, token } = await startWithToken({ Cluster: { Apps: apps } }, { limits: { maxConnections: 2 } });
     const [first, second] = [await rawSession(port), await rawSession(port)];
     const closed = once(first, 'close');
     const third = await rawSession(port);
@@ -231,7 +231,7 @@ describe('an unauthenticated client', () => {
     ['an invalid frame', `${preface}${'\xff'.repeat(64)}`],
     ['an incomplete frame', `${preface}\0\0\x09`],
   ])('does not crash the peer by sending %s', async (_, bytes) => {
-    const { port, token } = await startWithToken({ Cluster: { Apps: apps } }, { patience: { silence: 300 } });
+    const { port, token } = await startWithToken({ Cluster: { Apps: apps } }, { limits: { timeoutMs: 300 } });
     const socket = connectTls({ port, host: '127.0.0.1', ca: node1.ca, ALPNProtocols: ['h2'] });
     socket.on('error', () => undefined); // The server may close the connection in any way.
     await once(socket, 'secureConnect');
@@ -275,7 +275,7 @@ describe('a change of permissions', () => {
     expect((await stream?.next())?.value).toMatchObject({ app: 'bob' });
     expect((await other?.next())?.value).toMatchObject({ app: 'carol' });
     const closed = once(session, 'close');
-    people.forget('bob');
+    people.revoke('bob');
     await expect(stream?.next()).rejects.toMatchObject({
       code: 'denied',
       message: expect.stringMatching(/^The token \w+ is good no more$/),
@@ -291,7 +291,7 @@ describe('a change of permissions', () => {
       ]),
     ).toEqual({ status: 'SERVING' });
     await expect(holder(port, token).call(clusterMethods.Apps, {})).rejects.toMatchObject({ code: 'denied' });
-    people.forget('carol');
+    people.revoke('carol');
     await expect(next).rejects.toMatchObject({ code: 'denied' });
   });
 
@@ -300,7 +300,7 @@ describe('a change of permissions', () => {
     const connection = client(port, alice);
     const stream = connection.stream(clusterMethods.Watch, {});
     expect((await stream.next()).value).toMatchObject({ app: 'alice' });
-    people.forget('alice');
+    people.revoke('alice');
     const blocked = { code: 'denied', message: 'alice is blocked' };
     await expect(stream.next()).rejects.toMatchObject(blocked);
     await expect(connection.call(clusterMethods.Apps, {})).rejects.toMatchObject(blocked);
@@ -322,16 +322,16 @@ describe('a change of permissions', () => {
     );
     for (const stream of streams) await stream.next();
     areUsersLoaded = false;
-    people.forget('nobody');
+    people.revoke('nobody');
     // The error is `unavailable`, so that the client tries another peer.
     const unknown = { code: 'unavailable', message: 'Nobody is known yet' };
     await expect(holder(port, token).call(clusterMethods.Apps, {})).rejects.toMatchObject(unknown);
     expect(await answerOf(await rawSession(port), APPS)).toMatchObject(REJECTED);
     areUsersLoaded = true;
-    people.forget('bob');
+    people.revoke('bob');
     const [bobs, alices] = streams.map((stream) => stream.next());
     await expect(bobs).rejects.toMatchObject({ message: expect.stringContaining('is good no more') });
-    people.forget('alice');
+    people.revoke('alice');
     await expect(alices).rejects.toMatchObject({ message: 'alice is blocked' });
   });
 

@@ -12,7 +12,7 @@ export interface People {
   /** Creates a token for the caller, and returns its text. */
   tokenFor(caller: Caller): string;
   /** Revokes the user's token, or blocks their certificate. */
-  forget(name: string): void;
+  revoke(name: string): void;
   /** Changes the identity that the user's tokens resolve to. */
   change(name: string, caller: Caller): void;
 }
@@ -43,7 +43,7 @@ export function createPeople(ca = node1.ca): People {
       tokens.set(id, { hash, caller });
       return text;
     },
-    forget: (name) => {
+    revoke: (name) => {
       blocked.add(name);
       notify();
     },

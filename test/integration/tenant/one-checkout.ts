@@ -65,7 +65,7 @@ const MARK = '# <-';
 export async function expectRefused(files: Files, message: RegExp, options: AsOptions = {}) {
   await fill(files);
   const compose = makeCompose({ dockerConfig: process.env.DOCKER_CONFIG ?? '' });
-  const reading = openCheckout(dir, () => compose.config(dir, 'own', { whole: true }));
+  const reading = openCheckout(dir, () => compose.config(dir, 'own', { allProfiles: true }));
   const input = { limits: limitsOf(options), project: 'own', folder: dir, driver: DRIVER, taken: [] };
   const { refusals } = await examineOwned(reading, input);
   const locations = refusals.map(({ file, line }) => `${file}:${line}`);

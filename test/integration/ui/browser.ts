@@ -35,7 +35,7 @@ export async function opened({
   more?: Parameters<typeof madeUpCluster>[0];
 } = {}) {
   const cluster = madeUpCluster(more);
-  const ui = await serveUi({ desk: deskOf(cluster, run, follow), key: KEY, folder: WEB_DIRECTORY }, 0);
+  const ui = await serveUi({ session: deskOf(cluster, run, follow), key: KEY, directory: WEB_DIRECTORY }, 0);
   const context = await browser.createBrowserContext();
   const page = await context.newPage();
   onTestFinished(async () => {

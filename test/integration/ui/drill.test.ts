@@ -23,7 +23,7 @@ async function runDrill(during: (nodes: Awaited<ReturnType<typeof startCluster>>
   const app = { ...shop(), maintenance: false };
   const called: string[] = [];
   const calls: ClusterCalls = {
-    ask: async <Reply>(method: string) => {
+    call: async <Reply>(method: string) => {
       called.push(method);
       const members = nodes.map(({ name, address }) => ({ name, address, state: 'alive', version: '1' }));
       return { app, apps: [app], nodes: members } as Reply;
@@ -62,8 +62,8 @@ test('a drill reports when and through which node a request failed', async () =>
   const { failed, warnings } = await runDrill(async ([, node2]) => {
     if (!node2) return;
     node2.status = 503;
-    const { seen } = node2;
-    await vi.waitFor(() => expect(node2.seen).toBeGreaterThan(seen + 5), 10_000);
+    const { requestCount: seen } = node2;
+    await vi.waitFor(() => expect(node2.requestCount).toBeGreaterThan(seen + 5), 10_000);
     node2.status = 200;
   });
   expect(failed).toBeGreaterThan(0);

@@ -73,8 +73,8 @@ describe('purge of a BTRFS store', () => {
     ];
     const [pinned, equal, pending, held] = [await put(700), await put(701), await put(702), await put(703)];
     await pins.settle(pinned, 'node2');
-    await replicas.equal('db', 'node3', { at: 1, snapshot: equal });
-    await replicas.begun('db', 'node3', { snapshot: pending, at: 2 });
+    await replicas.recordInSync('db', 'node3', { at: 1, snapshot: equal });
+    await replicas.recordPending('db', 'node3', { snapshot: pending, at: 2 });
     using _held = pins.hold([held]);
     const undated = 'db@before the migration';
     await snapshotSubvolume(store.volumePath('db'), store.snapshotPath(undated), { readonly: true });

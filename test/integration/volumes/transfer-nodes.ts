@@ -36,7 +36,7 @@ export interface Node {
   /** The node rejects lower fencing numbers. */
   fence: number;
   /** How often the node has checked whether a transfer is allowed. */
-  asked: number;
+  admissionChecks: number;
   stop(): Promise<void>;
 }
 
@@ -46,11 +46,11 @@ export async function startNode(name: 'node1' | 'node2', root: string, isOlder =
   const state = await mkdtemp(path.join(tmpdir(), 'covey-state-'));
   const store = await openStore(root);
   const pins = await openPins(state, logger);
-  const node: Node = { name, store, pins, port: 0, fence: 0, asked: 0, stop: async () => {} };
+  const node: Node = { name, store, pins, port: 0, fence: 0, admissionChecks: 0, stop: async () => {} };
   const acceptor = acceptStreams({
     name: volumeProtocol,
     logger,
-    take: await openReceiver({
+    handle: await openReceiver({
       store,
       pins,
       guard: volumeGuard(),
@@ -58,7 +58,7 @@ export async function startNode(name: 'node1' | 'node2', root: string, isOlder =
       log: logger,
       keys: isOlder ? undefined : tls[name],
       admit: async ({ fence }) => {
-        node.asked += 1;
+        node.admissionChecks += 1;
         if ((fence ?? 0) < node.fence) throw new CoveyError('refused', 'Another operation has begun');
       },
     }),

@@ -58,7 +58,7 @@ describe('a transfer is rejected', () => {
       code: 'refused',
       message: 'node2: Another operation has begun',
     });
-    expect(two.asked).toBe(2);
+    expect(two.admissionChecks).toBe(2);
     expect(await names(two)).toEqual([]);
   });
 

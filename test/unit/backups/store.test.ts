@@ -46,7 +46,7 @@ function setUp(snapshots: Kept[] = []) {
       return { id: '', bytes: 0, sent: 0 };
     },
   } as unknown as Restic;
-  const store = createBackupStore({ node: 'n1', kv, vault, restic, place: workDir });
+  const store = createBackupStore({ node: 'n1', kv, vault, restic, workDir });
   return {
     kv,
     kept: snapshots,
@@ -137,7 +137,7 @@ describe('backup store settings', () => {
     const early = createBackupStore({
       node: 'n1',
       restic: {} as Restic,
-      place: workDir,
+      workDir,
       vault: {} as Parameters<typeof createBackupStore>[0]['vault'],
       kv: { get: kv.get, cas: async () => undefined },
     });

@@ -41,7 +41,7 @@ it('runs a task when a change in Consul makes it due', async () => {
     started.push(task);
     return false;
   };
-  startSchedule([backupUpkeep({ node: 'n1', members: async () => [], known: state, run })], {
+  startSchedule([backupUpkeep({ node: 'n1', members: async () => [], backupState: state, run })], {
     apps: [],
     maintenance: new Set(),
     members: [],
@@ -55,7 +55,7 @@ it('runs a task that becomes due again, although the last attempt used outdated 
   // The check has finished, but the watch has not delivered its result: Consul says "not due".
   const run = vi.fn(async (_: UpkeepTask) => false);
   const checks = () => run.mock.calls.filter(([task]) => task === 'check').length;
-  startSchedule([backupUpkeep({ node: 'n1', members: async () => [], known: state, run })], {
+  startSchedule([backupUpkeep({ node: 'n1', members: async () => [], backupState: state, run })], {
     apps: [],
     maintenance: new Set(),
     members: [],
@@ -74,7 +74,7 @@ it.each([
   const { jobs } = backupUpkeep({
     node,
     members: async () => [{ name: 'n1', state }],
-    known: createWatched<KnownBackups | undefined>(BASE),
+    backupState: createWatched<KnownBackups | undefined>(BASE),
     run: async () => true,
   });
   const [check] = await jobs({ apps: [], maintenance: new Set(), members: [] });

@@ -109,8 +109,8 @@ describe('feed', () => {
 
   it('fails if the command exits before the end of its input, unless the input is self-delimiting', async () => {
     await expect(feed('head', ['-c', '3'], endless(), options)).rejects.toThrow();
-    await feed('head', ['-c', '3'], endless(), { ...options, knowsEnd: true });
-    const failing = feed('sh', ['-c', 'echo why >&2; exit 3'], endless(), { ...options, knowsEnd: true });
+    await feed('head', ['-c', '3'], endless(), { ...options, isSelfDelimiting: true });
+    const failing = feed('sh', ['-c', 'echo why >&2; exit 3'], endless(), { ...options, isSelfDelimiting: true });
     await expect(failing).rejects.toThrow('head exited with 3.\n    why');
   });
 });

@@ -18,6 +18,6 @@ it.each([
     ],
     createNetwork: async (network: { Options: Record<string, string> }) => created.push(network.Options),
   };
-  await networkCalls(docker as unknown as Docker, call).makeNetwork('tenant', { bridge: 'br0' });
+  await networkCalls(docker as unknown as Docker, call).createNetwork('tenant', { bridge: 'br0' });
   expect(created.map((options) => options[MTU])).toEqual([expected]);
 });

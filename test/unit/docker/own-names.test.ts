@@ -14,7 +14,7 @@ const model = {
     host: { network_mode: 'host' },
   },
 };
-const pinOptions: Seal = { images: {}, logBounds: undefined };
+const pinOptions: Seal = { images: {}, logLimits: undefined };
 
 it("adds scoped aliases to each service, and links the app's service names to them", () => {
   const pinned = sealed(model, pinOptions) as typeof model;

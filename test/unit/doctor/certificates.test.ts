@@ -61,7 +61,7 @@ describe('the certificate checks', () => {
   it('warn if the settings disable certificates', async () => {
     const [check, ...more] = certificateChecks(undefined);
     expect(more).toEqual([]);
-    expect(await check?.look(new AbortController().signal)).toMatchObject({ state: 'warning' });
+    expect(await check?.run(new AbortController().signal)).toMatchObject({ state: 'warning' });
   });
 
   it("suggest a reissue command with the node's name and address", () => {
@@ -86,7 +86,7 @@ it.each([
 
 it('rates the internal root as ok if TLS between peers is disabled', async () => {
   const [check] = internalRootChecks(undefined);
-  expect(await check?.look(new AbortController().signal)).toMatchObject({ state: 'ok' });
+  expect(await check?.run(new AbortController().signal)).toMatchObject({ state: 'ok' });
 });
 
 it.each([

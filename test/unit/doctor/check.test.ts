@@ -3,7 +3,7 @@ import { type Check, error, examine, ok, together, warning } from '../../../src/
 import { CoveyError } from '../../../src/lib/errors.ts';
 
 const never = new AbortController().signal;
-const check = (name: string, run: Check['look']): Check => ({ name, hint: `mend ${name}`, look: run });
+const check = (name: string, run: Check['run']): Check => ({ name, hint: `mend ${name}`, run });
 
 describe('runChecks', () => {
   it("returns the findings in order, and an error with the check's hint for a check that throws", async () => {

@@ -100,7 +100,7 @@ it.each([
 
 it('reports only the full one of several host disks', async () => {
   const [check] = hostDiskChecks(async () => [disk, { ...disk, folder: '/var/lib/covey', free: 0 }]);
-  expect(await check?.look(new AbortController().signal)).toMatchObject({
+  expect(await check?.run(new AbortController().signal)).toMatchObject({
     state: 'error',
     found: '0.0 of 100.0 GiB are free on the disk of /var/lib/covey (0 %)',
   });

@@ -62,7 +62,7 @@ describe('the peers check', () => {
         return Date.now() + 5_000;
       },
     };
-    const found = await Promise.all(peerChecks(source).map(({ look: run }) => run(signal)));
+    const found = await Promise.all(peerChecks(source).map(({ run }) => run(signal)));
     expect(found).toMatchObject([
       { state: 'error', found: 'n3 is unreachable on port 7700: refused' },
       { state: 'warning', found: expect.stringMatching(/^n2 is [45]\.\d{3} s ahead/) },

@@ -39,7 +39,7 @@ describe('the HAProxy and Caddy checks', () => {
       live: async () => (++calls < 2 ? 'old' : 'new'),
       disk: async () => ({ said: 'new', is: 'new' }),
     });
-    expect(await configuration?.look(AbortSignal.timeout(5_000))).toMatchObject({ state: 'ok' });
+    expect(await configuration?.run(AbortSignal.timeout(5_000))).toMatchObject({ state: 'ok' });
   });
 
   it('report an error if Caddy does not support the PROXY protocol', () => {

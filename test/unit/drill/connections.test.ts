@@ -13,7 +13,7 @@ const makers = { keepAlive: keptAlive, oneShot: newConnections, http2: http2Sess
 /** Sends requests one after another and returns their responses. */
 async function sendRequests(client: Asker, times: number) {
   const responses = [];
-  for (let i = 0; i < times; i++) responses.push(await client.ask(signal()));
+  for (let i = 0; i < times; i++) responses.push(await client.send(signal()));
   return responses.map(({ status, body, retried }) => ({ status, body: body.toString(), retried }));
 }
 
@@ -42,7 +42,7 @@ describe.each([
     const target = site.targets.find((each) => each.site.scheme === scheme);
     if (!target) throw new Error(scheme);
     const client = makers[maker](target);
-    await expect(client.ask(signal())).rejects.toThrow('larger than 8388608 bytes');
+    await expect(client.send(signal())).rejects.toThrow('larger than 8388608 bytes');
     client.close();
   });
 });
@@ -59,9 +59,9 @@ test('does not retry a request if the server closes a new connection', async () 
   site.behave((_, response) => response.socket?.destroy());
   const [target] = site.targets;
   if (!target) throw new Error('no target');
-  await expect(newConnections(target).ask(signal())).rejects.toThrow('socket hang up');
+  await expect(newConnections(target).send(signal())).rejects.toThrow('socket hang up');
   const client = keptAlive(target);
-  await expect(client.ask(signal())).rejects.toThrow('socket hang up');
+  await expect(client.send(signal())).rejects.toThrow('socket hang up');
   expect(site.seen).toHaveLength(2);
   client.close();
 });
@@ -98,7 +98,7 @@ describe('the HTTP/2 client', () => {
     expect(await sendRequests(client, 1)).toEqual([{ status: 200, body: PAGE, retried: true }]);
     expect(site.connections()).toBe(3);
     refuse(3);
-    await expect(client.ask(signal())).rejects.toThrow('NGHTTP2_REFUSED_STREAM');
+    await expect(client.send(signal())).rejects.toThrow('NGHTTP2_REFUSED_STREAM');
     client.close();
   });
 
@@ -118,7 +118,7 @@ describe('the HTTP/2 client', () => {
     const { site, client } = await start();
     await sendRequests(client, 1);
     site.behave((_, response) => (response as Http2ServerResponse).stream.session?.destroy());
-    await expect(client.ask(signal())).rejects.toThrow();
+    await expect(client.send(signal())).rejects.toThrow();
     site.behave(answer(200, PAGE));
     expect(await sendRequests(client, 1)).toEqual([{ status: 200, body: PAGE, retried: false }]);
     client.close();

@@ -18,11 +18,11 @@ const CONNECTION_KINDS = [
 /** Starts a site and a load on it, and collects the samples. */
 async function startLoadedSite(options: Partial<LoadOptions> = {}) {
   const site = await startSite();
-  const lanes = await lanesOf(site.targets, { signal, apart: 0 });
+  const lanes = await lanesOf(site.targets, { signal, probeIntervalMs: 0 });
   const samples: Sample[] = [];
   const startedAt = performance.now();
   const load = startLoad({ lanes, rate: 200, onSample: (sample) => samples.push(sample), ...options }, 'a');
-  await load.underWay(signal);
+  await load.waitForAllLanes(signal);
   return { site, load, samples, startedAt };
 }
 
@@ -32,7 +32,7 @@ describe.each(Object.entries(faults))('a site that responds with %s', (_, { beha
   test('fails requests on every kind of connection during the fault, but not before or after it', async () => {
     const isLate = problemPattern.test('no response within 1 s');
     // Use a rate at which every response arrives in time, even while other tests use the CPUs.
-    const { site, load, samples } = await startLoadedSite(isLate ? { patience: 1_000, rate: 25 } : {});
+    const { site, load, samples } = await startLoadedSite(isLate ? { timeoutMs: 1_000, rate: 25 } : {});
     load.mark('fault');
     // Earlier requests may still be in flight when the fault starts, so use only the finished ones.
     const before = [...samples];
@@ -78,7 +78,7 @@ describe('the drill load', () => {
   });
 
   test('reports requests as not sent once the limit on pending requests is reached', async () => {
-    const { site, load, samples } = await startLoadedSite({ mostWaiting: 20 });
+    const { site, load, samples } = await startLoadedSite({ maxPending: 20 });
     site.behave(() => undefined);
     const unsent = () =>
       samples.filter(({ problem }) => problem === 'not sent: 20 other requests are pending');
@@ -97,11 +97,11 @@ describe('the drill load', () => {
 
   test('stops waiting for the lanes when the signal aborts', async () => {
     const site = await startSite();
-    const lanes = await lanesOf(site.targets, { signal, apart: 0 });
+    const lanes = await lanesOf(site.targets, { signal, probeIntervalMs: 0 });
     site.behave(() => undefined);
     const load = startLoad({ lanes, rate: 50, onSample: () => undefined }, 'a');
     const controller = new AbortController();
-    const waiting = load.underWay(controller.signal);
+    const waiting = load.waitForAllLanes(controller.signal);
     controller.abort(new Error('gone'));
     await expect(waiting).rejects.toThrow('gone');
     await load.stop({ drop: true });

@@ -12,7 +12,7 @@ test('opens a lane for each kind of connection and probes each one twice', async
   let count = 0;
   site.behave((request, response) => answer(200, `page ${Math.ceil(++count / 5)}`)(request, response));
   const lanes = await lanesOf(site.targets, { signal });
-  expect(lanes.map(({ asker: client }) => client.way)).toEqual([
+  expect(lanes.map(({ client }) => client.way)).toEqual([
     'http, kept connection',
     'http, new connection',
     'https, kept connection',
@@ -23,21 +23,21 @@ test('opens a lane for each kind of connection and probes each one twice', async
   expect(lanes.map(({ expected }) => expected)).toEqual(
     Array(5).fill({ status: 200, body: { empty: false } }),
   );
-  for (const { asker: client } of lanes) client.close();
+  for (const { client } of lanes) client.close();
 });
 
 test('requires that the page contains the given text', async () => {
   const site = await startSite();
-  const [lane, ...others] = await lanesOf(site.targets, { text: 'page of', signal, apart: 0 });
+  const [lane, ...others] = await lanesOf(site.targets, { text: 'page of', signal, probeIntervalMs: 0 });
   expect(lane?.expected).toEqual({ status: 200, body: { text: 'page of' } });
-  for (const { asker: client } of [lane, ...others].flatMap((each) => each ?? [])) client.close();
-  await expect(lanesOf(site.targets, { text: 'nope', signal, apart: 0 })).rejects.toThrow('"nope"');
+  for (const { client } of [lane, ...others].flatMap((each) => each ?? [])) client.close();
+  await expect(lanesOf(site.targets, { text: 'nope', signal, probeIntervalMs: 0 })).rejects.toThrow('"nope"');
 });
 
 test('fails if a node does not serve the site', async () => {
   const site = await startSite();
   const unreachable = site.targets.map((target) => ({ ...target, node: 'node3', port: 1 }));
-  await expect(lanesOf([...site.targets, ...unreachable], { signal, apart: 0 })).rejects.toMatchObject({
+  await expect(lanesOf([...site.targets, ...unreachable], { signal, probeIntervalMs: 0 })).rejects.toMatchObject({
     code: 'unavailable',
     message: expect.stringMatching(
       /^Cannot reach https?:..shop.lab.page through node3: the connection was refused\.$/,
@@ -49,7 +49,7 @@ test("rejects with the signal's reason when it is aborted", async () => {
   const site = await startSite();
   site.behave(() => undefined);
   const controller = new AbortController();
-  const opening = lanesOf(site.targets, { signal: controller.signal, apart: 0 });
+  const opening = lanesOf(site.targets, { signal: controller.signal, probeIntervalMs: 0 });
   controller.abort(new Error('gone'));
   await expect(opening).rejects.toThrow('gone');
 });

@@ -37,7 +37,7 @@ it('rewrites a journal that a Consul restore has dropped, so that recovery can u
   const { lock, journal, restore, left } = await interruptedOperation();
   restore();
   expect(await left()).toBeUndefined();
-  expect(await journal.writeAnew(lock)).toBe(true);
+  expect(await journal.rewriteIfLost(lock)).toBe(true);
   expect(await left()).toMatchObject({ begun: ['stop@n1'], committed: false, anew: true });
 });
 
@@ -51,16 +51,16 @@ it('rewrites the journal if Consul has also lost the lock and has an older journ
     modifyIndex: 1,
     createIndex: 1,
   });
-  expect(await journal.writeAnew(lock)).toBe(true);
+  expect(await journal.rewriteIfLost(lock)).toBe(true);
   expect(await left()).toMatchObject({ anew: true });
 });
 
 it('writes nothing if Consul has lost nothing, or if another operation has held the lock since', async () => {
   const { kv, lock, journal, restore, left } = await interruptedOperation();
-  expect(await journal.writeAnew(lock)).toBe(false);
+  expect(await journal.rewriteIfLost(lock)).toBe(false);
   restore();
   kv.write(LOCK, 'somebody');
-  expect(await journal.writeAnew(lock)).toBe(false);
+  expect(await journal.rewriteIfLost(lock)).toBe(false);
   expect(await left()).toBeUndefined();
 });
 
@@ -68,5 +68,5 @@ it('writes nothing while the outcome of the commit is unknown', async () => {
   const { lock, journal, restore } = await interruptedOperation();
   journal.commitOps({ id: 'commit@n1' });
   restore();
-  expect(await journal.writeAnew(lock)).toBe(false);
+  expect(await journal.rewriteIfLost(lock)).toBe(false);
 });

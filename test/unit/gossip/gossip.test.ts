@@ -25,7 +25,7 @@ describe('an exchange', () => {
     b.replica.write('l', '2');
     const reply = b.gossip.receive(a.gossip.syn());
     expect(reply.want).toMatchObject([{ node: 'a', incarnation: 0 }]);
-    const followUp = a.gossip.answered(reply);
+    const followUp = a.gossip.handleReply(reply);
     expect(entriesOf(a.replica, 'b')).toEqual({ l: '2' });
     expect(followUp?.kind).toBe('deltas');
     expect(b.gossip.receive(followUp as Request)).toEqual({ want: [], deltas: [] });
@@ -39,7 +39,7 @@ describe('an exchange', () => {
     tell(b.replica, a.replica);
     const reply = b.gossip.receive(a.gossip.syn());
     expect(reply).toEqual({ want: [], deltas: [] });
-    expect(a.gossip.answered(reply)).toBeUndefined();
+    expect(a.gossip.handleReply(reply)).toBeUndefined();
   });
 
   it('keeps each message within the limit, and converges over several rounds', () => {
@@ -58,7 +58,7 @@ describe('an exchange', () => {
       expect(requestBytes(syn)).toBeLessThanOrEqual(limit + 2);
       const reply = to.gossip.receive(syn);
       expect(replyBytes(reply)).toBeLessThanOrEqual(2 * limit);
-      const followUp = from.gossip.answered(reply);
+      const followUp = from.gossip.handleReply(reply);
       if (!followUp) continue;
       expect(requestBytes(followUp)).toBeLessThanOrEqual(limit);
       to.gossip.receive(followUp);
@@ -83,7 +83,7 @@ describe('news', () => {
   it('does not include state that was received in an exchange', () => {
     const [a, b] = [makeNode('a'), makeNode('b')];
     a.replica.write('k', '1');
-    b.gossip.answered(a.gossip.receive(b.gossip.syn()));
+    b.gossip.handleReply(a.gossip.receive(b.gossip.syn()));
     expect(entriesOf(b.replica, 'a')).toEqual({ k: '1' });
     expect(b.gossip.news()).toBeUndefined();
   });
@@ -95,7 +95,7 @@ describe('news', () => {
     a.replica.write('l', '2');
     const reply = b.gossip.receive(a.gossip.news() as Request);
     expect(entriesOf(b.replica, 'a')).toEqual({});
-    b.gossip.receive(a.gossip.answered(reply) as Request);
+    b.gossip.receive(a.gossip.handleReply(reply) as Request);
     expect(entriesOf(b.replica, 'a')).toEqual({ k: '1', l: '2' });
   });
 });

@@ -60,7 +60,7 @@ export function createWorld(options: { nodes: number; limit: number }) {
     if (legs < 1) return;
     const reply = to.gossip.receive(request);
     if (legs < 2) return;
-    const followUp = from.gossip.answered(reply);
+    const followUp = from.gossip.handleReply(reply);
     if (followUp === undefined) return;
     requests.push(followUp);
     if (legs > 2) to.gossip.receive(followUp);

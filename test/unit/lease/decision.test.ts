@@ -15,7 +15,7 @@ const lost: Situation = {
   master: 'node1',
   after: 10_000,
   maxAge: 3_600_000,
-  consulAnswers: true,
+  isConsulReachable: true,
   state: 'failed',
   reachedBy: [],
   lease,
@@ -40,7 +40,7 @@ describe('the slave takes over', () => {
 
 describe('the slave waits', () => {
   it.each<[string, Partial<Situation>, string]>([
-    ['while Consul is unreachable', { consulAnswers: false }, 'Consul is unreachable'],
+    ['while Consul is unreachable', { isConsulReachable: false }, 'Consul is unreachable'],
     ['if the master is not a Consul member', { state: undefined }, 'node1 is not a Consul member'],
     ['while the master is alive', { state: 'alive' }, 'node1 is alive'],
     [
@@ -160,7 +160,7 @@ it('the slave takes over if and only if all conditions hold', () => {
                       const leaseState = { covers, guarded, hasChanged, silentFor, seenAfter };
                       const { verdict } = decide({
                         ...lost,
-                        consulAnswers: isConsulReachable,
+                        isConsulReachable,
                         state,
                         reachedBy,
                         unfinishedOn,

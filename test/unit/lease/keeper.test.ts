@@ -70,7 +70,7 @@ function startPeer(apps: readonly string[] | undefined, boot = 'boot 1'): Keeper
     },
   });
   if (apps)
-    keeper.follow(
+    keeper.trackApps(
       () => apps,
       async (app) => {
         if (running.has(app)) return true;

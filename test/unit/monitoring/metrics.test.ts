@@ -75,10 +75,10 @@ describe('the node gauges', () => {
   });
 
   it('report no replication lag for a volume that was never replicated or is not replicated', async () => {
-    const [volume] = well.told.volumes;
+    const [volume] = well.facts.volumes;
     if (!volume) return expect.unreachable();
     for (const overrides of [{ replicatedAt: 0 }, { replicatedTo: '' }, { intervalMs: 0 }]) {
-      const state = { ...well, told: { ...well.told, volumes: [{ ...volume, ...overrides }] } };
+      const state = { ...well, told: { ...well.facts, volumes: [{ ...volume, ...overrides }] } };
       expect(
         await scrape(
           metricsFor(() => state),

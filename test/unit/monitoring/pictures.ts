@@ -19,7 +19,7 @@ const web = {
 /** The state of a running node, with a sample for each gauge. */
 export const well: Picture = {
   now: NOW,
-  told: {
+  facts: {
     peer: { version: '1.0.0', address: '10.0.0.1' },
     serving: { generation: 7 },
     load: {
@@ -69,7 +69,7 @@ export const well: Picture = {
     { app: 'shop', service: 'web', runs: true },
     { app: 'shop', service: 'db', runs: false },
   ],
-  proofs: [
+  verifications: [
     { app: 'shop', good: { at: NOW - 90_000, took: 250_000 }, isFailing: false },
     { app: 'blog', isFailing: true },
   ],
@@ -91,23 +91,23 @@ export const well: Picture = {
   consulHasLeader: false,
   newestRecord: 8,
   behindSince: NOW - 2_500,
-  certificateEnds: NOW + 1_000,
+  certificateExpiresAt: NOW + 1_000,
   checks: checksOf({
     now: NOW,
     isServing: true,
     hasRecords: true,
     hasApplied: true,
     behindSince: NOW - 2_500,
-    consulAnswers: false,
+    isConsulReachable: false,
   }),
 };
 
 /** The state of a node that has just started. */
 export const empty: Picture = {
   now: NOW,
-  told: toldBy({ stamp: unknown('n1'), entries: [] }),
+  facts: toldBy({ stamp: unknown('n1'), entries: [] }),
   services: [],
-  proofs: [],
+  verifications: [],
   backups: [],
   repositoryTasks: [],
   quorumMembers: [],
@@ -117,6 +117,6 @@ export const empty: Picture = {
   consulHasLeader: undefined,
   newestRecord: undefined,
   behindSince: undefined,
-  certificateEnds: undefined,
+  certificateExpiresAt: undefined,
   checks: well.checks,
 };

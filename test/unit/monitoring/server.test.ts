@@ -8,7 +8,7 @@ const good: Condition = {
   hasRecords: true,
   hasApplied: true,
   behindSince: undefined,
-  consulAnswers: true,
+  isConsulReachable: true,
 };
 
 it.each<[string, Partial<Condition>, boolean, string | undefined]>([
@@ -18,7 +18,7 @@ it.each<[string, Partial<Condition>, boolean, string | undefined]>([
   ['is not ready before the proxies have applied any records', { hasApplied: false }, false, 'proxies'],
   ['is ready if the proxies are less than 30 s behind', { behindSince: NOW - 29_999 }, true, undefined],
   ['is not ready if the proxies are 30 s behind', { behindSince: NOW - 30_000 }, false, 'proxies'],
-  ['is ready if Consul is unreachable', { consulAnswers: false }, true, 'consul'],
+  ['is ready if Consul is unreachable', { isConsulReachable: false }, true, 'consul'],
 ])('a peer %s', (_name, overrides, ready, failing) => {
   const checks = checksOf({ ...good, ...overrides });
   expect(isReady(checks)).toBe(ready);

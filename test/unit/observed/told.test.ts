@@ -10,7 +10,7 @@ const stateOf = (entries: Record<string, string | undefined>): NodeState => ({
 function makePublisher() {
   const entries: Record<string, string | undefined> = {};
   let writes = 0;
-  const { tell } = createTeller((key, value) => {
+  const { publish: tell } = createTeller((key, value) => {
     writes++;
     entries[key] = value;
   });

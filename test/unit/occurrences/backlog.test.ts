@@ -10,7 +10,7 @@ const texts = async (items: AsyncIterable<Occurrence>) => {
   for await (const { text } of items) found.push(text);
   return found;
 };
-const create = (maxSize = 3) => createBacklog({ most: maxSize, now: () => NOW });
+const create = (maxSize = 3) => createBacklog({ maxSize, now: () => NOW });
 
 describe('the event backlog', () => {
   it('yields events in order as they arrive, and ignores those pushed after the end', async () => {

@@ -24,11 +24,11 @@ function createFakeClaims() {
     changes.put([...records.values()]);
   };
   const at = '2026-01-01T00:00:00.000Z';
-  const claims: Pick<Claims, 'enqueue' | 'settleHistory' | 'claim' | 'finish' | 'watch'> = {
+  const claims: Pick<Claims, 'enqueue' | 'markHistoryDone' | 'claim' | 'finish' | 'watch'> = {
     enqueue: async (event) => {
       if (!records.has(event.id)) set({ id: event.id, state: 'queued', node: 'n1', since: at, event });
     },
-    settleHistory: async (events) => {
+    markHistoryDone: async (events) => {
       history.push(...events);
     },
     claim: async (id) => {
@@ -111,7 +111,7 @@ export function setUp(pastEvents: ConsulEvent[] = [], progress: Progress = {}) {
       Migrate: operation('Migrate'),
     },
     logger,
-    retry: 1,
+    retryDelayMs: 1,
     signal: controller.signal,
   };
   const bridge = bridgeEvents(deps);

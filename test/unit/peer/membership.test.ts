@@ -17,7 +17,7 @@ function node({ inDocker = true, refuses = false } = {}) {
         did.push('Consul leaves');
         if (refuses) throw new CoveyError('denied', 'no token');
       },
-      expel: async (name, { forget }) => void did.push(`Consul expels ${name} ${forget}`),
+      forceLeave: async (name, { forget }) => void did.push(`Consul expels ${name} ${forget}`),
     },
     engine: {
       container: async (name) => (inDocker ? ({ id: `id of ${name}` } as never) : undefined),

@@ -49,7 +49,7 @@ it('a tenant who is over quota is refused until space is freed, and other tenant
   const { signal } = stopping;
   const running = disks.run(signal);
   const [check] = disks.checks;
-  await expect.poll(async () => (await check?.look(signal))?.state).toBe('error');
+  await expect.poll(async () => (await check?.run(signal))?.state).toBe('error');
   expect(disks.measured()).toEqual([
     { tenant: 'alice', diskBytes: 0, imageBytes: 3 * GIB },
     { tenant: 'bob', diskBytes: 0, imageBytes: 0 },
@@ -64,7 +64,7 @@ it('a tenant who is over quota is refused until space is freed, and other tenant
   await expect(createTenantDisks(deps).assertRoom('alice', signal)).rejects.toThrow('use 3.0 of 2.0 GiB');
   size = GIB;
   await disks.assertRoom('alice', signal);
-  expect((await check?.look(signal))?.state).toBe('ok');
+  expect((await check?.run(signal))?.state).toBe('ok');
   stopping.abort();
   await running;
 });
@@ -87,7 +87,7 @@ it.each([
     };
     const deps = { engine, caddy: 'caddy', port: 7700, logger } as unknown;
     const [check] = createTenantNetworks(deps as Parameters<typeof createTenantNetworks>[0]).checks;
-    const finding = await check?.look(new AbortController().signal);
+    const finding = await check?.run(new AbortController().signal);
     expect(finding).toMatchObject({ state, found: expect.stringMatching(found) });
     expect(calls).toEqual(['caddy', ['172.20.0.1', '7700']]);
   },

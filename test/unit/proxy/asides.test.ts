@@ -37,7 +37,7 @@ it('keeps a marker file for each diverted app until its diversion ends', async (
   expect(await names()).toEqual(new Set([marker('a')]));
   await diversions.set(['a', 'c'].map(passing));
   expect(await names()).toEqual(new Set([marker('a'), marker('c')]));
-  expect(await asidesIn(run, AT_ONCE).led()).toEqual(new Set(['a', 'c'].map(holdId)));
+  expect(await asidesIn(run, AT_ONCE).divertedIds()).toEqual(new Set(['a', 'c'].map(holdId)));
   await diversions.set([passing('c')]);
   expect(await names()).toEqual(new Set([marker('c')]));
   await diversions.clear([]);
@@ -100,10 +100,10 @@ it('releases held requests as fast as the app responds, and stops if the app is 
     limits.push(limit);
     return new Promise<number>((resolve) => resolvers.push(resolve));
   };
-  const diversions = asidesIn(run, { underWay: inFlight, hold: 30_000 });
+  const diversions = asidesIn(run, { inFlight, holdMs: 30_000 });
   await diversions.set([waiting('a')]);
   let released = 0;
-  const withdraw = Array.from({ length: 200 }, () => diversions.ask(holdId('a'), () => released++));
+  const withdraw = Array.from({ length: 200 }, () => diversions.register(holdId('a'), () => released++));
   await diversions.set([]);
   expect(released).toBe(32);
   resolvers.shift()?.(0);
@@ -129,11 +129,11 @@ it('releases held requests in batches of constant size if the in-flight count is
     limits.push(limit);
     return responses.shift()?.();
   };
-  const diversions = asidesIn(run, { underWay: inFlight, hold: 30_000 });
+  const diversions = asidesIn(run, { inFlight, holdMs: 30_000 });
   for (const count of [100, 10]) {
     await diversions.set([waiting('a')]);
     let released = 0;
-    for (let i = 0; i < count; i++) diversions.ask(holdId('a'), () => released++);
+    for (let i = 0; i < count; i++) diversions.register(holdId('a'), () => released++);
     await diversions.set([]);
     await vi.waitFor(() => expect(released).toBe(count));
   }
@@ -141,10 +141,10 @@ it('releases held requests in batches of constant size if the in-flight count is
 });
 
 it('releases requests that are close to their timeout with the first batch', async () => {
-  const diversions = asidesIn(run, { underWay: () => new Promise(() => undefined), hold: 1 });
+  const diversions = asidesIn(run, { inFlight: () => new Promise(() => undefined), holdMs: 1 });
   await diversions.set([waiting('a')]);
   let released = 0;
-  for (let i = 0; i < 100; i++) diversions.ask(holdId('a'), () => released++);
+  for (let i = 0; i < 100; i++) diversions.register(holdId('a'), () => released++);
   await diversions.set([]);
   expect(released).toBe(100);
 });

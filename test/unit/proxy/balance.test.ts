@@ -216,12 +216,12 @@ describe('the local balance state of a node', () => {
   it('is added to each view until it is cleared', () => {
     const states = createBalanceStates('n2');
     const before = view();
-    expect(states.added(before)).toBe(before);
+    expect(states.addTo(before)).toBe(before);
     states.set('shop', { out: 'leaving' });
-    const added = states.added(before);
+    const added = states.addTo(before);
     expect(added.balance).toEqual(new Map([['shop', { out: 'leaving' }]]));
     states.set('shop', undefined);
-    expect(states.added(added)).not.toHaveProperty('balance');
+    expect(states.addTo(added)).not.toHaveProperty('balance');
   });
 
   it.each<[string, View, BalanceState]>([
@@ -231,8 +231,8 @@ describe('the local balance state of a node', () => {
   ])('is dropped when %s', (_why, next, state) => {
     const states = createBalanceStates('n2');
     states.set('shop', state);
-    expect(states.added(view())).toHaveProperty('balance');
-    expect(states.added(next)).not.toHaveProperty('balance');
-    expect(states.added(view())).not.toHaveProperty('balance');
+    expect(states.addTo(view())).toHaveProperty('balance');
+    expect(states.addTo(next)).not.toHaveProperty('balance');
+    expect(states.addTo(view())).not.toHaveProperty('balance');
   });
 });

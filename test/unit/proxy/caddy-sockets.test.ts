@@ -43,7 +43,7 @@ it('moves unix sockets to a slot and leaves TCP addresses unchanged', () => {
 it('points the symlinks at each slot in turn', async () => {
   const { sockets, linkTargets } = await setUp();
   for (const slot of ['2', '1', '1', newSlot()]) {
-    sockets.point(slot);
+    sockets.switchTo(slot);
     expect(await linkTargets()).toEqual(to(slot));
   }
 });
@@ -61,11 +61,11 @@ it('waits until all sockets of a configuration accept connections', async () => 
   const { sockets, listen } = await setUp();
   const addresses = ['unix//run/http.1.sock|0600', 'tcp/127.0.0.1:443', 'unix//run/https.1.sock|0600'];
   await listen('http.1.sock');
-  await expect(sockets.opened(addresses, soon())).rejects.toMatchObject({
+  await expect(sockets.waitUntilOpen(addresses, soon())).rejects.toMatchObject({
     code: 'unavailable',
     message: 'Caddy is not listening on its sockets.',
   });
-  const opened = sockets.opened(addresses, AbortSignal.timeout(20_000));
+  const opened = sockets.waitUntilOpen(addresses, AbortSignal.timeout(20_000));
   await listen('https.1.sock');
   await expect(opened).resolves.toBeUndefined();
 });
@@ -73,7 +73,7 @@ it('waits until all sockets of a configuration accept connections', async () => 
 it('names the symlink in the error if it cannot be created', async () => {
   const { directory, links, sockets } = await setUp();
   await rm(join(directory, 'links'), { recursive: true });
-  expect(() => sockets.point('1')).toThrow(
+  expect(() => sockets.switchTo('1')).toThrow(
     expect.objectContaining({
       code: 'failed',
       message: expect.stringContaining(

@@ -49,8 +49,8 @@ function atCutover() {
           live.map = map;
         },
       },
-      asides: {
-        led: async () => new Set(diverted.map((each) => holdId(each.replace(' passes', '')))),
+      diversions: {
+        divertedIds: async () => new Set(diverted.map((each) => holdId(each.replace(' passes', '')))),
         set: async (apps, other = []) => {
           const names = apps.map(({ name, waits }) => (waits ? name : `${name} passes`));
           if (names.join() !== diverted.join()) calls.push(names.length > 0 ? 'aside' : 'on');

@@ -13,9 +13,9 @@ function setUp() {
   const throttle = createReloadThrottle(clock);
   const turns: number[] = [];
   const reload = async (signal = forever) => {
-    await throttle.turn(signal);
+    await throttle.waitForTurn(signal);
     turns.push(clock.now());
-    throttle.rest(1_000);
+    throttle.pause(1_000);
   };
   return { clock, advance, pace: throttle, turns, take: reload };
 }
@@ -50,8 +50,8 @@ describe('the reload throttle', () => {
         time += ms - 0.5;
       },
     });
-    throttle.rest(10);
-    await throttle.turn(forever);
+    throttle.pause(10);
+    await throttle.waitForTurn(forever);
     expect(time).toBeGreaterThanOrEqual(10);
     expect(pauses).toEqual([10, 1]);
   });
@@ -95,12 +95,12 @@ describe('throttled routes', () => {
           node: 'n1',
           applier: {
             apply: async ({ apps }, signal, outdated = signal) => {
-              await throttle.turn(outdated);
+              await throttle.waitForTurn(outdated);
               applied.push({ at: clock.now(), generation: apps[0]?.index ?? 0 });
-              throttle.rest(1_000);
+              throttle.pause(1_000);
               return [];
             },
-            forget: () => undefined,
+            invalidate: () => undefined,
           },
           served: createServed(),
           lastKnown: { load: async () => undefined, save: async () => undefined },

@@ -35,7 +35,7 @@ function setUp() {
     quarantines: [] as Quarantined[],
     saving: async (): Promise<void> => undefined,
   };
-  const applier: Pick<Applier, 'apply' | 'check' | 'forget'> = {
+  const applier: Pick<Applier, 'apply' | 'check' | 'invalidate'> = {
     apply: async (view, _, outdated) => {
       applied.push(generation(view));
       if (state.hangs && outdated) await once(outdated, 'abort');
@@ -44,7 +44,7 @@ function setUp() {
       return state.quarantines;
     },
     check: async () => undefined,
-    forget: () => {
+    invalidate: () => {
       state.forgotten += 1;
     },
   };
@@ -135,7 +135,7 @@ describe('routes', () => {
     const context = setUp();
     await failThreeTimes(context);
     const startedAt = performance.now();
-    context.routes.again();
+    context.routes.reapply();
     await context.reached(7);
     expect(performance.now() - startedAt).toBeLessThan(400);
     expect(context.state.forgotten).toBe(1);
@@ -143,7 +143,7 @@ describe('routes', () => {
 
   it('apply nothing if a proxy starts before there is a view', () => {
     const { routes, applied, state } = setUp();
-    routes.again();
+    routes.reapply();
     expect(applied).toEqual([]);
     expect(state.forgotten).toBe(1);
   });

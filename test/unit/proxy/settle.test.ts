@@ -16,7 +16,7 @@ function proxy() {
     if (bad) throw new CoveyError('invalid', `refused: ${bad}`);
   };
   const target: Taker<string> = {
-    judge: async (parts) => reject(parts, /bad/),
+    validate: async (parts) => reject(parts, /bad/),
     apply: async (parts) => {
       reject(parts, /bad|worse/);
       applied.push([...parts.values()]);
@@ -92,7 +92,7 @@ describe('applyWithQuarantine', () => {
     let attempts = 0;
     const bisectingFlags: boolean[] = [];
     const counting: Taker<string> = {
-      judge: target.judge,
+      validate: target.validate,
       apply: async (combined, isBisecting) => {
         attempts += 1;
         bisectingFlags.push(isBisecting);
@@ -112,7 +112,7 @@ describe('applyWithQuarantine', () => {
     const { taker: target } = proxy();
     const tried: string[][] = [];
     const counting: Taker<string> = {
-      judge: target.judge,
+      validate: target.validate,
       apply: async (combined, isBisecting) => {
         tried.push([...combined.values()]);
         await target.apply(combined, isBisecting);
@@ -132,7 +132,7 @@ describe('applyWithQuarantine', () => {
     const fail = async () => {
       throw new CoveyError('unavailable', 'no answer');
     };
-    const target: Taker<string> = { judge: fail, apply: fail };
+    const target: Taker<string> = { validate: fail, apply: fail };
     await expect(settle(parts({ a: 'one' }), new Map(), equal, target)).rejects.toThrow('no answer');
   });
 

@@ -34,11 +34,11 @@ it('adds no sites to an app that has none', () => {
 it('adds replacements to views until they are cleared or the app leaves the node', () => {
   const states = createStandIns('n1');
   const plain = view();
-  expect(states.added(plain)).toBe(plain);
+  expect(states.addTo(plain)).toBe(plain);
   states.set('foo', replacements);
   states.set('broken', replacements);
   states.set('gone', replacements);
-  const added = states.added(plain);
+  const added = states.addTo(plain);
   expect(added.standIns).toEqual(
     new Map([
       ['foo', replacements],
@@ -46,8 +46,8 @@ it('adds replacements to views until they are cleared or the app leaves the node
     ]),
   );
   states.set('broken', undefined);
-  expect(states.added(view('n2'))).not.toHaveProperty('standIns');
-  expect(states.added(added)).not.toHaveProperty('standIns');
+  expect(states.addTo(view('n2'))).not.toHaveProperty('standIns');
+  expect(states.addTo(added)).not.toHaveProperty('standIns');
 });
 
 it('keeps the peak container count of a service until the record changes', () => {
@@ -70,8 +70,8 @@ it('keeps the peak container count of a service until the record changes', () =>
   const states = createStandIns('n1');
   const now = recorded(6);
   const counts = (containers: number[], of = now) => {
-    states.see(containers.map(replica));
-    return states.added(of).replicas?.get('foo');
+    states.setContainers(containers.map(replica));
+    return states.addTo(of).replicas?.get('foo');
   };
   const three = { 'foo-web-1': 3 };
   expect([[1], [1, 2, 3], [1, 2], []].map((each) => counts(each))).toEqual([undefined, three, three, three]);

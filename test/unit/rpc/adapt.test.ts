@@ -6,11 +6,11 @@ import { adaptUnary } from '../../../src/rpc/adapt.ts';
 test('a call with a certificate that has no role is denied', async () => {
   const failures: string[] = [];
   const adapted = adaptUnary(async () => expect.unreachable(), {
-    visitOf: () => ({ caller: undefined, expelled: new AbortController().signal }),
+    admittedCallOf: () => ({ caller: undefined, revoked: new AbortController().signal }),
     roles: ['operator'],
     stopping: new AbortController().signal,
     watchCall: () => () => undefined,
-    failed: (_path, _caller, { message }) => failures.push(message),
+    onFailure: (_path, _caller, { message }) => failures.push(message),
   });
   const call = Object.assign(new EventEmitter(), {
     getPath: () => '/covey.v1.Cluster/Apps',

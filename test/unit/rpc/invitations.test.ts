@@ -20,7 +20,7 @@ async function startRouter() {
   const open = new Set<Socket>();
   const server = createServer((socket) => {
     open.add(socket);
-    router.greet(socket);
+    router.accept(socket);
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
   onTestFinished(() => {
@@ -37,7 +37,7 @@ async function startRouter() {
 }
 
 it('a ticket admits exactly one connection', async () => {
-  const { invite: issueTicket, say: send, refused: rejections } = await startRouter();
+  const { issueTicket, say: send, refused: rejections } = await startRouter();
   const { ticket, socket } = issueTicket(signal);
   const client = send('CONNECT ', `${ticket}\n`);
   const accepted = await socket;
@@ -58,7 +58,7 @@ it.each([Buffer.from([0x16, 3, 1, 2, 0]), Buffer.from('GET / HTTP/1.1')])(
 
 it('a connection that sends nothing is closed after 10 s', () => {
   const rejections: string[] = [];
-  const { greet: accept } = openDoor(
+  const { accept } = openDoor(
     () => undefined,
     (why) => rejections.push(why),
   );
@@ -71,7 +71,7 @@ it('a connection that sends nothing is closed after 10 s', () => {
 });
 
 it('a ticket stays valid until its signal aborts', async () => {
-  const { invite: issueTicket, say: send, refused: rejections } = await startRouter();
+  const { issueTicket, say: send, refused: rejections } = await startRouter();
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   const controller = new AbortController();
   const [late, never] = [issueTicket(signal), issueTicket(controller.signal)];

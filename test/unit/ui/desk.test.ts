@@ -4,10 +4,10 @@ import { createDesk } from '../../../src/ui/desk.ts';
 test('a second drill is rejected while one is running', async () => {
   const { operations } = createDesk({
     connection: () => new Promise(() => undefined), // The first drill waits here forever.
-    leave: () => undefined,
+    discard: () => undefined,
   });
-  operations.begin('Drill', { app: 'shop' });
-  const next = operations.begin('Drill', { app: 'blog' });
+  operations.start('Drill', { app: 'shop' });
+  const next = operations.start('Drill', { app: 'blog' });
   const errorOfSecond = () => operations.all.get().find(({ id }) => id === next)?.error;
   await expect
     .poll(errorOfSecond)

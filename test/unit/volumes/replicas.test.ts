@@ -18,9 +18,9 @@ afterEach(() => rm(directory, { recursive: true }));
 it('stores the state for each volume and peer across a restart', async () => {
   const replicas = await openReplicas(directory, logger);
   await Promise.all([
-    replicas.begun('db', 'node2', { snapshot: 'db@2', at: 20 }),
-    replicas.failed('db', 'node2', { at: 25, error: 'no route' }),
-    replicas.equal('db', 'node3', { at: 10, snapshot: 'db@1' }),
+    replicas.recordPending('db', 'node2', { snapshot: 'db@2', at: 20 }),
+    replicas.recordFailure('db', 'node2', { at: 25, error: 'no route' }),
+    replicas.recordInSync('db', 'node3', { at: 10, snapshot: 'db@1' }),
   ]);
   const again = await openReplicas(directory, logger);
   expect(again.of('db', 'node2')).toEqual({
@@ -34,9 +34,9 @@ it('stores the state for each volume and peer across a restart', async () => {
 
 it('clears the failure and the pending snapshot after a successful replication', async () => {
   const replicas = await openReplicas(directory, logger);
-  await replicas.begun('db', 'node2', { snapshot: 'db@2', at: 20 });
-  await replicas.failed('db', 'node2', { at: 25, error: 'no route' });
-  await replicas.equal('db', 'node2', { at: 20, snapshot: 'db@2' });
+  await replicas.recordPending('db', 'node2', { snapshot: 'db@2', at: 20 });
+  await replicas.recordFailure('db', 'node2', { at: 25, error: 'no route' });
+  await replicas.recordInSync('db', 'node2', { at: 20, snapshot: 'db@2' });
   expect(replicas.of('db', 'node2')).toEqual({ ...INITIAL_STATE, equalAt: 20, snapshot: 'db@2' });
 });
 
@@ -45,7 +45,7 @@ it('calls onChange for every change, including a forgotten node', async () => {
   const replicas = await openReplicas(directory, logger, () => {
     changes += 1;
   });
-  await replicas.begun('db', 'node2', { snapshot: 'db@2', at: 20 });
+  await replicas.recordPending('db', 'node2', { snapshot: 'db@2', at: 20 });
   expect(changes).toBe(1);
   await replicas.forget('node2');
   expect(changes).toBe(2);
@@ -53,25 +53,25 @@ it('calls onChange for every change, including a forgotten node', async () => {
 
 it('resets a wrong sync time but retains the common snapshot', async () => {
   const replicas = await openReplicas(directory, logger);
-  await replicas.equal('db', 'node2', { at: 20, snapshot: 'db@2' });
-  await replicas.doubt('db', 'node2');
+  await replicas.recordInSync('db', 'node2', { at: 20, snapshot: 'db@2' });
+  await replicas.resetSyncTime('db', 'node2');
   expect(replicas.of('db', 'node2')).toEqual({ ...INITIAL_STATE, snapshot: 'db@2' });
 });
 
 it('lists the common and pending snapshots of a volume for all peers', async () => {
   const replicas = await openReplicas(directory, logger);
   expect(replicas.snapshots('db')).toEqual([]);
-  await replicas.equal('db', 'node2', { at: 10, snapshot: 'db@1' });
-  await replicas.begun('db', 'node2', { snapshot: 'db@2', at: 20 });
-  await replicas.begun('db', 'node3', { snapshot: 'db@3', at: 30 });
-  await replicas.equal('files', 'node2', { at: 10, snapshot: 'files@1' });
+  await replicas.recordInSync('db', 'node2', { at: 10, snapshot: 'db@1' });
+  await replicas.recordPending('db', 'node2', { snapshot: 'db@2', at: 20 });
+  await replicas.recordPending('db', 'node3', { snapshot: 'db@3', at: 30 });
+  await replicas.recordInSync('files', 'node2', { at: 10, snapshot: 'files@1' });
   expect(replicas.snapshots('db').sort()).toEqual(['db@1', 'db@2', 'db@3']);
 });
 
 it('drops the state of volumes that are not retained', async () => {
   const replicas = await openReplicas(directory, logger);
-  await replicas.equal('db', 'node2', { at: 1, snapshot: 'db@1' });
-  await replicas.equal('files', 'node2', { at: 2, snapshot: 'files@1' });
+  await replicas.recordInSync('db', 'node2', { at: 1, snapshot: 'db@1' });
+  await replicas.recordInSync('files', 'node2', { at: 2, snapshot: 'files@1' });
   await replicas.retain(new Set(['files']));
   expect(Object.keys(JSON.parse(await readFile(path.join(directory, 'replication.json'), 'utf8')))).toEqual([
     'files',
@@ -81,7 +81,7 @@ it('drops the state of volumes that are not retained', async () => {
 it('applies a change in memory even if the file cannot be written', async () => {
   const replicas = await openReplicas(path.join(directory, 'file'), logger);
   await writeFile(path.join(directory, 'file'), '');
-  await expect(replicas.equal('db', 'node2', { at: 1, snapshot: 'db@1' })).rejects.toMatchObject({
+  await expect(replicas.recordInSync('db', 'node2', { at: 1, snapshot: 'db@1' })).rejects.toMatchObject({
     code: 'failed',
   });
   expect(replicas.of('db', 'node2').equalAt).toBe(1);
@@ -97,9 +97,9 @@ it('starts empty and logs the consequence if the file is unreadable', async () =
 
 it('forgets a node that has left, and keeps the state of the others', async () => {
   const replicas = await openReplicas(directory, logger);
-  await replicas.equal('db', 'node2', { at: 10, snapshot: 'db@1' });
-  await replicas.equal('db', 'node3', { at: 20, snapshot: 'db@2' });
-  await replicas.equal('files', 'node2', { at: 20, snapshot: 'files@2' });
+  await replicas.recordInSync('db', 'node2', { at: 10, snapshot: 'db@1' });
+  await replicas.recordInSync('db', 'node3', { at: 20, snapshot: 'db@2' });
+  await replicas.recordInSync('files', 'node2', { at: 20, snapshot: 'files@2' });
   expect(replicas.peers().sort()).toEqual(['node2', 'node3']);
   await replicas.forget('node2');
   const again = await openReplicas(directory, logger);

@@ -44,7 +44,7 @@ function decode(chunks: Iterable<Buffer>): unknown[] {
     onData: (chunk) => {
       data += chunk.toString('hex');
     },
-    onPacked: (content) => {
+    onCompressed: (content) => {
       data += `(${content.toString('hex')})`;
     },
   });
@@ -82,7 +82,7 @@ describe('transfer frames', () => {
     frameParser({
       onMessage: () => undefined,
       onData: (found) => (chunk = found),
-      onPacked: () => undefined,
+      onCompressed: () => undefined,
     })(bytes);
     expect(chunk?.buffer).toBe(bytes.buffer);
     expect(chunk?.equals(data)).toBe(true);

@@ -21,12 +21,12 @@ function compressedShare(
 ): number {
   let packed = 0;
   for (let at = 0; at < seconds * 100; at += 1) {
-    const isCompressed = tuner.isWorth();
+    const isCompressed = tuner.shouldCompress();
     if (isCompressed) {
       packed += 1;
-      tuner.packed(PIECE, PIECE * ratio);
+      tuner.recordCompressed(PIECE, PIECE * ratio);
     }
-    tuner.crossed((isCompressed ? rates.packed : rates.plain) / 100, start + at * 10);
+    tuner.recordSent((isCompressed ? rates.packed : rates.plain) / 100, start + at * 10);
   }
   start += seconds * 1_000;
   return packed / (seconds * 100);

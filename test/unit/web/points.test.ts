@@ -18,7 +18,7 @@ function describePoint(point: Point): string {
   const at = point.at / MINUTE;
   if (point.kind === 'snapshots') return `${point.moments.length} snapshots until ${at}`;
   if (point.kind === 'snapshot')
-    return `${at}: ${point.held.map(({ volume }) => volume).join('+')}${by(point)}`;
+    return `${at}: ${point.snapshots.map(({ volume }) => volume).join('+')}${by(point)}`;
   return `${at}: ${point.kind}${by(point)}`;
 }
 const by = (point: object) => ('operation' in point ? ` by ${(point.operation as { id: string }).id}` : '');

@@ -34,7 +34,7 @@ function cluster(fails: readonly string[] = [], hint = '') {
   }));
   const requests: Record<string, unknown>[] = [];
   const calls: ClusterCalls = {
-    ask: async <Reply>(method: string) => (method === 'Apps' ? { apps } : { nodes }) as Reply,
+    call: async <Reply>(method: string) => (method === 'Apps' ? { apps } : { nodes }) as Reply,
     deploy: async function* (request) {
       const { repo } = request as { repo: string };
       requests.push(request as Record<string, unknown>);

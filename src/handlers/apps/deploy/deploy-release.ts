@@ -53,7 +53,7 @@ export async function deployRelease(
     update = recordUpdateFor(placed, planned);
   } catch (error) {
     await operation.forget(spec.master, 'fetch', fetch);
-    throw hint.explain(tenantView ? seenError(error, tenantView.text) : error);
+    throw hint.explain(tenantView ? seenError(error, tenantView.redact) : error);
   }
 
   // Run the plan, which commits the update or is undone.

@@ -52,7 +52,7 @@ export async function fetchRelease(deps: DeployDeps, deploy: RequestedDeploy): P
       ran,
       ...(owner && { bounds: { repositories: owner.limits.repositories, ran: admittedCommits } }),
     },
-    orRan: course.isTakeover,
+    allowLocalCopy: course.isTakeover,
   });
   return { ...deploy, masterMember, releases, owner, commit, hasRun: admittedCommits.includes(commit) };
 }

@@ -28,7 +28,7 @@ export interface Obtain {
    */
   fetch: Fetch;
   /** Use the release in `fetch.ran` if no node can reach git. A failover must not depend on git. */
-  orRan: boolean;
+  allowLocalCopy: boolean;
 }
 
 /** `takenFrom` is the node that had the release, or undefined if it is a fresh checkout. */
@@ -90,7 +90,7 @@ export async function obtain(input: Obtain): Promise<Obtained> {
       await operation.forget(node, title, fetch);
     }
   }
-  if (!input.orRan || !fetch.ran) throw repositoryUnreachableError(failures);
+  if (!input.allowLocalCopy || !fetch.ran) throw repositoryUnreachableError(failures);
   warnUnreachable(
     `No live node can reach the repository, so ${master} runs the release that it already has.`,
   );

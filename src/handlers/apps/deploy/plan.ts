@@ -76,7 +76,7 @@ export function redactWarnings(plan: Plan, tenantView: Sight): Plan {
       kind,
       reason,
       severity,
-      ...withTexts(texts, tenantView.text),
+      ...withTexts(texts, tenantView.redact),
     })),
   };
 }

@@ -171,7 +171,7 @@ function readSite(
     root: all('root').at(-1)?.args[0],
     index: index.length === 0 ? indexPages : index,
     path: path ?? '',
-    answerTime: all('timeouts')
+    responseTimeout: all('timeouts')
       .map(answerTime)
       .findLast((time) => time !== undefined),
     accel: [],

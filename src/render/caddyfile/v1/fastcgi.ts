@@ -129,7 +129,7 @@ function transport(
       : [directive(['env', 'SCRIPT_NAME', `${site.path}{http.regexp.${script}.1}`])]),
     ...env,
     limit('dial_timeout', '60s'),
-    limit('read_timeout', site.answerTime ?? '300s'),
+    limit('read_timeout', site.responseTimeout ?? '300s'),
     limit('write_timeout', '300s'),
   ];
 }

@@ -153,7 +153,7 @@ function convertProxy(from: Directive, site: V1Site): Directive[] {
   const { words, base, secure } = readUpstreams(parts.upstreams, position);
   const insecure = secure && parts.insecure ? [directive(['tls_insecure_skip_verify'])] : [];
   const responseTimeout =
-    site.answerTime === undefined ? [] : [directive(['response_header_timeout', site.answerTime])];
+    site.responseTimeout === undefined ? [] : [directive(['response_header_timeout', site.responseTimeout])];
   const transport = [...parts.transport, ...responseTimeout, ...insecure];
   const lines = [
     ...parts.lines,

@@ -12,7 +12,7 @@ export interface V1Site {
   /** The path of the site address, which Caddy 1 stripped from requests. Empty if there is none. */
   readonly path: string;
   /** The response timeout from `timeouts`. Undefined if the site sets none. */
-  readonly answerTime: string | undefined;
+  readonly responseTimeout: string | undefined;
   /**
    * The `reverse_proxy` lines that handle X-Accel-Redirect. Empty if the site has no `internal`.
    */

@@ -137,7 +137,7 @@ volumes:
 describe('a release script', () => {
   it('runs in the release directory, where docker compose refers to the pinned project', async () => {
     await write('docker-compose.yml', service());
-    await compose.seal(dir, project, { images: { web: 'covey-kept/x:1' }, logBounds: undefined });
+    await compose.pin(dir, project, { images: { web: 'covey-kept/x:1' }, logLimits: undefined });
     await write(
       'update.sh',
       'echo "$COMPOSE_PROJECT_NAME $*" > said\ndocker compose config --images >> said\n',

@@ -43,12 +43,12 @@ it('a preview uses its own database and uploads, whatever the live app calls the
   let network = '';
   const onNode = makeCompose({
     dockerConfig,
-    join: async (owner) => {
+    joinNetwork: async (owner) => {
       network = networkOf(owner);
       await run('docker', ['network', 'create', network]);
     },
   });
-  await onNode.seal(dir, project, { images: {}, logBounds: undefined });
+  await onNode.pin(dir, project, { images: {}, logLimits: undefined });
   try {
     await onNode.up(dir, project);
     const [db, web] = await engine.containers({ project });

@@ -8,7 +8,7 @@ import { FILES, SERVICES, TOP_LEVEL } from './model-cases.ts';
 
 useCompose();
 
-const pin = () => compose.seal(dir, project, { images: {}, logBounds: undefined });
+const pin = () => compose.pin(dir, project, { images: {}, logLimits: undefined });
 const plainCompose = async (...args: string[]) => {
   const options = { cwd: dir, env: { DOCKER_CONFIG: dockerConfig } };
   return (await run('docker', ['compose', '--project-name', project, ...args], options)).stdout;

@@ -94,7 +94,7 @@ configs: {text: {content: "cost $$5 $\{WORD}"}}
   async (_, files) => {
     for (const [name, text] of Object.entries(files)) await write(name, text);
     const before = await compose.config(dir, project);
-    await compose.seal(dir, project, { images: { web: 'covey-kept/x:1', own: 'covey-kept/x:2' }, logBounds });
+    await compose.pin(dir, project, { images: { web: 'covey-kept/x:1', own: 'covey-kept/x:2' }, logLimits: logBounds });
     expect(await compose.config(dir, project)).toEqual(before);
 
     const { services, 'x-covey-source': _source, ...rest } = await plainComposeConfig();
@@ -119,7 +119,7 @@ configs: {text: {content: "cost $$5 $\{WORD}"}}
     expect(await readFile(path.join(dir, '.env'), 'utf8')).toBe(files['.env'] ?? '');
 
     const tenant = { name: 'alice', runtime: 'runsc' };
-    await compose.seal(dir, project, { images: { web: 'covey-kept/x:1' }, logBounds, tenant });
+    await compose.pin(dir, project, { images: { web: 'covey-kept/x:1' }, logLimits: logBounds, tenant });
     expect(await compose.config(dir, project)).toEqual(before);
   },
 );
@@ -139,7 +139,7 @@ it('covey and a manual `up` start the pinned image after its name has moved to a
     expect(id).toBe(await engine.imageId(name));
     const pinnedName = keptName(project, id ?? '');
     await engine.tagImage(id ?? '', pinnedName);
-    await compose.seal(dir, project, { images: { web: pinnedName }, logBounds });
+    await compose.pin(dir, project, { images: { web: pinnedName }, logLimits: logBounds });
     // Simulate another app that builds an image with the same name.
     await run('docker', ['tag', TINY_IMAGE, name]);
 

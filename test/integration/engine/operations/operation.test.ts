@@ -86,7 +86,7 @@ function cluster(crash: () => void = () => undefined) {
         master: 'n1',
         others: ['n2'],
         fetch,
-        orRan: false,
+        allowLocalCopy: false,
       })),
     unreachable: (node: string, is: boolean) => (is ? downNodes.add(node) : downNodes.delete(node)),
     die: () => {

@@ -74,7 +74,7 @@ export async function followedApp() {
     engine: { containers: async () => containers as unknown as Container[] },
     recognise: (credentials) => recognise(readPeople({ users, tokens: {} }), credentials, Date.now()),
     deploy: Cluster.Deploy,
-    tellServer: async (_, { commit, state, text }) => {
+    sendStatus: async (_, { commit, state, text }) => {
       told.push([commit, state, text]);
       server.onStatus?.();
       return server.failure;

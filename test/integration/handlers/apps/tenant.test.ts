@@ -106,7 +106,7 @@ function openNode(gitConfig: string) {
     dockerConfig,
     caddyContainer: caddy,
     git: makeGit({ allowFile: true, env: { GIT_CONFIG_GLOBAL: gitConfig } }),
-    compose: makeCompose({ dockerConfig, join: networks.join, buildx: builder }),
+    compose: makeCompose({ dockerConfig, joinNetwork: networks.join, buildx: builder }),
     tenants: createTenants({ kv, view, containers, engine, networks, logger }),
     registration: {
       registered: async () => [],

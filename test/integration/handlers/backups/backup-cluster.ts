@@ -67,8 +67,8 @@ export async function backupCluster({ memory = MEMORY } = {}) {
   const sent: string[] = [];
   /** `meanwhile` is called after a backup has been downloaded. */
   const world = { meanwhile: () => {} };
-  const restic = createRestic({ place: join(home, 'restic'), ssh: async () => 'ssh' });
-  const where = createBackupStore({ node: 'n1', kv, vault, restic, place: join(home, 'restic') });
+  const restic = createRestic({ workDir: join(home, 'restic'), ssh: async () => 'ssh' });
+  const where = createBackupStore({ node: 'n1', kv, vault, restic, workDir: join(home, 'restic') });
   for (const node of NODES) {
     await mkdir(join(home, node), { recursive: true });
     const machine = await openMachine(node, home, { name, project, volume: VOLUME }, of, common);
@@ -76,7 +76,7 @@ export async function backupCluster({ memory = MEMORY } = {}) {
     const certificates = { certificates: async () => [], keep: async () => 'kept' as const };
     const { store, engine, root: deployRoot } = machine;
     const base = { node, kv, vault, store, engine, deployRoot, memory, registry, doubt: () => null };
-    const nodeContents = createContents({ ...base, certificates, restic, where });
+    const nodeContents = createContents({ ...base, certificates, restic, backupStore: where });
     contents.set(node, {
       load: async (backupRef, options) => {
         const loaded = await nodeContents.load(backupRef, options);

@@ -43,11 +43,11 @@ async function cluster(url: string, more: object = {}) {
     throw new CoveyError('unavailable', 'no node has that key');
   };
   const vault = createVault({ node: 'n1', kv, keys: { of, make: async () => key, spread: async () => [] } });
-  const restic = createRestic({ place: join(workDir, 'own'), ssh: async () => 'ssh' });
-  const where = createBackupStore({ node: 'n1', kv, vault, restic, place: workDir });
+  const restic = createRestic({ workDir: join(workDir, 'own'), ssh: async () => 'ssh' });
+  const where = createBackupStore({ node: 'n1', kv, vault, restic, workDir });
   const clock = { doubt: null as string | null };
   const doubt = () => clock.doubt;
-  const own = createClusterBackups({ node: 'n1', kv, vault, restic, where, memory: MEMORY, doubt });
+  const own = createClusterBackups({ node: 'n1', kv, vault, restic, backupStore: where, memory: MEMORY, doubt });
   const backups = { ...where, own };
   const change = {
     password: PASSWORD,

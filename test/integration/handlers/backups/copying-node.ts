@@ -100,7 +100,7 @@ export async function copyingNode(node: string, { store, root }: Machine, { wher
     engine,
     store,
     restic,
-    where,
+    backupStore: where,
     secrets,
     logger,
     compose: { up } as unknown as Parameters<typeof createProofs>[0]['compose'],

@@ -35,7 +35,7 @@ beforeEach(async () => {
       TryBackup: (name, { app = '', id = '' }, options) => {
         triedNodes.push(name);
         return receivedEvents(
-          tryBackup(node.prove)({ app, id }, { ...options, caller: { name: 'n1', role: 'peer' } }),
+          tryBackup(node.verify)({ app, id }, { ...options, caller: { name: 'n1', role: 'peer' } }),
         );
       },
     },

@@ -28,8 +28,8 @@ const backupState = () => knownBackups([...cluster.kv.entries.values()]);
 
 function upkeep(task: UpkeepTask): Promise<boolean> {
   const { kv, restic, where, deps } = cluster;
-  const retention = createRetention({ kv, restic, where, doubt: () => null });
-  return createUpkeep({ node: 'n1', kv, restic, where, retention })(task, deps.acquire, signal);
+  const retention = createRetention({ kv, restic, backupStore: where, doubt: () => null });
+  return createUpkeep({ node: 'n1', kv, restic, backupStore: where, retention })(task, deps.acquire, signal);
 }
 
 /** Adds a backup of the size of `megabytes`, dated January 1 of that year. */

@@ -48,7 +48,7 @@ function removalDeps(node: string) {
   const members = createMembers(consulOf(node).client);
   return {
     members: () => members.list(),
-    membership: { remove: members.expel } as Deps['membership'],
+    membership: { remove: members.forceLeave } as Deps['membership'],
   };
 }
 

@@ -67,7 +67,7 @@ async function startSourceNode({
   cleanup.add(() => channels.close());
   const address = async (node: string) => (node === 'giver' ? '127.0.0.1' : undefined);
   const sources = createGivers({ channels, port: server.port, address });
-  const fetchCertificates = createCertificateTaker({ storage: targetStorage, givers: sources });
+  const fetchCertificates = createCertificateTaker({ storage: targetStorage, client: sources });
   return {
     port: server.port,
     givers: sources,
@@ -81,7 +81,7 @@ const expectNothingStored = async () => expect(await readdir(join(directory, 'ta
 describe('fetching certificates from another node', () => {
   it('stores the requested certificates and their keys once, and logs no key', async () => {
     const all = [await ca.certificate('a.example.com'), await ca.certificate('b.example.com')];
-    for (const each of [...all, await ca.certificate('c.example.com')]) await sourceStorage.keep(each);
+    for (const each of [...all, await ca.certificate('c.example.com')]) await sourceStorage.store(each);
     const { take: fetchCertificates, said: logLines } = await startSourceNode();
     const outcomes = (outcome: string) => all.map(({ host, issuer }) => ({ host, issuer, outcome }));
     expect(await fetchCertificates()).toEqual(outcomes('kept'));
@@ -113,7 +113,7 @@ describe('fetching certificates from another node', () => {
   });
 
   it("fails if the other node is unknown or Caddy's certificate directory is missing", async () => {
-    await sourceStorage.keep(await ca.certificate('a.example.com'));
+    await sourceStorage.store(await ca.certificate('a.example.com'));
     const { take: fetchCertificates } = await startSourceNode();
     await expect(fetchCertificates('nobody')).rejects.toMatchObject({ code: 'not-found' });
     await rm(join(directory, 'taken'), { recursive: true });
@@ -126,7 +126,7 @@ describe('fetching certificates from another node', () => {
 
 describe('fetching the internal root CA', () => {
   it('returns the root with the requested fingerprint, and not-found for any other', async () => {
-    await sourceStorage.placeRoot(ca.root);
+    await sourceStorage.installRoot(ca.root);
     const { givers: sources, said: logLines } = await startSourceNode();
     expect(await sources.root('giver', ca.root.fingerprint, signal)).toEqual(ca.root);
     const other = (await makeAuthority()).root.fingerprint;
@@ -150,8 +150,8 @@ describe('fetching the internal root CA', () => {
 
 describe('private keys', () => {
   it('are not sent to an operator', async () => {
-    await sourceStorage.keep(await ca.certificate('a.example.com'));
-    await sourceStorage.placeRoot(ca.root);
+    await sourceStorage.store(await ca.certificate('a.example.com'));
+    await sourceStorage.installRoot(ca.root);
     const { port } = await startSourceNode();
     const connection = connect({ host: '127.0.0.1', port, name: 'giver' }, { tls: operator });
     cleanup.add(() => connection.close());
@@ -164,8 +164,8 @@ describe('private keys', () => {
   });
 
   it('are not sent without TLS', async () => {
-    await sourceStorage.keep(await ca.certificate('a.example.com'));
-    await sourceStorage.placeRoot(ca.root);
+    await sourceStorage.store(await ca.certificate('a.example.com'));
+    await sourceStorage.installRoot(ca.root);
     const { givers: sources, take: fetchCertificates } = await startSourceNode({ material: 'plaintext' });
     await expect(fetchCertificates()).rejects.toMatchObject({ code: 'refused' });
     await expect(sources.root('giver', ca.root.fingerprint, signal)).rejects.toMatchObject({

@@ -57,10 +57,10 @@ type Consul = ReturnType<typeof createConsul>;
 
 async function startNode(name: string, consul: Consul, port: number, round?: number) {
   const channels = createChannels({ tls: tls.get(name) });
-  let receive: NodeGossip['hear'] | undefined;
+  let receive: NodeGossip['handleRequest'] | undefined;
   const server = await startServer(
     tls.get(name),
-    { Peer: { Gossip: gossipHandler({ hear: (request) => (receive as NodeGossip['hear'])(request) }) } },
+    { Peer: { Gossip: gossipHandler({ hear: (request) => (receive as NodeGossip['handleRequest'])(request) }) } },
     { config: { listen: { host: addressOf(name), port }, insecure: false } },
   );
   const gossip = createNodeGossip({
@@ -72,7 +72,7 @@ async function startNode(name: string, consul: Consul, port: number, round?: num
     changed: createWatched<void>(undefined),
     ...(round !== undefined && { round }),
   });
-  receive = gossip.hear;
+  receive = gossip.handleRequest;
   const stopping = new AbortController();
   const running = gossip.run(stopping.signal);
   const stop = async () => {
@@ -99,7 +99,7 @@ const publishedValue = (observer: Pick<NodeGossip, 'states'>, node: string, key:
 
 /** Publishes one container as the node's only container. */
 function publishContainer(
-  { tell: publish }: Pick<NodeGossip, 'tell'>,
+  { publish }: Pick<NodeGossip, 'publish'>,
   name: string,
   health = 'healthy',
 ): void {
@@ -130,7 +130,7 @@ test('spreads a change and a deletion to all nodes within seconds', async () => 
     for (const observer of nodes)
       expect(publishedValue(observer, 'node2', 'container/web')).toContain('unhealthy');
   });
-  nodes[1].tell('container', new Map());
+  nodes[1].publish('container', new Map());
   await within(5_000, () => {
     for (const observer of nodes) expect(publishedValue(observer, 'node2', 'container/web')).toBeUndefined();
   });

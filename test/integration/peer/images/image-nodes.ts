@@ -20,7 +20,7 @@ const addresses = new Map<string, string>();
 /** A node that has only a Docker Engine and image transfers. */
 export interface ImageNode extends OwnEngine {
   name: string;
-  take(
+  fetchImages(
     from: string,
     names: readonly string[],
     options?: { signal?: AbortSignal; said?: string[] },
@@ -46,7 +46,7 @@ async function startNode(name: string, store: Store): Promise<ImageNode> {
   return {
     ...testEngine,
     name,
-    take: (from, names, { signal = new AbortController().signal, said: progress = [] } = {}) =>
+    fetchImages: (from, names, { signal = new AbortController().signal, said: progress = [] } = {}) =>
       clientTransfers.take(from, names, {
         signal,
         report: (percent, line) => progress.push(`${percent} ${line}`),

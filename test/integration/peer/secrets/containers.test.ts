@@ -60,7 +60,7 @@ it('a container reads its secrets, and their values appear in no state file, log
   cleanup.add(() => nodeCompose.down(dir, project));
 
   const declared = await nodeCompose.config(dir, project);
-  await nodeCompose.seal(dir, project, { images: { web: TINY_IMAGE }, logBounds: undefined });
+  await nodeCompose.pin(dir, project, { images: { web: TINY_IMAGE }, logLimits: undefined });
   expect(await nodeCompose.config(dir, project)).toEqual(declared);
   await expect(nodeCompose.up(dir, project)).rejects.toMatchObject({
     code: 'not-found',
@@ -164,7 +164,7 @@ it('refuses to write decrypted secrets to a directory on disk', async () => {
   const message = `${onDisk}-secrets is on a disk, but decrypted secrets may only be stored in memory.`;
   // The check warns even before any app uses a secret, so that a slave does not first fail when it
   // has to start one.
-  expect(await files.check.look(signal)).toEqual({
+  expect(await files.check.run(signal)).toEqual({
     state: 'warning',
     found: `apps with secrets cannot start on this node: ${message}`,
     hint: expect.stringContaining(
@@ -172,6 +172,6 @@ it('refuses to write decrypted secrets to a directory on disk', async () => {
     ),
   });
   await expect(access(files.folder)).rejects.toThrow('ENOENT');
-  expect(await node.files.check.look(signal)).toMatchObject({ state: 'ok' });
+  expect(await node.files.check.run(signal)).toMatchObject({ state: 'ok' });
   await expect(files.missing('shop', ['a'], signal)).rejects.toMatchObject({ code: 'refused', message });
 });

@@ -42,7 +42,7 @@ it('a variable without a value gets its secret verbatim, also with a manual `doc
     await node.vault.set({ app: project, name }, Buffer.from(value), 'alice', signal);
 
   const declared = await compose.config(dir, project);
-  await compose.seal(dir, project, { images: { web: TINY_IMAGE }, logBounds: undefined });
+  await compose.pin(dir, project, { images: { web: TINY_IMAGE }, logLimits: undefined });
   expect(await compose.config(dir, project)).toEqual(declared);
   await compose.up(dir, project);
   expect(await compose.config(dir, project)).toEqual(declared);
@@ -70,7 +70,7 @@ it('a variable without a value gets its secret verbatim, also with a manual `doc
   for (const text of [pinnedCompose, ...said]) expect(text).not.toContain(VALUES.PLAIN);
 
   await node.vault.set({ app: project, name: 'PLAIN' }, Buffer.from([0xff]), 'alice', signal);
-  await expect(node.files.kept({ dir, project, owner: undefined }, ['PLAIN'], signal)).rejects.toMatchObject({
+  await expect(node.files.findStored({ dir, project, owner: undefined }, ['PLAIN'], signal)).rejects.toMatchObject({
     code: 'invalid',
     message: 'The secret PLAIN cannot be used as an environment variable because its value is not text.',
   });

@@ -37,7 +37,7 @@ async function startSender(
   const env = { COVEY_WEBHOOKS: JSON.stringify(settings) };
   const { webhooks } = loadConfig({ env, readFile: () => undefined, hostname: name });
   const deps = { node: name, memory, logger };
-  const sender = createWebhooks(deps, await readHooks(webhooks), { ...PATIENCE, pause: 5, ...limits });
+  const sender = createWebhooks(deps, await readHooks(webhooks), { ...PATIENCE, retryDelay: 5, ...limits });
   const stop = new AbortController();
   const running = sender.run(stop.signal);
   // The sender has observed the initial cluster state once all pending promise callbacks have run.
@@ -190,7 +190,7 @@ describe('delivery to a failing receiver', () => {
   test('drops the oldest messages if the queue is full', async () => {
     const held: (() => void)[] = [];
     const { url, received } = await createReceiver((response) => held.push(() => response.end()));
-    const { operation } = await startSender([{ url }], { patience: { most: 10 } });
+    const { operation } = await startSender([{ url }], { patience: { maxQueued: 10 } });
     operation('first');
     await eventually(() => expect(held).toHaveLength(1));
     for (let number = 1; number <= 100; number++) operation(`r${number}`);

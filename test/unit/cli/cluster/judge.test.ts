@@ -26,10 +26,10 @@ const options: Wanted = {
   name: undefined,
   address: undefined,
   storeSize: undefined,
-  authority: 'ours',
+  caDigest: 'ours',
   nodes: [{ name: 'server0', address: '10.0.0.9' }],
-  asked: 999.2,
-  answered: 1001.5,
+  inspectionStartedAt: 999.2,
+  inspectionFinishedAt: 1001.5,
 };
 const node = { name: 'server1', address: '10.0.0.1' };
 
@@ -89,7 +89,7 @@ const cases: [string, Partial<Facts>, Partial<Wanted>][] = [
   [
     'The machine belongs to another cluster as old',
     {
-      authority: 'theirs',
+      caDigest: 'theirs',
       node: { name: 'old', address: '' },
       free: GIB,
       listening: [{ port: 80, program: 'haproxy' }],
@@ -99,7 +99,7 @@ const cases: [string, Partial<Facts>, Partial<Wanted>][] = [
   ['The machine was set up manually as old (10.0.0.1)', { node: { name: 'old', address: '10.0.0.1' } }, {}],
   [
     'The machine is already node server1 (10.0.0.1) of this cluster',
-    { authority: 'ours', node },
+    { caDigest: 'ours', node },
     { name: 'b' },
   ],
   ['/opt/covey contains files that this command did not install', { files: 'other' }, {}],
@@ -115,7 +115,7 @@ const cases: [string, Partial<Facts>, Partial<Wanted>][] = [
     {},
     { address: '10.0.0.7' },
   ],
-  ['Cannot determine the IPv4 address', { asked: '2001:db8::1' }, {}],
+  ['Cannot determine the IPv4 address', { sshAddress: '2001:db8::1' }, {}],
   ['clock is 60 s ahead of the local clock', { clock: 1061 }, {}],
   ['clock is 98 s behind the local clock', { clock: 900 }, {}],
   ['has 9.9 GiB free, but the node needs 10.0', { free: 9.9 * GIB }, {}],

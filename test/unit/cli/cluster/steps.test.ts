@@ -22,10 +22,10 @@ async function planAndInstall(overrides: Partial<Work>) {
     cluster: 'office',
     facts: running,
     node,
-    reached: node.address,
-    others: [],
+    cliAddress: node.address,
+    otherAddresses: [],
     peers: [],
-    upgrades: false,
+    isUpgrade: false,
     files: { archive: new Uint8Array(), digest: 'new' },
     machine: {
       target: 'root@a',
@@ -44,7 +44,7 @@ async function planAndInstall(overrides: Partial<Work>) {
 const joinScript = '/opt/covey/node/join.sh';
 
 it('an upgrade that was interrupted after the copy resumes, and keeps the settings and certificates', async () => {
-  expect(await planAndInstall({ upgrades: true })).toEqual({
+  expect(await planAndInstall({ isUpgrade: true })).toEqual({
     done: ['files'],
     calls: [[joinScript, '--same --start', '']],
   });

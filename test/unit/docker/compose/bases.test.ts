@@ -19,8 +19,8 @@ const output = [
 
 function basesOf(dockerfile: string, args: Record<string, string | null> = {}) {
   const collector = hearBases();
-  for (const line of output) collector.line(line);
-  return collector.of({ dockerfile, args });
+  for (const line of output) collector.addLine(line);
+  return collector.baseImagesOf({ dockerfile, args });
 }
 
 it.each<[string, object, Record<string, string | null>?]>([

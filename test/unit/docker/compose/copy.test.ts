@@ -5,10 +5,10 @@ import { withSecretFiles } from '../../../../src/docker/compose/secret-files.ts'
 const ID = 'a'.repeat(64);
 const paths: Places = {
   project: 'shopmaster',
-  release: { was: '/deploy/shop-1', is: '/store/proof/release/shop-1' },
+  release: { original: '/deploy/shop-1', copy: '/store/proof/release/shop-1' },
   volumes: new Map([['shopmaster_data', '/store/proof/volumes/shopmaster_data']]),
   secrets: '/run/covey-secrets',
-  nothing: '/store/proof/nothing',
+  emptyFile: '/store/proof/nothing',
 };
 
 interface Model {

@@ -173,7 +173,7 @@ describe('networks and names of a preview', () => {
       hostname: 'sql',
       networks: { cluster_default: { aliases: ['sql'] } },
     };
-    const model = withPreviewNetwork(sealed(preview({}, db), { images: {}, logBounds: undefined }));
+    const model = withPreviewNetwork(sealed(preview({}, db), { images: {}, logLimits: undefined }));
     const { services, networks: own } = previewModelSchema.parse(model);
     expect(own?.cluster_default?.name).toBe(`covey-tenant-${previewNetworkOwner(model)}`);
     expect(services.web?.external_links).toEqual(

@@ -18,7 +18,7 @@ it('replaces pulled and built images with pinned tags, and records the declared 
     },
   };
   const images = { built: 'kept:1', named: 'kept:2', pulled: 'kept:3' };
-  const pinned = sealed(model, { images, logBounds: logLimits }) as { services: object };
+  const pinned = sealed(model, { images, logLimits }) as { services: object };
   expect(pinned.services).toEqual({
     built: {
       image: 'kept:1',
@@ -50,20 +50,20 @@ it('replaces pulled and built images with pinned tags, and records the declared 
 
 it('pins an image without log limits, and unpins a model that has only log limits', () => {
   const model = { services: { web: { image: 'x' } } };
-  expect(sealed(model, { images: { web: 'kept:1' }, logBounds: undefined })).toMatchObject({
+  expect(sealed(model, { images: { web: 'kept:1' }, logLimits: undefined })).toMatchObject({
     services: { web: { image: 'kept:1', pull_policy: 'never' } },
   });
-  expect(opened(sealed(model, { images: {}, logBounds: logLimits }))).toEqual(model);
+  expect(opened(sealed(model, { images: {}, logLimits }))).toEqual(model);
 });
 
 it('recognizes a pinned model whose empty logging list compose prints as null', () => {
   const model = { services: { web: { image: 'x', logging } } };
-  const pinned = sealed(model, { images: { web: 'kept:1' }, logBounds: logLimits }) as {
+  const pinned = sealed(model, { images: { web: 'kept:1' }, logLimits }) as {
     'x-covey-source': object;
   };
   const reloaded = { ...pinned, 'x-covey-source': { ...pinned['x-covey-source'], logging: null } };
   expect(opened(reloaded)).toEqual(model);
-  expect(imagesIn(reloaded, 'shop').web?.sealed).toBe('kept:1');
+  expect(imagesIn(reloaded, 'shop').web?.pinned).toBe('kept:1');
 });
 
 it.each([{ services: { web: { image: 'x', logging } } }, {}, null, { services: 1 }])(
@@ -87,7 +87,7 @@ it.each<[string, Record<string, string>, string[] | undefined]>([
     db: { image: 'db:7' },
     tool: { image: 'x', profiles: ['tools'] },
   };
-  expect(imagesOfAll(sealed({ services }, { images, logBounds: logLimits }))).toEqual(expected);
+  expect(imagesOfAll(sealed({ services }, { images, logLimits }))).toEqual(expected);
   expect(imagesOfAll({ services })).toBeUndefined();
 });
 
@@ -102,7 +102,7 @@ it('gives service members their node name and host entries for the other members
   };
   const addresses = { n1: '10.0.0.1', n2: 'fd00::2' };
   const members = { services: ['db', 'bare'], node: 'n1', nodes: ['n2', 'n1', 'n3'], addresses };
-  const pinned = sealed(model, { images: {}, logBounds: undefined, members });
+  const pinned = sealed(model, { images: {}, logLimits: undefined, members });
   const hosts = ['n1.covey.internal:10.0.0.1', 'n2.covey.internal:fd00::2'];
   expect(pinned).toMatchObject({
     services: {

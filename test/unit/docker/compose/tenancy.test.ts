@@ -10,7 +10,7 @@ const networks = {
 };
 const file = (services: object) => ({ name: project, services, networks });
 const pinForTenant = (services: object, runtime?: string) =>
-  sealed(file(services), { images: {}, logBounds: logLimits, tenant: { name: 'alice', runtime } }) as {
+  sealed(file(services), { images: {}, logLimits, tenant: { name: 'alice', runtime } }) as {
     services: Record<string, Record<string, unknown>>;
     networks: object;
   };
@@ -99,7 +99,7 @@ it.each<[string, object, object]>([
   ['an empty network_mode', { network_mode: '' }, {}],
 ])("rejects a tenant's app that uses %s", (_, service, extraNetworks) => {
   const model = { ...file({ web: { image: 'x', ...service } }), networks: { ...networks, ...extraNetworks } };
-  const pinOptions: Seal = { images: {}, logBounds: logLimits };
+  const pinOptions: Seal = { images: {}, logLimits };
   expect(() => sealed(model, { ...pinOptions, tenant: { name: 'alice' } })).toThrow(
     /not allowed to use these networks/,
   );
@@ -108,13 +108,13 @@ it.each<[string, object, object]>([
 
 it("lets a tenant's app name its own network, as the tenant policy allows", () => {
   const model = { ...file({ web: { image: 'x' } }), networks: { back: { name: `${project}_backend` } } };
-  expect(() => sealed(model, { images: {}, logBounds: logLimits, tenant: { name: 'alice' } })).not.toThrow();
+  expect(() => sealed(model, { images: {}, logLimits, tenant: { name: 'alice' } })).not.toThrow();
 });
 
 it("rejects a tenant's compose file that imitates a pinned file", () => {
   const forged = { 'x-covey-source': { images: {}, logging: ['web'], empty: [] } };
   const model = { ...file({ web: { image: 'x', logging: { driver: 'syslog' } } }), ...forged };
-  const pinOptions: Seal = { images: {}, logBounds: logLimits, tenant: { name: 'alice' } };
+  const pinOptions: Seal = { images: {}, logLimits, tenant: { name: 'alice' } };
   expect(() => sealed(model, pinOptions)).toThrow(
     'The compose file contains `x-covey-source`, which is reserved for covey.',
   );
@@ -132,17 +132,17 @@ it('restores the declared model and the tenant from a pinned model', () => {
     db: { image: 'y', cap_drop: ['ALL'], mem_limit: '7', networks: { default: null } },
   });
   const tenant = { name: 'alice', runtime: 'runsc' };
-  const pinned = sealed(model, { images: { web: 'kept:1' }, logBounds: logLimits, tenant });
+  const pinned = sealed(model, { images: { web: 'kept:1' }, logLimits, tenant });
   expect(opened(pinned)).toEqual(model);
   expect(tenantOf(pinned)).toBe('alice');
-  expect(tenantOf(sealed(model, { images: {}, logBounds: logLimits }))).toBe(undefined);
+  expect(tenantOf(sealed(model, { images: {}, logLimits }))).toBe(undefined);
 });
 
 describe('the service in which scripts run', () => {
   const many = { web: { image: 'x' }, db: { image: 'y' }, tool: { image: 'z', profiles: ['tools'] } };
   const chosen = (services: object, scripts?: string) =>
     scriptService(
-      sealed({ ...file(services), 'x-covey': { scripts } }, { images: {}, logBounds: logLimits }),
+      sealed({ ...file(services), 'x-covey': { scripts } }, { images: {}, logLimits }),
     );
 
   it('is the only service, or the configured one', () => {

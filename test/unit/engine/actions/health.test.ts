@@ -168,7 +168,7 @@ describe('a release that does not respond while requests are held', () => {
       },
       usage: async () => {
         const used = cpu(polls);
-        return used === undefined ? undefined : { cpu: used, moved: moved(), memory: 0 };
+        return used === undefined ? undefined : { cpu: used, diskBytes: moved(), memory: 0 };
       },
     };
     const options = { project: 'foo', except: ['old'], patience: hangTimeoutMs, isSilent };

@@ -220,7 +220,7 @@ it.each<[string, Node['logBounds'], boolean]>([
   async (driver, logLimits, hasLimits) => {
     const { build, seals: pins } = await node({ ...buildable, driver, logBounds: logLimits });
     await build();
-    expect(pins.map((pin) => pin.logBounds)).toEqual([hasLimits ? logLimits : undefined]);
+    expect(pins.map((pin) => pin.logLimits)).toEqual([hasLimits ? logLimits : undefined]);
   },
 );
 

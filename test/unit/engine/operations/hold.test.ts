@@ -172,14 +172,14 @@ it.each<[string, Hold | undefined, string[]]>([
   ["does nothing to another operation's hold", { ...move, operation: 'r2', state: 'held' }, []],
 ])('the undo %s', async (_, before, expected) => {
   const { held, did } = cluster({}, before && { before });
-  await held.giveBack(signal);
+  await held.returnRequests(signal);
   expect(did).toEqual(expected);
 });
 
 it('the undo completes even if the old master does not respond', async () => {
   const responses = { n1: { returning: 'silent', returned: 'silent' } };
   const { held, did } = cluster(responses, { before: { ...move, operation: 'r', state: 'held' } });
-  await held.giveBack(signal);
+  await held.returnRequests(signal);
   expect(did).toEqual(['returning', 'returned']);
 });
 
@@ -188,7 +188,7 @@ it('an operation that has lost the lock can neither start nor undo a hold', asyn
   const { held, stored } = cluster({}, { before, lost: true });
   const conflict = { code: 'conflict', message: 'The operation lost its lock on shop.' };
   await expect(held.begin(move, 5, signal)).rejects.toMatchObject(conflict);
-  await expect(held.giveBack(signal)).rejects.toMatchObject(conflict);
+  await expect(held.returnRequests(signal)).rejects.toMatchObject(conflict);
   expect(stored()).toEqual(before);
 });
 
@@ -207,6 +207,6 @@ it('keeps the extra time for a slow stop in every state, and does not count it a
   expect(held.waited()).toBe(0);
   const [op] = held.endOps('open');
   expect(op && 'value' in op && parseHold(op.value)).toMatchObject({ longer: 30, state: 'open' });
-  await held.giveBack(signal);
+  await held.returnRequests(signal);
   expect(stored()).toMatchObject({ longer: 30, state: 'returned' });
 });

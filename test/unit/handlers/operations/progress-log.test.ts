@@ -27,7 +27,7 @@ async function runOperation(
     requestId?: string;
   },
 ) {
-  const operation = log.remembered(async function* () {
+  const operation = log.withProgressLog(async function* () {
     yield* messages;
     if (error) throw error;
   });
@@ -39,7 +39,7 @@ async function runOperation(
 test('a client that joins midway gets the latest state of each step, and then the rest', async () => {
   const log = createProgressLog();
   const resume = Promise.withResolvers<void>();
-  const operation = log.remembered(async function* (): AsyncGenerator<Progress> {
+  const operation = log.withProgressLog(async function* (): AsyncGenerator<Progress> {
     yield* [
       step('fetch', 'DONE'),
       plan,

@@ -94,7 +94,7 @@ test("a node sums the usage of each service's containers, and omits a service th
         ...[container('1', 'web'), container('2', 'web'), container('3', 'db'), container('4', 'odd')],
         ...[container('5', 'web', { state: 'exited' }), container('6', 'web', { oneOff: true })],
       ],
-      usage: async (id) => (id === '4' ? undefined : { cpu: 10 * Number(id), moved: 0, memory: Number(id) }),
+      usage: async (id) => (id === '4' ? undefined : { cpu: 10 * Number(id), diskBytes: 0, memory: Number(id) }),
     },
     sites: () => ({ since: 3, sites: [site('a.example', [1])], past: [] }),
     held: async () => [certificate(3)],

@@ -50,7 +50,7 @@ async function start(live: CaddyConfig | undefined, { retry = 60_000, longest = 
     steps.push({ automate, given: load_pem.length });
     for (const host of caddy.issues ? automate : []) {
       const isStored = (await storage.certificates([host])).some((each) => each.issuer === 'local');
-      if (!isStored) await storage.keep({ ...issued, host, metadata: JSON.stringify({ sans: [host] }) });
+      if (!isStored) await storage.store({ ...issued, host, metadata: JSON.stringify({ sans: [host] }) });
     }
   };
   const reissue = createReissuer({
@@ -68,7 +68,7 @@ async function start(live: CaddyConfig | undefined, { retry = 60_000, longest = 
   });
   const issuer = async (host: string) => {
     const [found] = await storage.certificates([host]);
-    const others = (await storage.ofOtherRoots(ours.root)).map(({ name }) => name);
+    const others = (await storage.listFromOtherRoots(ours.root)).map(({ name }) => name);
     return found === undefined ? undefined : others.includes(host) ? 'other' : 'ours';
   };
   return { storage, reissue, steps, said: logLines, caddy, issuer, reloads: () => reloads };
@@ -76,9 +76,9 @@ async function start(live: CaddyConfig | undefined, { retry = 60_000, longest = 
 
 it('reissues only the served internal certificates that chain to another root', async () => {
   const node = await start(internal('a.org', 'b.org'));
-  for (const host of ['a.org', 'gone.org']) await node.storage.keep(await other.certificate(host));
-  await node.storage.keep(await ours.certificate('b.org'));
-  await node.storage.keep(await other.certificate('a.org', { issuer: 'acme.example.com' }));
+  for (const host of ['a.org', 'gone.org']) await node.storage.store(await other.certificate(host));
+  await node.storage.store(await ours.certificate('b.org'));
+  await node.storage.store(await other.certificate('a.org', { issuer: 'acme.example.com' }));
   expect(await node.reissue(ours.root, signal)).toBe(true);
   expect(node.steps).toEqual([
     { automate: [], given: 1 },
@@ -94,9 +94,9 @@ it('reissues only the served internal certificates that chain to another root', 
 
 it('does nothing if no served certificate chains to another root', async () => {
   const node = await start(internal('a.org'));
-  await node.storage.keep(await ours.certificate('a.org'));
+  await node.storage.store(await ours.certificate('a.org'));
   expect(await node.reissue(ours.root, signal)).toBe(true);
-  await node.storage.keep(await other.certificate('x.org'));
+  await node.storage.store(await other.certificate('x.org'));
   expect(await node.reissue(ours.root, signal)).toBe(true);
   expect([node.steps, node.reloads()]).toEqual([[], 0]);
 });
@@ -106,22 +106,22 @@ it('reissues more than 200 certificates in batches', async () => {
   const node = await start(internal(...hosts));
   const template = await other.certificate('h.org');
   for (const host of hosts)
-    await node.storage.keep({ ...template, host, metadata: JSON.stringify({ sans: [host] }) });
+    await node.storage.store({ ...template, host, metadata: JSON.stringify({ sans: [host] }) });
   expect(await node.reissue(ours.root, signal)).toBe(false);
-  expect(await node.storage.ofOtherRoots(ours.root)).toHaveLength(1);
+  expect(await node.storage.listFromOtherRoots(ours.root)).toHaveLength(1);
   expect(await node.reissue(ours.root, signal)).toBe(true);
-  expect(await node.storage.ofOtherRoots(ours.root)).toEqual([]);
+  expect(await node.storage.listFromOtherRoots(ours.root)).toEqual([]);
 });
 
 it('reports remaining work if Caddy has not loaded any sites yet', async () => {
   const node = await start(undefined);
-  await node.storage.keep(await other.certificate('a.org'));
+  await node.storage.store(await other.certificate('a.org'));
   expect(await node.reissue(ours.root, signal)).toBe(false);
 });
 
 it('restores the certificates, reloads Caddy and backs off if Caddy does not reissue them', async () => {
   const node = await start(internal('a.org'), { longest: 20 });
-  await node.storage.keep(await other.certificate('a.org'));
+  await node.storage.store(await other.certificate('a.org'));
   node.caddy.issues = false;
   await expect(node.reissue(ours.root, signal)).rejects.toMatchObject({
     code: 'failed',
@@ -134,7 +134,7 @@ it('restores the certificates, reloads Caddy and backs off if Caddy does not rei
 
 it('keeps the certificates and retries later if Caddy rejects the temporary configuration', async () => {
   const node = await start(internal('a.org'), { retry: 0 });
-  await node.storage.keep(await other.certificate('a.org'));
+  await node.storage.store(await other.certificate('a.org'));
   node.caddy.refuses = true;
   await expect(node.reissue(ours.root, signal)).rejects.toMatchObject({ message: 'Caddy is off.' });
   expect([await node.issuer('a.org'), node.reloads()]).toEqual(['other', 1]);
@@ -145,7 +145,7 @@ it('keeps the certificates and retries later if Caddy rejects the temporary conf
 
 it('restores the certificates if the peer stops during a reissue', async () => {
   const node = await start(internal('a.org'));
-  await node.storage.keep(await other.certificate('a.org'));
+  await node.storage.store(await other.certificate('a.org'));
   node.caddy.issues = false;
   const stop = new AbortController();
   const running = node.reissue(ours.root, stop.signal);

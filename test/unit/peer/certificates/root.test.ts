@@ -35,8 +35,8 @@ function cluster() {
   ) {
     const directory = await mkdtemp(join(tmpdir(), 'covey-root-'));
     const storage = openCaddyStorage(path ?? directory);
-    if (own) await storage.placeRoot(own.root);
-    for (const each of keeps) await storage.keep(each);
+    if (own) await storage.installRoot(own.root);
+    for (const each of keeps) await storage.store(each);
     roots.set(node, storage.root);
     const said: string[] = [];
     const logger = createLogger({ level: 'info' }, { write: (line: string) => said.push(line) });
@@ -57,7 +57,7 @@ function cluster() {
         },
         members: async () => [...roots.keys()].map((name) => ({ name, state: 'alive' }) as Member),
         storage,
-        givers: {
+        client: {
           root: async (name, fingerprint) => {
             asked.push(name);
             if (lost.has(name)) throw new CoveyError('unavailable', 'it is off');
@@ -176,7 +176,7 @@ it('an intermediate certificate that another root has signed is removed', async 
 it('a node without a root publishes one once its Caddy has created it', async () => {
   const world = cluster();
   const node = await world.start('node1');
-  await node.storage.placeRoot(first.root);
+  await node.storage.installRoot(first.root);
   await expect.poll(() => world.kv.entry, { interval: 5 }).toBeDefined();
   expect(publishedRoot(world).fingerprint).toBe(first.root.fingerprint);
 });

@@ -103,7 +103,7 @@ function start(
       if ('token' in credentials) throw new Error('it has none');
       return { ...credentials.certificate, role: 'operator', user: credentials.certificate.name };
     },
-    tellServer: async ({ app, tokenOf }, report) => {
+    sendStatus: async ({ app, tokenOf }, report) => {
       const { commit, state, url = '-' } = report;
       reports.push(report);
       statusLines.push([app, tokenOf, commit, state, url].join(' '));

@@ -30,7 +30,7 @@ it('a node without changes sends no gossip until the next exchange', async () =>
     stopping.abort();
     await running;
   });
-  gossip.tell('load', new Map());
+  gossip.publish('load', new Map());
   await expect.poll(() => gossip.contacts().get('node2')?.reached).toBe(true);
   await pause(400); // Lets the initial broadcasts finish.
   const before = rounds;

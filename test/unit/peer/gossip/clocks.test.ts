@@ -19,7 +19,7 @@ function setUp(mine: number, others: Record<string, number>) {
     now: () => NOW + clock.passed + clock.mine,
     time: { now: () => 5_000 + clock.passed },
   });
-  for (const [node, ahead] of Object.entries(others)) clocks.heard(node, NOW + ahead - 10, 20);
+  for (const [node, ahead] of Object.entries(others)) clocks.recordReply(node, NOW + ahead - 10, 20);
   return { clock, clocks };
 }
 
@@ -42,28 +42,28 @@ it.each<[string, number, Record<string, number>, string | null]>([
   ],
 ])('the local clock %s', (_, mine, others, wrong) => {
   const { clocks } = setUp(mine, others);
-  expect(clocks.standing()).toEqual({ wrong, witnesses: Object.keys(others).length });
+  expect(clocks.compare()).toEqual({ wrong, witnesses: Object.keys(others).length });
 });
 
 it('a jump of the local clock and its correction are detected without new replies', () => {
   const { clock, clocks } = setUp(0, { node2: 0, node3: 0 });
   clock.passed = 5 * HOUR;
-  expect(clocks.standing().wrong).toBeNull();
+  expect(clocks.compare().wrong).toBeNull();
   clock.mine = 365 * 24 * HOUR;
-  expect(clocks.standing().wrong).toContain('365 d ahead of node2');
+  expect(clocks.compare().wrong).toContain('365 d ahead of node2');
   clock.mine = 0;
-  expect(clocks.standing().wrong).toBeNull();
+  expect(clocks.compare().wrong).toBeNull();
 });
 
 it('the clock of a node that has left is ignored', () => {
   const { clocks } = setUp(3 * HOUR, { node2: 0 });
-  clocks.keep(new Set(['node3']));
-  expect(clocks.standing()).toEqual({ wrong: null, witnesses: 0 });
+  clocks.retainOnly(new Set(['node3']));
+  expect(clocks.compare()).toEqual({ wrong: null, witnesses: 0 });
 });
 
 /** Returns the age of an event by this node's clock, after converting its timestamp. */
 function ageIn({ clock, clocks }: ReturnType<typeof setUp>, node: string, at: number) {
-  const localTime = clocks.dated(node, 'db', at);
+  const localTime = clocks.toLocalTime(node, 'db', at);
   return localTime === 0 ? 'unknown' : NOW + clock.passed + clock.mine - localTime;
 }
 
@@ -78,7 +78,7 @@ it.each([
   expect(ageIn(now, 'node2', at)).toBe(2 * HOUR);
   now.clock.mine = 0;
   now.clock.passed = HOUR;
-  now.clocks.heard('node2', NOW + HOUR, 0);
+  now.clocks.recordReply('node2', NOW + HOUR, 0);
   expect(ageIn(now, 'node2', at)).toBe(3 * HOUR);
   expect(ageIn(now, 'node2', NOW)).toBe(HOUR);
 });
@@ -92,9 +92,9 @@ it('a timestamp that was in the future when first seen keeps an unknown age', ()
 
 it('a timestamp is unchanged if the clocks agree or the remote clock is unknown', () => {
   const now = setUp(3, { node2: -70 });
-  expect(now.clocks.dated('node2', 'db', NOW - 5)).toBe(NOW - 5);
-  expect(now.clocks.dated('node9', 'db', NOW - 5)).toBe(NOW - 5);
-  expect(now.clocks.dated('node2', 'db', 0)).toBe(0);
+  expect(now.clocks.toLocalTime('node2', 'db', NOW - 5)).toBe(NOW - 5);
+  expect(now.clocks.toLocalTime('node9', 'db', NOW - 5)).toBe(NOW - 5);
+  expect(now.clocks.toLocalTime('node2', 'db', 0)).toBe(0);
 });
 
 it('a purge removes nothing while the clock is a year ahead, and old snapshots once it is right', async () => {
@@ -106,7 +106,7 @@ it('a purge removes nothing while the clock is a year ahead, and old snapshots o
     return { ...parseSnapshotName(name), subvolume: { readonly: true } } as Snapshot;
   });
   const clocks = createClocks({ node: 'node1' });
-  for (const node of ['node2', 'node3']) clocks.heard(node, NOW, 1);
+  for (const node of ['node2', 'node3']) clocks.recordReply(node, NOW, 1);
   const purger = createPurger({
     store: { snapshots: async () => all, removeSnapshot: async () => true },
     pins: { isPinned: () => false, common: () => [] },
@@ -114,7 +114,7 @@ it('a purge removes nothing while the clock is a year ahead, and old snapshots o
     guard: volumeGuard(),
     doubt: (_, snapshots) =>
       clockDoubt({
-        standing: { ...clocks.standing(), hasOthers: true },
+        standing: { ...clocks.compare(), hasOthers: true },
         snapshots,
         dueAt: NOW,
         now: Date.now(),

@@ -49,7 +49,7 @@ const make = (options: {
       consulAnswers: () => options.answers ?? true,
       consulHasLeader: () => true,
       contacts: () => new Map(Object.entries(options.contacts ?? {})),
-      dated: (name, _, at) => at - (options.ahead?.[name] ?? 0),
+      toLocalTime: (name, _, at) => at - (options.ahead?.[name] ?? 0),
     },
     view: () => options.view,
     backups: () => undefined,

@@ -59,11 +59,11 @@ function start(quarantines: Quarantined[] = [], appFindings: AppFinding[] = []) 
   const replicated = { at: 5 };
   let scans = 0;
   const currentContainers = new Map<string, Container>();
-  const { tell: publish } = createTeller((key, value) => entries.set(key, value));
+  const { publish } = createTeller((key, value) => entries.set(key, value));
   const observing = createObserving({
     node: 'n1',
     container: async (name) => currentContainers.get(name),
-    tell: publish,
+    publish,
     served: { generation: () => 7, quarantines: () => quarantines },
     store: {
       subvolumes: async () => new Map([['shop_db', ['machines']]]),
@@ -83,9 +83,9 @@ function start(quarantines: Quarantined[] = [], appFindings: AppFinding[] = []) 
     onVolumes: () => undefined,
     tenants: () => [tenant],
     checks: [
-      { name: 'well', hint: '', look: async () => ok('all is') },
-      { name: 'disk', hint: '', look: async () => warning('it is nearly full', 'make room') },
-      { name: 'jobs', hint: '', look: async () => combineAppFindings(appFindings, 'none failed') },
+      { name: 'well', hint: '', run: async () => ok('all is') },
+      { name: 'disk', hint: '', run: async () => warning('it is nearly full', 'make room') },
+      { name: 'jobs', hint: '', run: async () => combineAppFindings(appFindings, 'none failed') },
     ],
     logger: { warn: (message: unknown) => warnings.push(message) } as unknown as Logger,
   });

@@ -16,7 +16,7 @@ it("stores an app's peak usage and replica age for each ten minutes", async () =
     {
       node: 'n1',
       engine: {
-        usage: async (id) => (id === 'odd' ? undefined : { cpu: used[id] ?? 0, moved: 0, memory: 2e6 }),
+        usage: async (id) => (id === 'odd' ? undefined : { cpu: used[id] ?? 0, diskBytes: 0, memory: 2e6 }),
       },
       containers: () => [
         ...[container('web'), container('db'), container('odd'), container('task', { oneOff: true })],
@@ -35,13 +35,13 @@ it("stores an app's peak usage and replica age for each ten minutes", async () =
     },
     () => now,
   );
-  await history.look(signal);
+  await history.sample(signal);
   now = 5 * MINUTE;
   used.web = 3 * MINUTE;
   used.db = 1_000 + 6 * MINUTE;
-  await history.look(signal);
+  await history.sample(signal);
   now = 10 * MINUTE;
-  await history.look(signal);
+  await history.sample(signal);
   const [own] = history.of('shop_main');
   expect(own).toMatchObject({ node: 'n1' });
   expect(own?.cpu.slice(-3)).toEqual([-1, 180, 0]);

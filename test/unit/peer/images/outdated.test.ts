@@ -36,7 +36,7 @@ async function checkOutdated(options: {
   await writeSealed(
     releaseDir,
     'shop',
-    sealed(model, { images: Object.fromEntries(images), logBounds: undefined }),
+    sealed(model, { images: Object.fromEntries(images), logLimits: undefined }),
   );
   const releases = [{ record: { ...record, master }, images: { node: 'n1', ids: {}, origins }, ended: null }];
   const outdated = outdatedOn({

@@ -4,7 +4,7 @@ import { addressOf, createAttempts } from '../../../../src/peer/login/attempts.t
 
 it('allows ten invalid tokens a minute from each address', () => {
   let now = 0;
-  const { assertLeft: assertAllowed, failed: recordFailure } = createAttempts(() => now);
+  const { assertAllowed, recordFailure } = createAttempts(() => now);
   for (let token = 0; token < 10; token += 1) {
     assertAllowed('a');
     recordFailure('a', `${token}`);

@@ -25,7 +25,7 @@ async function startServer(...statuses: number[]) {
 
 it('retries a page until its status is below 500', async () => {
   const { asked, target } = await startServer(503, 404);
-  const page = await pageOf(target, { what: 'web:80', within: 20_000, signal });
+  const page = await pageOf(target, { what: 'web:80', timeoutMs: 20_000, signal });
   expect(pageText(page)).toBe('404 “Caps & Hats”');
   expect(asked).toEqual(['shop.example.com', 'shop.example.com']);
 });

@@ -79,9 +79,9 @@ test('counts each request and error once, by app and site', async () => {
   logRequest({ logger: 'blog_main.22222' });
   write('{"logger":"http.log.access.shop_main.11111","request":{"hea');
   write('{"logger":"tls","msg":"\\"http.log.access."}');
-  await traffic.look(signal);
+  await traffic.readLog(signal);
   now.time += 1;
-  await traffic.look(signal);
+  await traffic.readLog(signal);
   expect(last()).toMatchObject([
     { host: 'shop.example.com', requests: [2], errors: [1] },
     { host: 'www.example.com', requests: [1], errors: [0] },
@@ -89,7 +89,7 @@ test('counts each request and error once, by app and site', async () => {
   now.time += 10 * MINUTE;
   expect(last(2)[0]?.requests).toEqual([2, 0]); // A bucket that has not been polled yet is not a gap.
   logRequest();
-  await traffic.look(signal);
+  await traffic.readLog(signal);
   expect(last(3)[0]).toMatchObject({ requests: [-1, 2, 1], errors: [-1, 1, 0] });
   expect(traffic.of(APP).since).toBe(1_010 * MINUTE);
 });
@@ -100,7 +100,7 @@ test('reports the 95th percentile of durations, excluding streams', async () => 
   for (let i = 0; i < 4; i += 1) logRequest({ duration: 30 });
   for (let i = 0; i < 50; i += 1) logRequest({ duration: 3_000, status: 101 });
   for (let i = 0; i < 50; i += 1) logRequest({ duration: 3_000, type: 'text/event-stream; charset=utf-8' });
-  await traffic.look(signal);
+  await traffic.readLog(signal);
   const [site] = last();
   expect(site?.requests).toEqual([200]);
   expect(site?.slowMs[0]).toBeGreaterThan(85);
@@ -113,7 +113,7 @@ test('reads at most 1,000 lines per poll and extrapolates the count', async () =
     logRequest();
     now.time += 1;
   }
-  await traffic.look(signal);
+  await traffic.readLog(signal);
   expect(linesRead).toEqual([1_000]);
   expect(last()[0]?.requests[0]).toBeGreaterThan(19_000);
   expect(last()[0]?.requests[0]).toBeLessThan(21_000);
@@ -122,22 +122,22 @@ test('reads at most 1,000 lines per poll and extrapolates the count', async () =
 test('drops a site after an idle day, or earlier to stay within 2,000 sites', async () => {
   const { now, traffic, logRequest, last } = setUp();
   logRequest({ host: 'old.example.com' });
-  await traffic.look(signal);
+  await traffic.readLog(signal);
   now.time += 10 * MINUTE;
   for (let i = 0; i < 1_999; i += 1) {
     logRequest({ host: `s${i}.example.com` });
-    if (i % 500 === 0) await traffic.look(signal);
+    if (i % 500 === 0) await traffic.readLog(signal);
     now.time += 1;
   }
-  await traffic.look(signal);
+  await traffic.readLog(signal);
   expect(last()).toHaveLength(2_000);
   logRequest({ host: 'new.example.com' });
-  await traffic.look(signal);
+  await traffic.readLog(signal);
   const hosts = last().map(({ host }) => host);
   expect(hosts).toHaveLength(2_000);
   expect(hosts).toContain('new.example.com');
   expect(hosts).not.toContain('old.example.com');
   now.time += 25 * 60 * MINUTE;
-  await traffic.look(signal);
+  await traffic.readLog(signal);
   expect(last()).toEqual([]);
 });

@@ -39,8 +39,8 @@ export const container = (name: string, project: string, more: Partial<Container
   restarts: 0,
   restartable: false,
   alwaysRestarted: false,
-  healthWithin: 0,
-  grace: 10,
+  healthTimeoutMs: 0,
+  stopGraceSeconds: 10,
   exitCode: 0,
   image: 'i',
   imageId: 'sha256:i',
@@ -139,7 +139,7 @@ export async function did(stored: View, node: Node) {
       // The directories stand for those of version 0.1.0, which did not pin releases. Existing
       // containers are started unchanged.
       start: (directory, project) => act(`start ${directory} ${project}`),
-      images: async () => ({ web: { name: 'i', isNamed: true, isBuilt: false, sealed: undefined } }),
+      images: async () => ({ web: { name: 'i', isNamed: true, isBuilt: false, pinned: undefined } }),
       config: async () => ({ services: {}, volumes: Object.fromEntries(used.map((name) => [name, {}])) }),
     } satisfies Partial<Compose>,
     store: { list: async () => present, provisional: async () => provisional },
@@ -167,7 +167,7 @@ export async function did(stored: View, node: Node) {
   const loop = createLoop(deps);
   const stopping = new AbortController();
   const running = loop.run(stopping.signal);
-  await loop.begun;
+  await loop.ready;
   stopping.abort();
   await running;
   return { done, errors };

@@ -26,7 +26,7 @@ const base: Situation = {
   isOut: false,
   hasRelease: true,
   isForbidden: false,
-  later: new Set(),
+  inBackOff: new Set(),
 };
 const own = { app: app('shop', 'n1', { commit: 'c' }), isDue: true };
 const unlocked: Asked = { isLocked: false, isToBeUndone: false };
@@ -76,7 +76,7 @@ describe('an app whose master is this node', () => {
     ['waits for the lease', { ...own, isForbidden: true }, 'wait'],
     ['waits for an operation', { ...own, asked: locked }, 'wait'],
     ['waits for an undo', { ...own, asked: { ...unlocked, isToBeUndone: true } }, 'wait'],
-    ['waits after a failed start', { ...own, later: new Set(['start'] as const) }, 'wait'],
+    ['waits after a failed start', { ...own, inBackOff: new Set(['start'] as const) }, 'wait'],
     ['starts if all preconditions are met', { ...own, asked: { ...unlocked, master: 'n1' } }, 'start'],
     [
       'does not start if Consul names another master',
@@ -145,7 +145,7 @@ describe('an app of another master', () => {
     ['is not cleaned up until the records are current', { isCurrent: false, volumes: ['shop_db'] }, 'wait'],
     [
       'is not cleaned up again during the back-off',
-      { volumes: ['shop_db'], later: new Set(['clear'] as const) },
+      { volumes: ['shop_db'], inBackOff: new Set(['clear'] as const) },
       'wait',
     ],
     [
@@ -188,12 +188,12 @@ describe('a balanced app on an additional node', () => {
     ],
     [
       'is not updated until the containers of the former master are removed',
-      { ...balanced, containers: [web({ ...old, service: 'db' })], later: new Set(['clear'] as const) },
+      { ...balanced, containers: [web({ ...old, service: 'db' })], inBackOff: new Set(['clear'] as const) },
       'wait',
     ],
     [
       'is updated even if a leftover volume cannot be removed',
-      { ...balanced, volumes: ['shop_db'], later: new Set(['clear'] as const) },
+      { ...balanced, volumes: ['shop_db'], inBackOff: new Set(['clear'] as const) },
       'follow',
     ],
   ]);
@@ -217,7 +217,7 @@ describe('an app whose slave is this node', () => {
     ],
     [
       'is fetched even if the update of its services has failed',
-      { ...balancedSlave, hasRelease: false, later: new Set(['follow'] as const) },
+      { ...balancedSlave, hasRelease: false, inBackOff: new Set(['follow'] as const) },
       'fetch',
     ],
   ]);
@@ -248,12 +248,12 @@ describe('an app that an uncommitted operation has started on a partitioned node
     app: app('shop', 'n2'),
     by: 'n3',
     isReached: false,
-    isSilent: true,
+    isLeaderUnreachable: true,
   };
   it.each<[string, Partial<Unrecorded>, string]>([
     ['is stopped, because its master may restart it', {}, 'stop'],
     ['keeps running if the coordinator is reachable', { isReached: true }, 'wait'],
-    ['keeps running while Consul may be electing a leader', { isSilent: false }, 'wait'],
+    ['keeps running while Consul may be electing a leader', { isLeaderUnreachable: false }, 'wait'],
     ['keeps running if it is new and runs nowhere else', { app: undefined }, 'wait'],
     ['keeps running if the coordinator is this node', { by: 'n1' }, 'wait'],
     ['keeps running and needs an operator if this node is its master', { app: app('shop', 'n1') }, 'ask'],

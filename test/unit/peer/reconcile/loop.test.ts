@@ -70,7 +70,7 @@ it.concurrent('starts a locked app once the lock is released, and does not resta
     view: () => view(app('a', 'n1')),
     locks: { holder: async () => (isLocked ? { node: 'n2' } : undefined) },
   });
-  await loop.begun;
+  await loop.ready;
   expect(done).toEqual([]);
   isLocked = false;
   await eventually(() => expect(done).toEqual(['start a']));
@@ -86,7 +86,7 @@ it.concurrent('starts an app that a resolved record conflict returns to this nod
   const dispute = { app: 'a', known: '', said: '', index: 1 };
   let now: View = { ...others, disputes: [dispute] };
   const { loop, done, end, eventually, runTwoPasses } = node({ view: () => now });
-  await loop.begun;
+  await loop.ready;
   await runTwoPasses();
   expect(done).toEqual([]);
   now = view(app('a', 'n1'), app('b', 'n1'));
@@ -99,7 +99,7 @@ it.concurrent('starts an app that a resolved record conflict returns to this nod
 
 it.concurrent('restarts an app that covey has stopped, if this node is its master', async () => {
   const { loop, containers, done, end } = node({ view: () => view(app('a', 'n1'), app('b', 'n2')) });
-  await loop.begun;
+  await loop.ready;
   containers.splice(0);
   const { signal } = new AbortController();
   expect(await loop.start('a', signal)).toBe(true);
@@ -115,7 +115,7 @@ it.concurrent('does not report an app as restarted while an uncommitted operatio
     view: () => view(app('a', 'n1')),
     isUnrecorded: (name: string) => unrecorded.has(name),
   });
-  await loop.begun;
+  await loop.ready;
   containers.push(container('a-web', 'a'));
   const { signal } = new AbortController();
   expect(await loop.startWithLease('a', signal)).toBe(false);
@@ -207,7 +207,7 @@ it.concurrent('runs another pass if something changes during a pass', async () =
 
 it.concurrent('runs no further passes while nothing changes', async () => {
   const { loop, passes, end } = node({ view: () => view(app('a', 'n2', release)) });
-  await loop.begun;
+  await loop.ready;
   const other = node({
     view: () => view(app('a', 'n1')),
     lease: { covers: () => true, forbids: () => true },
@@ -244,9 +244,9 @@ it.concurrent('continues after a failed pass, and logs a repeated error only onc
 it.concurrent('resolves `ready` if the peer stops before the first pass', async () => {
   const loop = createLoop(loopDeps({ view: () => undefined }));
   await loop.run(AbortSignal.abort());
-  await loop.begun;
+  await loop.ready;
 
   const { loop: other, end } = node({ view: () => undefined });
   await end();
-  await other.begun;
+  await other.ready;
 });

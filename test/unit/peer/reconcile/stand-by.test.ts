@@ -43,7 +43,7 @@ async function slave(
     const services = { web: { image: 'a' }, db: { image: 'b' } };
     const images = { web: IMAGE, ...(has('one service') && { db: IMAGE }) };
     if (has('seal'))
-      await writeSealed(directory, 'shop', sealed({ services }, { images, logBounds: undefined }));
+      await writeSealed(directory, 'shop', sealed({ services }, { images, logLimits: undefined }));
   };
   if (has('folder')) await make();
   if (!has('.git')) await rm(join(directory, '.git'), { recursive: true });
@@ -76,7 +76,7 @@ async function slave(
       if (fetchResult === 'all') names.push(IMAGE);
       return directory;
     },
-    tell: (missing) => published.push(Object.fromEntries(missing)),
+    publishMissing: (missing) => published.push(Object.fromEntries(missing)),
   });
   /** Runs one pass per view. */
   const reconcile = (views: readonly View[]) =>

@@ -171,7 +171,7 @@ describe('an app that a move has started before its commit', () => {
     recorded = app(APP, 'n2');
     [viewed, isCommitted, isPartitioned, reached] = [recorded, true, false, ['n3']];
     for (const [action, undoes] of steps) uncommitted.step(APP, 'n3', action, undoes);
-    expect(uncommitted.remakes(APP)).toBe(false);
+    expect(uncommitted.recreatesVolumes(APP)).toBe(false);
     await time.runTo(60_000);
     expect(done).toEqual(['5 stop shop_m.1 within 2', '21 start shop_m.1']);
     expect(uncommitted.has(APP)).toBe(false);
@@ -295,26 +295,26 @@ describe('recreating the volumes that a script has removed', () => {
   });
 
   it('is enabled from the script until the commit, including the start step', async () => {
-    expect(uncommitted.remakes(APP)).toBe(false);
+    expect(uncommitted.recreatesVolumes(APP)).toBe(false);
     uncommitted.step(APP, 'n3', script, false);
-    expect(uncommitted.remakes(APP)).toBe(true);
+    expect(uncommitted.recreatesVolumes(APP)).toBe(true);
     uncommitted.step(APP, 'n3', start, false);
     await time.runTo(60_000);
-    expect(uncommitted.remakes(APP)).toBe(true);
+    expect(uncommitted.recreatesVolumes(APP)).toBe(true);
     isCommitted = true;
     await time.runTo(62_000);
-    expect(uncommitted.remakes(APP)).toBe(false);
+    expect(uncommitted.recreatesVolumes(APP)).toBe(false);
   });
 
   it('is disabled after an undo, and in a later operation without a script', () => {
     uncommitted.step(APP, 'n3', script, false);
     uncommitted.step(APP, 'n3', script, true);
     uncommitted.step(APP, 'n3', start, false);
-    expect(uncommitted.remakes(APP)).toBe(false);
+    expect(uncommitted.recreatesVolumes(APP)).toBe(false);
     uncommitted.step(APP, 'n3', script, false);
     const stop: Action = { kind: 'stop', ...target, images: {}, running: true };
     uncommitted.step(APP, 'n3', stop, false);
     uncommitted.step(APP, 'n3', start, false);
-    expect(uncommitted.remakes(APP)).toBe(false);
+    expect(uncommitted.recreatesVolumes(APP)).toBe(false);
   });
 });

@@ -25,7 +25,7 @@ function start(backupState: KnownBackups | undefined, fails = '') {
     return { at: Date.now() };
   };
   const retry = { first: 10, longest: 20 };
-  const schedule = startSchedule([backups({ node: 'node1', known: () => backupState, backUp, retry })], view);
+  const schedule = startSchedule([backups({ node: 'node1', backupState: () => backupState, backUp, retry })], view);
   return { ...schedule, backedUp };
 }
 
@@ -45,7 +45,7 @@ it('skips an app with a recent backup, and retries a failed backup', async () =>
 
 it.each([[undefined], [none]])('has no jobs without a backup schedule: %j', (backupState) => {
   expect(
-    backups({ node: 'node1', known: () => backupState, backUp: async () => ({ at: 1 }) }).jobs(view),
+    backups({ node: 'node1', backupState: () => backupState, backUp: async () => ({ at: 1 }) }).jobs(view),
   ).toEqual([]);
 });
 
@@ -56,7 +56,7 @@ it("uses an app's own interval, but only if the cluster has a backup schedule", 
   const due = (every: number) =>
     backups({
       node: 'node1',
-      known: () => ({ ...none, every, since: 1, last }),
+      backupState: () => ({ ...none, every, since: 1, last }),
       backUp: async () => ({ at }),
     }).jobs({
       ...view,
@@ -78,7 +78,7 @@ it('postpones a backup to the configured hours, and starts it once they begin', 
       hours,
       last: new Map([['shop', { good: { at: now, node: 'n' } }]]),
     };
-    const kind = backups({ node: 'node1', known: () => backupState, backUp: async () => ({ at: 1 }) });
+    const kind = backups({ node: 'node1', backupState: () => backupState, backUp: async () => ({ at: 1 }) });
     const tonight = Date.parse('2026-03-01T22:00:00Z');
     expect(kind.jobs(view)).toMatchObject([
       { key: 'shop', due: tonight + DAY },
@@ -105,7 +105,7 @@ it("backs up Consul's data from one node, after a change or once a day", async (
     const backUp = async () => {
       backupCount += 1;
     };
-    const kind = clusterBackups({ node, known: backupState, members, digest: async () => 'now', backUp });
+    const kind = clusterBackups({ node, backupState, members, digest: async () => 'now', backUp });
     const [job, ...others] = await kind.jobs(view);
     expect(others).toEqual([]);
     await job?.run(signal);

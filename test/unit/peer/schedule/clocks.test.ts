@@ -63,7 +63,7 @@ it.each<[string, CreateJobKind, number]>([
   ],
   [
     'certificate copies',
-    async () => copies({ node: 'node1', take: unexpectedCall, reload: () => undefined, logger }),
+    async () => copies({ node: 'node1', fetchCertificates: unexpectedCall, reload: () => undefined, logger }),
     HOUR,
   ],
 ])(

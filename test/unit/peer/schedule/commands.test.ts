@@ -130,7 +130,7 @@ it.each([
     let exec = failing;
     const { on, history } = cluster(() => exec());
     const node = on('node1');
-    const runCheck = async () => (await node.checks[0]?.look(signal))?.found;
+    const runCheck = async () => (await node.checks[0]?.run(signal))?.found;
     const job = await onlyJob(node, viewOf(Date.now() - 5 * MINUTE));
     expect(await job.run(signal)).toBe('done');
     expect(history()).toMatchObject([{ outcome: 'failed', error: { message: `mail exited with ${text}` } }]);
@@ -157,7 +157,7 @@ it('runs all cron jobs that are due at the same time, and reports each failure',
   const jobs = await node.jobs(viewOf(Date.now() - 5 * MINUTE, '* * * * *', ['one', 'two', 'three']));
   expect(await Promise.all(jobs.map((job) => job.run(signal)))).toEqual(['done', 'done', 'done']);
   expect(ran).toHaveLength(3);
-  const found = (await node.checks[0]?.look(signal))?.found ?? '';
+  const found = (await node.checks[0]?.run(signal))?.found ?? '';
   expect(found.match(/exited with 1\. \[output: a \| b\]/g)).toHaveLength(3);
 });
 

@@ -53,7 +53,7 @@ function setUp(view: View, times = { first: 5, every: 60_000, retry: 5 }) {
   const said: string[] = [];
   const kind = copies({
     node: 'node2',
-    take: async (node, hosts) => {
+    fetchCertificates: async (node, hosts) => {
       world.asked.push(`${node} ${hosts.join()}`);
       return world.give();
     },

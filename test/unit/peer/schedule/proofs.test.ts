@@ -38,8 +38,8 @@ function start(verifications: Record<string, Proofs>, fails?: CoveyError) {
   };
   const kind = proofs({
     node: 'node1',
-    known: () => backupState,
-    prove: verify,
+    backupState: () => backupState,
+    verify,
     retry: { first: 10, longest: 20 },
   });
   return { ...startSchedule([kind], view), verified };
@@ -68,7 +68,7 @@ it.each([[undefined], [{ every: DAY, prove: 0, since: 0, last, proofs: new Map()
   'has no jobs without a verification schedule: %j',
   (backupState) => {
     expect(
-      proofs({ node: 'node1', known: () => backupState, prove: async () => undefined }).jobs(view),
+      proofs({ node: 'node1', backupState: () => backupState, verify: async () => undefined }).jobs(view),
     ).toEqual([]);
   },
 );

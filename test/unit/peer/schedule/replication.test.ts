@@ -58,7 +58,7 @@ describe('the next replication', () => {
     const logger = createLogger({ level: 'silent' });
     const replicas = await openReplicas(state, logger);
     if (options.equalAt !== undefined)
-      await replicas.equal('db', 'node2', { at: options.equalAt, snapshot: 'db@1' });
+      await replicas.recordInSync('db', 'node2', { at: options.equalAt, snapshot: 'db@1' });
     const replicate: Replicate = async () => Promise.reject(new Error('not now'));
     const schedules = [{ volume: 'db', replicate: options.every ?? '1h' }];
     const [job] = await replications({ node: 'node1', replicas, replicate, logger }).jobs(
@@ -119,7 +119,7 @@ describe('scheduled replication', () => {
   it('continues the interval after a restart', async () => {
     const hourly = viewWith(shop({ schedules: null }));
     const before = await setUp(hourly);
-    await before.replicas.equal('db', 'node2', { at: Date.now(), snapshot: 'db@1' });
+    await before.replicas.recordInSync('db', 'node2', { at: Date.now(), snapshot: 'db@1' });
     await before.stop();
     const { sent, replicas, change } = await setUp(hourly, before.state);
     // A second volume is replicated immediately, which shows that the scheduler has run.
@@ -154,7 +154,7 @@ describe('scheduled replication', () => {
           reject(new CoveyError('cancelled', 'stopped'));
         }),
       );
-    await replicas.equal('db', 'node9', { at: 1, snapshot: 'db@1' });
+    await replicas.recordInSync('db', 'node9', { at: 1, snapshot: 'db@1' });
     change(viewWith(shop()));
     await expect.poll(() => sent.length).toBe(1);
     change(viewWith());
@@ -165,7 +165,7 @@ describe('scheduled replication', () => {
 
   it('applies a new slave or a new interval immediately', async () => {
     const { sent, change, replicas } = await setUp(undefined);
-    await replicas.equal('db', 'node2', { at: Date.now() - 10 * MINUTE, snapshot: 'db@1' });
+    await replicas.recordInSync('db', 'node2', { at: Date.now() - 10 * MINUTE, snapshot: 'db@1' });
     const hourly = { schedules: null };
     change(viewWith(shop(hourly)));
     change(viewWith(shop({ ...hourly, slave: 'node3', schedules: [{ volume: 'db', replicate: '1s' }] })));

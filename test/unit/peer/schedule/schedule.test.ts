@@ -14,7 +14,7 @@ function setUp(concurrency = 2, locked: string[] = []) {
   const state = { jobs: [] as Job[], looks: 0 };
   const kind: Kind = {
     failure: 'Not done',
-    atOnce: concurrency,
+    concurrency,
     jobs: () => {
       state.looks += 1;
       return state.jobs;
@@ -37,7 +37,7 @@ function blockingJob(key: string, every = 1e9) {
   let release = () => {};
   const task: Job = {
     key,
-    about: {},
+    subject: {},
     retry,
     due: 0,
     run: async (signal) => {
@@ -61,7 +61,7 @@ describe('the scheduler', () => {
     const times: number[] = [];
     const task: Job = {
       key: 'a',
-      about: {},
+      subject: {},
       retry,
       due: Date.now() + 50,
       run: async () => {
@@ -83,7 +83,7 @@ describe('the scheduler', () => {
       return 'soon' as const;
     };
     // With growing delays, the tenth attempt would come after ten seconds.
-    change([{ key: 'a', about: {}, due: 1, retry: { first: 20, longest: 60_000 }, run }]);
+    change([{ key: 'a', subject: {}, due: 1, retry: { first: 20, longest: 60_000 }, run }]);
     await expect.poll(() => attempts, { timeout: 4_000 }).toBeGreaterThanOrEqual(10);
   });
 
@@ -162,8 +162,8 @@ describe('the scheduler', () => {
   it('delays a job while its app is locked or Consul is unavailable, using a single watch', async () => {
     const { change, lock, consulAnswers, asked } = setUp(4, ['shop']);
     const [shop, blog, free] = [blockingJob('shop'), blockingJob('blog'), blockingJob('free')];
-    shop.task.about = { app: 'shop' };
-    blog.task.about = { app: 'blog' };
+    shop.task.subject = { app: 'shop' };
+    blog.task.subject = { app: 'blog' };
     Object.assign(free.task, { about: { app: 'shop' }, givesWay: false });
     change([shop.task, blog.task, free.task]);
     await expect.poll(() => [blog.log, free.log]).toEqual([['begin'], ['begin']]);
@@ -187,7 +187,7 @@ describe('the scheduler', () => {
     let attempts = 0;
     const job: Job = {
       key: 'a',
-      about: { volume: 'db' },
+      subject: { volume: 'db' },
       due: 0,
       version: 1,
       retry: { first: 60_000, longest: 60_000 },
@@ -215,8 +215,8 @@ describe('the scheduler', () => {
 
   it('runs the jobs of other kinds if one kind fails to list its jobs', async () => {
     const { task, log } = blockingJob('a');
-    const broken: Kind = { failure: 'Not told', atOnce: 1, jobs: () => Promise.reject(new Error('no disk')) };
-    const { said } = startSchedule([broken, { failure: 'x', atOnce: 1, jobs: () => [task] }], view());
+    const broken: Kind = { failure: 'Not told', concurrency: 1, jobs: () => Promise.reject(new Error('no disk')) };
+    const { said } = startSchedule([broken, { failure: 'x', concurrency: 1, jobs: () => [task] }], view());
     await expect.poll(() => log).toEqual(['begin']);
     expect(said).toEqual([expect.stringContaining('Not told: no disk')]);
   });
@@ -229,7 +229,7 @@ it("the scheduler lists a kind's jobs again when its `changes` yields", async ()
     listings += 1;
     return [];
   };
-  startSchedule([{ failure: 'Not done', atOnce: 1, jobs, changes: more.changes }], view());
+  startSchedule([{ failure: 'Not done', concurrency: 1, jobs, changes: more.changes }], view());
   await expect.poll(() => listings).toBeGreaterThan(0);
   const before = listings;
   more.set();

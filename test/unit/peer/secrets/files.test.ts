@@ -48,7 +48,7 @@ async function node() {
   const startWith = (options: { owner?: string; optional?: boolean } = {}) => {
     const { owner, ...overrides } = options;
     const request = { dir: `/deploy/${app}-1`, project, owner, files: [{ ...file, ...overrides }] };
-    return files.during(request, read, signal);
+    return files.withFiles(request, read, signal);
   };
   const start = (owner?: string) => startWith(owner === undefined ? {} : { owner });
   const hold = () => {

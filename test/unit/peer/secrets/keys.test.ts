@@ -19,7 +19,7 @@ it.each([
 ])('fetching a key fails if the node sends %s', async (_, key, message) => {
   const channels = { to: () => ({ call: async () => ({ key }) }) } as unknown as PeerDirectory['channels'];
   const client = createKeyGivers({ channels, port: 1, address: async () => '127.0.0.1' });
-  await expect(client.give('node2', 'abc', signal)).rejects.toMatchObject({ code: 'invalid', message });
+  await expect(client.fetch('node2', 'abc', signal)).rejects.toMatchObject({ code: 'invalid', message });
 });
 
 it('the keyring stores all concurrently added keys and never overwrites a corrupt file', async () => {

@@ -75,7 +75,7 @@ async function slave(
         return value === undefined ? undefined : { key, value, modifyIndex: 1, createIndex: 1 };
       },
     },
-    memory: { ...memory, nodes: () => memory.nodes(), lease: signs.of },
+    memory: { ...memory, nodes: () => memory.nodes(), lease: signs.leaseOf },
     signs,
     time,
     answers: async () => options.answers ?? false,

@@ -29,7 +29,7 @@ const mode = async (path: string) => (await stat(path)).mode & 0o777;
 describe("a site certificate in Caddy's storage", () => {
   it("is stored with Caddy's layout and permissions, and can be read back", async () => {
     const received = await ca.certificate(HOST);
-    expect(await storage.keep(received)).toBe('kept');
+    expect(await storage.store(received)).toBe('kept');
     expect(await storage.certificates([HOST, 'b.example.com'])).toEqual([received]);
     const files = ['crt', 'json', 'key'].map((end) => `${HOST}.${end}`);
     expect((await readdir(site())).sort()).toEqual(files);
@@ -43,8 +43,8 @@ describe("a site certificate in Caddy's storage", () => {
 
   it('is found for every issuer, regardless of the case of the host', async () => {
     const directory = 'acme.example.com-directory';
-    await storage.keep(await ca.certificate(HOST));
-    await storage.keep(await ca.certificate(HOST, { issuer: directory }));
+    await storage.store(await ca.certificate(HOST));
+    await storage.store(await ca.certificate(HOST, { issuer: directory }));
     const found = await storage.certificates(['A.EXAMPLE.com', HOST]);
     expect(found.map(({ issuer }) => issuer)).toEqual([directory, 'local']);
   });
@@ -56,33 +56,33 @@ describe("a site certificate in Caddy's storage", () => {
     ['has expired', 3 * 365 * DAY, 'is of no use'],
   ])('is replaced only by one that is valid longer: the new one %s', async (_, age, outcome) => {
     const present = await ca.certificate(HOST, { age: 10 * DAY });
-    await storage.keep(present);
+    await storage.store(present);
     const received = age === 10 * DAY ? present : await ca.certificate(HOST, { age });
-    expect(await storage.keep(received)).toBe(outcome);
+    expect(await storage.store(received)).toBe(outcome);
     expect(await storage.certificates([HOST])).toEqual([outcome === 'kept' ? received : present]);
   });
 
   it('is not stored if it is invalid or its key does not match', async () => {
     const { key } = await ca.certificate(HOST);
-    expect(await storage.keep({ ...(await ca.certificate(HOST)), key })).toBe('is of no use');
-    expect(await storage.keep({ ...(await ca.certificate(HOST)), certificate: 'x' })).toBe('is of no use');
+    expect(await storage.store({ ...(await ca.certificate(HOST)), key })).toBe('is of no use');
+    expect(await storage.store({ ...(await ca.certificate(HOST)), certificate: 'x' })).toBe('is of no use');
     expect(await storage.certificates([HOST])).toEqual([]);
   });
 
   it('is not returned if it is incomplete, and can then be replaced', async () => {
     const received = await ca.certificate(HOST);
-    await storage.keep(received);
+    await storage.store(received);
     await writeFile(join(site(), `${HOST}.crt`), 'half');
     expect(await storage.certificates([HOST])).toEqual([]);
     await rm(join(site(), `${HOST}.json`));
     expect(await storage.certificates([HOST])).toEqual([]);
-    expect(await storage.keep(received)).toBe('kept');
+    expect(await storage.store(received)).toBe('kept');
     expect(await storage.certificates([HOST])).toEqual([received]);
   });
 
   it('is read again if Caddy is replacing its files', async () => {
     const [before, after] = [await ca.certificate(HOST, { age: DAY }), await ca.certificate(HOST)];
-    await storage.keep(before);
+    await storage.store(before);
     await writeFile(join(site(), `${HOST}.key`), after.key);
     const reading = storage.certificates([HOST]);
     await writeFile(join(site(), `${HOST}.crt`), after.certificate);
@@ -90,7 +90,7 @@ describe("a site certificate in Caddy's storage", () => {
   });
 
   it('is never read from outside the certificate directories', async () => {
-    await storage.keep(await ca.certificate(HOST));
+    await storage.store(await ca.certificate(HOST));
     await writeFile(at('secret'), 'secret');
     expect(await storage.certificates(['..', '.', '', '../../secret', '/', 'local'])).toEqual([]);
   });
@@ -127,7 +127,7 @@ describe("the root CA in Caddy's storage", () => {
     await put('intermediate.crt', (await other.certificate('x')).certificate);
     expect(await storage.isConsistent()).toBe(true);
 
-    await storage.placeRoot(ca.root);
+    await storage.installRoot(ca.root);
     expect(await storage.root()).toEqual(ca.root);
     expect((await readdir(at('pki/authorities/local'))).sort()).toEqual(['root.crt', 'root.key']);
     expect(await mode(at('pki/authorities/local/root.key'))).toBe(0o600);
@@ -136,14 +136,14 @@ describe("the root CA in Caddy's storage", () => {
   });
 
   it('removes internal certificates from other roots unless their hosts are served', async () => {
-    await storage.keep(await ca.certificate('own.example.com'));
-    await storage.keep(await other.certificate('served.example.com'));
-    await storage.keep(await other.certificate('gone.example.com'));
-    await storage.keep({ ...(await other.certificate('x')), host: folderOf('[2001:db8::1]') });
+    await storage.store(await ca.certificate('own.example.com'));
+    await storage.store(await other.certificate('served.example.com'));
+    await storage.store(await other.certificate('gone.example.com'));
+    await storage.store({ ...(await other.certificate('x')), host: folderOf('[2001:db8::1]') });
     for (const host of ['wildcard_.served.example.com', 'wildcard_.gone.example.com'])
-      await storage.keep({ ...(await other.certificate('x')), host });
-    await storage.keep(await other.certificate('gone.example.com', { issuer: 'acme.example.com' }));
-    await storage.dropOfOtherRoots(
+      await storage.store({ ...(await other.certificate('x')), host });
+    await storage.store(await other.certificate('gone.example.com', { issuer: 'acme.example.com' }));
+    await storage.removeFromOtherRoots(
       ca.root,
       '# app x\nhttps://Served.example.com, https://[2001:db8::1], https://*.served.example.com {\n}\n',
     );
@@ -158,14 +158,14 @@ describe("the root CA in Caddy's storage", () => {
 
   it('lists complete internal certificates from other roots with their names', async () => {
     const stray = await other.certificate('stray.example.com');
-    await storage.keep(stray);
-    await storage.keep(await ca.certificate('own.example.com'));
-    await storage.keep(await other.certificate('half.example.com'));
+    await storage.store(stray);
+    await storage.store(await ca.certificate('own.example.com'));
+    await storage.store(await other.certificate('half.example.com'));
     await rm(join(site('local', 'half.example.com'), 'half.example.com.key'));
-    await storage.keep(await other.certificate('public.example.com', { issuer: 'acme.example.com' }));
-    expect(await storage.ofOtherRoots(ca.root)).toEqual([{ ...stray, name: 'stray.example.com' }]);
+    await storage.store(await other.certificate('public.example.com', { issuer: 'acme.example.com' }));
+    expect(await storage.listFromOtherRoots(ca.root)).toEqual([{ ...stray, name: 'stray.example.com' }]);
     await storage.remove(stray);
-    expect(await storage.ofOtherRoots(ca.root)).toEqual([]);
+    expect(await storage.listFromOtherRoots(ca.root)).toEqual([]);
     expect(await readdir(at('certificates/acme.example.com'))).toEqual(['public.example.com']);
   });
 });
@@ -174,18 +174,18 @@ describe("Caddy's storage directory", () => {
   it('is created if its parent exists', async () => {
     await mkdir(at('data'));
     const fresh = openCaddyStorage(at('data/caddy'));
-    expect(await fresh.isThere()).toBe(true);
-    expect(await fresh.keep(await ca.certificate(HOST))).toBe('kept');
+    expect(await fresh.isAccessible()).toBe(true);
+    expect(await fresh.store(await ca.certificate(HOST))).toBe('kept');
     expect(await mode(at('data/caddy'))).toBe(0o700);
   });
 
   it('is empty and not writable if its parent is missing', async () => {
     const none = openCaddyStorage(at('none/caddy'));
-    expect(await storage.isThere()).toBe(true);
-    expect(await none.isThere()).toBe(false);
+    expect(await storage.isAccessible()).toBe(true);
+    expect(await none.isAccessible()).toBe(false);
     expect(await none.certificates([HOST])).toEqual([]);
     expect(await none.root()).toBeUndefined();
-    await expect(none.keep(await ca.certificate(HOST))).rejects.toMatchObject({
+    await expect(none.store(await ca.certificate(HOST))).rejects.toMatchObject({
       code: 'failed',
       message: expect.stringMatching(
         /^Cannot write .*none\/caddy\/certificates\/local\/a\.example\.com: Error: ENOENT/,

@@ -31,7 +31,7 @@ function cluster(failing: Record<string, ErrorCode>, { silent = [] as string[] }
   const folders = new Set<string>();
   const answer = async (others: string[], ran?: Obtain['fetch']['ran']) =>
     obtain({
-      orRan: ran !== undefined,
+      allowLocalCopy: ran !== undefined,
       master: 'n1',
       others,
       fetch: { ...fetch, ran },
