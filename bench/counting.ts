@@ -4,9 +4,9 @@
 // docs/design/benchmarks.md explains the table that it prints.
 import { readFile } from 'node:fs/promises';
 import { run } from '../lab/run.ts';
-import { makeEngine } from '../src/docker/engine.ts';
+import { createDockerEngine } from '../src/docker/engine.ts';
 import { createLogger } from '../src/lib/logger.ts';
-import { createTraffic } from '../src/peer/proxies/traffic.ts';
+import { createTrafficCounter } from '../src/peer/proxies/traffic.ts';
 import { markdown } from './markdown.ts';
 
 const APP = 'shop_main.11111';
@@ -14,7 +14,7 @@ const ROUNDS = 30;
 /** The maximum number of sites that a peer tracks. */
 const SITES = 2_000;
 const { signal } = new AbortController();
-const engine = makeEngine();
+const engine = createDockerEngine();
 
 /** Returns an access log line of 1.2 KB, as Caddy writes it for a browser's request. */
 const line = (host: string) =>
@@ -75,7 +75,11 @@ const write = (lines: readonly string[]) =>
     input: `${lines.join('\n')}\n`,
   });
 const container = await engine.container(name);
-const traffic = createTraffic({ caddy: () => container, engine, logger: createLogger({ level: 'warn' }) });
+const traffic = createTrafficCounter({
+  caddy: () => container,
+  engine,
+  logger: createLogger({ level: 'warn' }),
+});
 try {
   const lines = Array.from({ length: 2_000 }, () => line('shop.example.com'));
   const busy = await measure('100 requests a second', () => write(lines));

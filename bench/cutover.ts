@@ -4,9 +4,9 @@
 //   [--parts bare,redeploy,move,beside,quiet,backup]`
 // docs/design/benchmarks.md explains the tables that it prints.
 import { parseArgs } from 'node:util';
-import { type Measured, underLoad } from './cutover/measure.ts';
+import { type Measurement, measureUnderLoad } from './cutover/measure.ts';
 import { type Stage, setStage } from './cutover/stage.ts';
-import { failures, operationsTable, requestsTable } from './cutover/table.ts';
+import { formatFailures, operationsTable, requestsTable } from './cutover/table.ts';
 import { createCleanup, stopSignal } from './routes/cleanup.ts';
 
 const { values } = parseArgs({
@@ -27,13 +27,13 @@ const signal = stopSignal();
 try {
   const stage = await setStage(Number(values.size), cleanup, print, signal);
   print(`${values.size} MiB are written, and written to`);
-  const results: Record<string, Measured> = {};
+  const results: Record<string, Measurement> = {};
   const measure = async (scenario: keyof Stage, options: { times?: number } = {}) => {
     if (!parts.includes(scenario)) return;
-    const measured = await underLoad(stage[scenario], { rate, requests, ...options }, signal);
+    const measured = await measureUnderLoad(stage[scenario], { rate, requests, ...options }, signal);
     results[scenario] = measured;
     print(`${scenario}: ${measured.durations.map((time) => (time / 1000).toFixed(1)).join(' ')} s`);
-    if (scenario !== 'bare') for (const line of failures(measured, 20)) print(`  ${line}`);
+    if (scenario !== 'bare') for (const line of formatFailures(measured, 20)) print(`  ${line}`);
   };
   // Do not measure the first bare start. It recreates the containers, because covey created the
   // running ones.

@@ -3,7 +3,7 @@
 // Usage: `npm run bench:gossip -- [--nodes 3,50,1000] [--seeds 20]`
 // docs/design/benchmarks.md explains the three tables that it prints.
 import { parseArgs } from 'node:util';
-import { costs, join, type Spread, spread } from './gossip/runs.ts';
+import { measureCosts, measureJoin, measureSpread, type Spread } from './gossip/runs.ts';
 import { costsTable, joinTable, spreadTable } from './gossip/table.ts';
 
 const { values } = parseArgs({
@@ -18,15 +18,15 @@ const seeds = Array.from({ length: Number(values.seeds) }, (_, index) => index +
 const spreads: Spread[] = [];
 for (const nodes of sizes)
   for (const loss of [0, 0.2])
-    for (const news of [true, false]) spreads.push(await spread({ nodes, loss, news }, seeds));
+    for (const news of [true, false]) spreads.push(await measureSpread({ nodes, loss, news }, seeds));
 print(`One change, ${seeds.length} seeds each:\n\n${spreadTable(spreads)}`);
 
 const costResults = [];
-for (const nodes of sizes) costResults.push(await costs(nodes));
+for (const nodes of sizes) costResults.push(await measureCosts(nodes));
 print(`Bytes that a node sends in a round, ten entries a node:\n\n${costsTable(costResults)}`);
 
 const joins = [];
-for (const nodes of sizes) joins.push(await join(nodes, seeds.slice(0, 3)));
+for (const nodes of sizes) joins.push(await measureJoin(nodes, seeds.slice(0, 3)));
 print(`A node that starts and knows nobody's entries, and a cluster of such nodes:\n\n${joinTable(joins)}`);
 
 function print(text: string): void {

@@ -9,8 +9,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import type { Place } from './handoff/table.ts';
-import type { Sample, Way } from './handoff/ways.ts';
+import type { MediumResult } from './handoff/table.ts';
+import type { Sample, TransferMethod } from './handoff/ways.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -77,8 +77,8 @@ async function measure(
   medium: string,
   size: number,
   rounds: number,
-  methods: Way[],
-): Promise<Place['samples']> {
+  methods: TransferMethod[],
+): Promise<MediumResult['samples']> {
   const { setStage } = await import('./handoff/data.ts');
   const stage = await setStage(
     medium === 'tmpfs' ? null : values.disk,

@@ -4,7 +4,7 @@
 import puppeteer from 'puppeteer-core';
 import { sleep } from '../src/lib/sleep.ts';
 import { serveUi } from '../src/ui/server.ts';
-import { deskOf, madeUpCluster } from '../test/support/made-up-desk.ts';
+import { fakeCluster, fakeDesk } from '../test/support/made-up-desk.ts';
 import { markdown } from './markdown.ts';
 import { quantile } from './statistics.ts';
 
@@ -16,9 +16,9 @@ const DROPPED_FRAME_MS = 25;
 /** The search text, typed at ten letters per second. */
 const TYPED = 'site1234';
 
-const cluster = madeUpCluster({ nodes: 47, apps: 1_995 });
+const cluster = fakeCluster({ nodes: 47, apps: 1_995 });
 const ui = await serveUi(
-  { session: deskOf(cluster, async function* () {}), key: KEY, directory: WEB_DIRECTORY },
+  { session: fakeDesk(cluster, async function* () {}), key: KEY, directory: WEB_DIRECTORY },
   0,
 );
 const browser = await puppeteer.launch({ executablePath: '/usr/bin/chromium', args: ['--no-sandbox'] });

@@ -12,8 +12,8 @@ import { startNodeProxies } from './routes/containers.ts';
 import { measureHops } from './routes/hops.ts';
 import { measureChanges, type Router } from './routes/latency.ts';
 import { measureLoads } from './routes/loads.ts';
-import { isCalm } from './routes/process.ts';
-import { makeFolder, type Stage, setStage } from './routes/stage.ts';
+import { waitUntilIdle } from './routes/process.ts';
+import { makeTempDirectory, type Stage, setStage } from './routes/stage.ts';
 import {
   type Changes,
   changesTable,
@@ -23,7 +23,7 @@ import {
   usageTable,
 } from './routes/table.ts';
 import { measureThroughput } from './routes/throughput.ts';
-import { atRest, underChanges } from './routes/usage.ts';
+import { measureAtRest, measureUnderChanges } from './routes/usage.ts';
 
 const { values } = parseArgs({
   options: {
@@ -39,7 +39,7 @@ const samples = Number(values.samples);
 const cleanup = createCleanup();
 const signal = stopSignal();
 try {
-  const directory = await makeFolder(cleanup);
+  const directory = await makeTempDirectory(cleanup);
   if (parts.includes('loads')) await loads(directory, cleanup);
   if (parts.some((part) => !['throughput', 'loads'].includes(part)))
     await withPeer(await setStage(directory, cleanup, signal));
@@ -74,7 +74,7 @@ async function withPeer(stage: Stage): Promise<void> {
       process.kill(stage.peer.pid, 'SIGCONT');
       await own.run();
     }
-    await isCalm(stage.peer.pid, signal);
+    await waitUntilIdle(stage.peer.pid, signal);
   };
   for (const apps of counts) {
     await stage.grow(apps);
@@ -85,8 +85,8 @@ async function withPeer(stage: Stage): Promise<void> {
   }
   if (changes.length > 0) print(`\n${changesTable(changes)}\n`);
   if (parts.includes('usage')) {
-    const rest = await atRest(stage, 30, signal);
-    const load = await underChanges(stage, { rate: 100, seconds: 20 }, signal);
+    const rest = await measureAtRest(stage, 30, signal);
+    const load = await measureUnderChanges(stage, { rate: 100, seconds: 20 }, signal);
     print(`\n${usageTable(stage.apps.length, rest, load)}\n`);
   }
   if (parts.includes('hops')) {

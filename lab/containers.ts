@@ -61,7 +61,7 @@ export async function copyInto(container: string, directory: string): Promise<vo
  * Returns a container's Docker status (`running`, `exited`, `created`, …), or undefined if the
  * container does not exist.
  */
-export function status(container: string): Promise<string | undefined> {
+export function containerStatus(container: string): Promise<string | undefined> {
   return inspect('container', container, '{{.State.Status}}');
 }
 

@@ -4,10 +4,10 @@ import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { asCoveyError } from '../src/lib/errors.ts';
-import { inBrowser } from './demo/browser.ts';
-import { deploys, type GuestBook } from './demo/deploys.ts';
-import { moves } from './demo/moves.ts';
-import { log, table } from './demo/stage.ts';
+import { createWebUiAccess } from './demo/browser.ts';
+import { type GuestBook, runDeploySteps } from './demo/deploys.ts';
+import { runMoveSteps } from './demo/moves.ts';
+import { log, printSummary } from './demo/stage.ts';
 import { root } from './settings.ts';
 
 async function main(): Promise<void> {
@@ -15,12 +15,12 @@ async function main(): Promise<void> {
   try {
     await cp(join(root, 'examples/guestbook'), source, { recursive: true });
     const book: GuestBook = { source, name: `guestbook-${Date.now().toString(36)}`, repo: '', notes: [] };
-    await deploys(book);
-    await moves(book);
+    await runDeploySteps(book);
+    await runMoveSteps(book);
   } finally {
     await rm(source, { recursive: true, force: true });
   }
-  table(await inBrowser());
+  printSummary(await createWebUiAccess());
 }
 
 try {

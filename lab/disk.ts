@@ -8,14 +8,14 @@ import { images, label, names } from './settings.ts';
 const DISK_SIZE = '200G';
 const TEMPLATE_CONTAINER = 'covey-lab-template';
 /** The directory on each machine that contains the scripts from lab/images/machine. */
-export const scripts = '/usr/local/lib/covey-lab';
+export const SCRIPTS_DIR = '/usr/local/lib/covey-lab';
 const MARKER_FILE = '/var/lib/docker/covey-images';
 
 /**
  * Runs a `disk.sh` command on the disk that stores the engines' data. The script runs in a
  * temporary container, so the host needs no BTRFS tools and no mounts.
  */
-export function disk(
+export function runDiskCommand(
   command: 'init' | 'clone' | 'drop' | 'images',
   cgroupVersion: string,
   args: string[] = [],
@@ -30,7 +30,7 @@ export function disk(
     'sh',
     ...diskOptions(cgroupVersion),
   ];
-  return docker(['run', ...options, images.machine, `${scripts}/disk.sh`, command, ...args]);
+  return docker(['run', ...options, images.machine, `${SCRIPTS_DIR}/disk.sh`, command, ...args]);
 }
 
 /**
@@ -93,8 +93,8 @@ export async function ensureTemplate(
   signal?: AbortSignal,
 ): Promise<void> {
   await docker(['volume', 'create', '--label', `${label}=store`, names.store]);
-  await disk('init', cgroupVersion, [DISK_SIZE]);
-  const tags = tagsToLoad(parseMarker(await disk('images', cgroupVersion)), ids);
+  await runDiskCommand('init', cgroupVersion, [DISK_SIZE]);
+  const tags = tagsToLoad(parseMarker(await runDiskCommand('images', cgroupVersion)), ids);
   if (tags.length === 0) return;
   await step(log, `template: ${tags.length} images loaded`, async () => {
     await docker(['rm', '-f', TEMPLATE_CONTAINER]).catch(() => '');
@@ -117,10 +117,10 @@ export async function ensureTemplate(
       '-g',
       '--',
       'sh',
-      `${scripts}/template.sh`,
+      `${SCRIPTS_DIR}/template.sh`,
     ]);
     try {
-      await ready(TEMPLATE_CONTAINER, signal);
+      await waitForEngine(TEMPLATE_CONTAINER, signal);
       await syncImages(TEMPLATE_CONTAINER, ids, signal);
       // Stop cleanly, because machines start from the state that is left on the disk.
       await docker(['stop', '--time', '60', TEMPLATE_CONTAINER]);
@@ -131,7 +131,7 @@ export async function ensureTemplate(
 }
 
 /** Waits until the boot script of a machine or of the template reports that its engine is up. */
-export async function ready(container: string, signal?: AbortSignal): Promise<void> {
+export async function waitForEngine(container: string, signal?: AbortSignal): Promise<void> {
   let logTail = '';
   await until(
     async () => {

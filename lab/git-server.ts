@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { CoveyError } from '../src/lib/errors.ts';
-import { mustExec, status } from './containers.ts';
+import { containerStatus, mustExec } from './containers.ts';
 import { docker, inspect } from './docker.ts';
 import { pipe, until } from './run.ts';
 import { images, label, names } from './settings.ts';
@@ -21,7 +21,7 @@ export interface GitAccess {
 export async function ensureGitServer(imageId: string, address: string): Promise<GitAccess> {
   const current = await inspect('container', names.git, '{{.Image}}');
   if (current !== undefined && current !== imageId) await docker(['rm', '-f', names.git]);
-  if ((await status(names.git)) === undefined) {
+  if ((await containerStatus(names.git)) === undefined) {
     const networkOptions = [
       '--network',
       names.network,
@@ -72,7 +72,11 @@ export interface Published {
  * Commits a directory's contents to a branch, and creates the repository if it is new.
  * @throws CoveyError `invalid` for a bad name, branch or directory
  */
-export async function publishFolder(directory: string, name: string, branch = 'master'): Promise<Published> {
+export async function publishDirectory(
+  directory: string,
+  name: string,
+  branch = 'master',
+): Promise<Published> {
   if (!/^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(name) || name.endsWith('.git')) {
     throw new CoveyError('invalid', `${name} is not a valid repository name.`, {
       hint: 'Use letters, digits, ".", "_" and "-", and omit the suffix ".git".',
@@ -84,7 +88,7 @@ export async function publishFolder(directory: string, name: string, branch = 'm
   // A path that cannot be inspected is reported below as not a directory.
   const stats = await stat(path).catch(() => undefined);
   if (!stats?.isDirectory()) throw new CoveyError('invalid', `${path} is not a directory.`);
-  if ((await status(names.git)) !== 'running') {
+  if ((await containerStatus(names.git)) !== 'running') {
     throw new CoveyError('refused', 'The git server is not running.', { hint: 'Run `npm run lab -- up`.' });
   }
   const commit = await pipe(

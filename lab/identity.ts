@@ -2,12 +2,12 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { chmod, copyFile, cp, mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { initCa, issue } from '../src/rpc/ca.ts';
+import { initCa, issueCertificate } from '../src/rpc/ca.ts';
 import type { GitAccess } from './git-server.ts';
 import { digest, root } from './settings.ts';
 
 /** The host directory with the lab's state: its CA, certificates and Consul gossip key. */
-export const stateFolder = join(root, '.lab');
+export const STATE_DIR = join(root, '.lab');
 
 /** One machine of the lab. */
 export interface Machine {
@@ -21,13 +21,13 @@ export interface Machine {
  * the directory to copy to the machine's `/`.
  * @param checkout the version of covey whose `node/` and `docker-compose.yml` the machine gets
  */
-export async function machineFiles(
+export async function stageMachineFiles(
   machine: Machine,
   all: readonly Machine[],
   git: GitAccess,
   checkout: string,
 ): Promise<string> {
-  const stage = join(stateFolder, 'stage', machine.name);
+  const stage = join(STATE_DIR, 'stage', machine.name);
   await rm(stage, { recursive: true, force: true });
   const etc = join(stage, 'etc/covey');
   await stagePackaging(checkout, stage);
@@ -70,12 +70,12 @@ async function writeSecretFile(path: string, text: string): Promise<void> {
 
 /** Returns a directory with the machine's peer and operator certificates. Issues them only once. */
 async function ensureCertificates(machine: Machine): Promise<string> {
-  const dir = join(stateFolder, 'ca');
-  const out = join(stateFolder, 'tls', `${machine.name}-${machine.address}`);
+  const dir = join(STATE_DIR, 'ca');
+  const out = join(STATE_DIR, 'tls', `${machine.name}-${machine.address}`);
   if (existsSync(join(out, 'operator.pem'))) return out;
   await mkdir(out, { recursive: true, mode: 0o700 });
-  await issue({ name: machine.name, dir, out, san: [machine.address], role: 'peer', force: true });
-  await issue({ name: `operator-${machine.name}`, dir, out, role: 'operator', force: true });
+  await issueCertificate({ name: machine.name, dir, out, san: [machine.address], role: 'peer', force: true });
+  await issueCertificate({ name: `operator-${machine.name}`, dir, out, role: 'operator', force: true });
   await chmod(out, 0o700);
   return out;
 }
@@ -85,7 +85,7 @@ async function ensureCertificates(machine: Machine): Promise<string> {
  * lab: they belong to another checkout, or to a state directory that was removed.
  */
 export async function labIdentity(): Promise<string> {
-  const dir = join(stateFolder, 'ca');
+  const dir = join(STATE_DIR, 'ca');
   if (!existsSync(join(dir, 'ca.pem'))) {
     await mkdir(dir, { recursive: true, mode: 0o700 });
     await initCa({ dir, force: true });
@@ -94,7 +94,7 @@ export async function labIdentity(): Promise<string> {
 }
 
 async function gossipKey(): Promise<string> {
-  const path = join(stateFolder, 'gossip.key');
+  const path = join(STATE_DIR, 'gossip.key');
   if (!existsSync(path)) await writeSecretFile(path, randomBytes(32).toString('base64'));
   return readFile(path, 'utf8');
 }

@@ -3,23 +3,23 @@ import { readdir, readFile, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { CoveyError } from '../src/lib/errors.ts';
 import { ensureNetwork, execIn } from './containers.ts';
-import { disk, ensureTemplate, ready, syncImages } from './disk.ts';
+import { ensureTemplate, runDiskCommand, syncImages, waitForEngine } from './disk.ts';
 import { addressOf, containersLabelled, docker, inspect } from './docker.ts';
 import { exclusive } from './exclusive.ts';
-import { ensureGitServer, type Published, publishFolder } from './git-server.ts';
+import { ensureGitServer, type Published, publishDirectory } from './git-server.ts';
 import { ensureDocker } from './host/engine.ts';
 import { ensureImages } from './host/images.ts';
-import { labIdentity, type Machine, machineFiles, stateFolder } from './identity.ts';
+import { labIdentity, type Machine, STATE_DIR, stageMachineFiles } from './identity.ts';
 import {
   mustExist,
   prepareMachines,
-  removeOthers,
+  removeForeignMachines,
   setPartition,
   shortenHealthWatch,
   startMachine,
 } from './machines.ts';
 import { withPeerImage } from './past-peer.ts';
-import { bringPeer, buildPeer, peerPackage } from './peer-image.ts';
+import { buildPeer, buildPeerPackage, loadPeerImage } from './peer-image.ts';
 import { type Log, pipe, type RunOptions, type RunResult, step } from './run.ts';
 import { images, label, names, root } from './settings.ts';
 import { composeUp, probes, waitFor } from './stack.ts';
@@ -43,7 +43,7 @@ const workingTree: NodeSoftware = { checkout: root, start: deploySources };
  * Runs `work` under the lab's lock. Two processes that create or remove machines at once would undo
  * each other's work.
  */
-export function alone<T>({ log, signal }: LabOptions, work: () => Promise<T>): Promise<T> {
+export function withLabLock<T>({ log, signal }: LabOptions, work: () => Promise<T>): Promise<T> {
   return exclusive('covey-lab', log, signal, work);
 }
 
@@ -57,12 +57,12 @@ function machineList(prefix: string, count: number): Machine[] {
  * outdated ones.
  */
 export function up(nodes: number, options: LabOptions, software = workingTree): Promise<Machine[]> {
-  return alone(options, () => bringUp(nodes, options, software));
+  return withLabLock(options, () => bringUp(nodes, options, software));
 }
 
 /** Builds the images and the machine template in advance, to speed up a later `up`. */
 export function prepare(options: LabOptions): Promise<void> {
-  return alone(options, async () => {
+  return withLabLock(options, async () => {
     const { log, signal } = options;
     const { cgroupVersion } = await ensureDocker(log, signal);
     await ensureTemplate(await ensureImages(log, signal), cgroupVersion, log, signal);
@@ -80,7 +80,7 @@ async function bringUp(
   const { cgroupVersion } = await ensureDocker(log, signal);
   const ids = await step(log, 'images: ready', () => ensureImages(log, signal));
   const host = { imageId: ids.get(images.machine) ?? '', cgroupVersion, identity: await labIdentity() };
-  const foreignMachines = await removeOthers(host);
+  const foreignMachines = await removeForeignMachines(host);
   if (foreignMachines.length > 0)
     log(`Removed the machines of another checkout: ${foreignMachines.join(', ')}`);
   const prefix = await ensureNetwork();
@@ -93,7 +93,7 @@ async function bringUp(
   await step(log, `machines: ${nodes} up, each with its own Docker Engine and volume store`, async () => {
     await prepareMachines(machines, host);
     const start = async (machine: Machine): Promise<void> => {
-      const files = await machineFiles(machine, machines, git, software.checkout);
+      const files = await stageMachineFiles(machine, machines, git, software.checkout);
       await startMachine(machine, files, host, signal);
     };
     await Promise.all(machines.map(start));
@@ -114,7 +114,7 @@ async function deploySources(
   options: LabOptions,
 ): Promise<void> {
   const { log, signal } = options;
-  const peerBuild = await step(log, 'package: built', () => peerPackage(signal));
+  const peerBuild = await step(log, 'package: built', () => buildPeerPackage(signal));
   await step(log, `services: started (peer ${peerBuild.digest.slice(0, 8)})`, () =>
     Promise.all(
       machines.map(async ({ name }) => {
@@ -132,7 +132,7 @@ async function deploySources(
  * Loads the working tree's sources into the running machines, and restarts the peers that changed.
  */
 export function reload(options: LabOptions): Promise<void> {
-  return alone(options, () => reloadSources(options));
+  return withLabLock(options, () => reloadSources(options));
 }
 
 async function reloadSources({ log, signal }: LabOptions): Promise<void> {
@@ -159,7 +159,7 @@ export async function publish(
   branch = 'master',
   options: LabOptions = { log: () => undefined },
 ): Promise<Published> {
-  const published = await publishFolder(directory, name, branch);
+  const published = await publishDirectory(directory, name, branch);
   for (const base of [images.bookworm, images.forky])
     if (await usesBaseImage(base, directory)) await loadImage(base, options);
   return published;
@@ -173,7 +173,7 @@ async function usesBaseImage(image: string, directory: string): Promise<boolean>
 }
 
 function loadImage(tag: string, options: LabOptions): Promise<void> {
-  return alone(options, async () => {
+  return withLabLock(options, async () => {
     const id = (await ensureImages(options.log, options.signal, tag)).get(tag);
     for (const name of await machineNames()) {
       const machine = names.machine(name);
@@ -187,12 +187,12 @@ function loadImage(tag: string, options: LabOptions): Promise<void> {
 
 /** Installs the peer that a commit's Dockerfile builds on one machine. `reload` replaces it. */
 export function installCommit(node: string, commit: string, options: LabOptions): Promise<void> {
-  return alone(options, async () => {
+  return withLabLock(options, async () => {
     const { log, signal } = options;
     const container = await mustExist(node);
     await ensureImages(log, signal);
     await step(log, `${node}: peer of commit ${commit} installed`, () =>
-      withPeerImage(commit, signal, (image) => bringPeer(container, image, commit, signal)),
+      withPeerImage(commit, signal, (image) => loadPeerImage(container, image, commit, signal)),
     );
     await composeUp(node, signal);
     const { peer } = probes([]);
@@ -242,16 +242,16 @@ export async function kill(node: string): Promise<void> {
 export async function start(node: string, signal?: AbortSignal): Promise<void> {
   const container = await mustExist(node);
   await docker(['start', container]);
-  await ready(container, signal);
+  await waitForEngine(container, signal);
 }
 
 /** Deletes a machine and its disk. The next `up` creates a replacement. */
 export function remove(node: string, options: LabOptions): Promise<void> {
-  return alone(options, async () => {
+  return withLabLock(options, async () => {
     const container = await mustExist(node);
     const { cgroupVersion } = await ensureDocker(options.log, options.signal);
     await docker(['rm', '-f', '-v', container]);
-    await disk('drop', cgroupVersion, [node]);
+    await runDiskCommand('drop', cgroupVersion, [node]);
   });
 }
 
@@ -270,7 +270,7 @@ export async function heal(node: string): Promise<void> {
  * machine template to speed up the next `up`, unless `all` is set.
  */
 export function down(options: LabOptions & { all?: boolean }): Promise<void> {
-  return alone(options, () => takeDown(options));
+  return withLabLock(options, () => takeDown(options));
 }
 
 async function takeDown(options: LabOptions & { all?: boolean }): Promise<void> {
@@ -285,7 +285,7 @@ async function takeDown(options: LabOptions & { all?: boolean }): Promise<void> 
   }
   const hasStore = await inspect('volume', names.store, '{{.Name}}');
   const hasImage = await inspect('image', images.machine, '{{.Id}}');
-  if (hasStore && hasImage && !options.all) await disk('drop', cgroupVersion, machines);
+  if (hasStore && hasImage && !options.all) await runDiskCommand('drop', cgroupVersion, machines);
   const networks = await docker(['network', 'ls', '--quiet', '--filter', `label=${label}`]);
   for (const id of networks.split('\n').filter(Boolean)) await docker(['network', 'rm', id]);
   if (options.all) {
@@ -297,7 +297,7 @@ async function takeDown(options: LabOptions & { all?: boolean }): Promise<void> 
       if (await inspect('image', tag, '{{.Id}}')) await docker(['rmi', tag]);
     }
   }
-  if (existsSync(stateFolder)) await rm(stateFolder, { recursive: true });
+  if (existsSync(STATE_DIR)) await rm(STATE_DIR, { recursive: true });
   log(
     options.all
       ? 'Removed the lab, its images and its template.'

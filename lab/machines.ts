@@ -1,6 +1,6 @@
 import { CoveyError } from '../src/lib/errors.ts';
-import { copyInto, diskOptions, mustExec, status } from './containers.ts';
-import { disk, ready } from './disk.ts';
+import { containerStatus, copyInto, diskOptions, mustExec } from './containers.ts';
+import { runDiskCommand, waitForEngine } from './disk.ts';
 import { docker, inspect } from './docker.ts';
 import type { Machine } from './identity.ts';
 import { digest, images, label, names } from './settings.ts';
@@ -37,7 +37,7 @@ function createArguments(machine: Machine, { cgroupVersion, identity }: MachineH
  * Removes the machines of another checkout and returns their names. They would keep contacting this
  * lab's machines, which have the same addresses but different keys.
  */
-export async function removeOthers({ identity, cgroupVersion }: MachineHost): Promise<string[]> {
+export async function removeForeignMachines({ identity, cgroupVersion }: MachineHost): Promise<string[]> {
   const format = `{{.Names}} {{.Label "${ownerLabel}"}}`;
   const lines = await docker(['ps', '--all', '--filter', `label=${label}=machine`, '--format', format]);
   const others = lines.split('\n').flatMap((line) => {
@@ -47,7 +47,7 @@ export async function removeOthers({ identity, cgroupVersion }: MachineHost): Pr
   if (others.length === 0) return [];
   await docker(['rm', '--force', '--volumes', ...others]);
   const nodes = others.map((container) => container.replace(names.machine(''), ''));
-  await disk('drop', cgroupVersion, nodes);
+  await runDiskCommand('drop', cgroupVersion, nodes);
   return nodes.sort();
 }
 
@@ -66,8 +66,8 @@ export async function prepareMachines(machines: readonly Machine[], host: Machin
     fresh.push(machine.name);
   }
   if (fresh.length === 0) return;
-  await disk('drop', host.cgroupVersion, fresh);
-  await disk('clone', host.cgroupVersion, fresh);
+  await runDiskCommand('drop', host.cgroupVersion, fresh);
+  await runDiskCommand('clone', host.cgroupVersion, fresh);
 }
 
 function configDigest(machine: Machine, host: MachineHost): string {
@@ -85,7 +85,7 @@ export async function startMachine(
   signal?: AbortSignal,
 ): Promise<void> {
   const container = names.machine(machine.name);
-  const previousStatus = await status(container);
+  const previousStatus = await containerStatus(container);
   if (previousStatus === undefined) {
     const config = configDigest(machine, host);
     await docker([
@@ -98,7 +98,7 @@ export async function startMachine(
   }
   await copyInto(container, files);
   if (previousStatus !== 'running') await docker(['start', container]);
-  await ready(container, signal);
+  await waitForEngine(container, signal);
   if (previousStatus === 'running') {
     await setPartition(machine.name, false);
     await mustExec(container, ['/opt/covey/node/install.sh']);
@@ -114,7 +114,7 @@ export async function shortenHealthWatch(container: string): Promise<void> {
 /** Returns the name of a machine's container. Throws `not-found` if the machine does not exist. */
 export async function mustExist(node: string): Promise<string> {
   const container = names.machine(node);
-  if (!/^[a-z0-9]+$/.test(node) || (await status(container)) === undefined) {
+  if (!/^[a-z0-9]+$/.test(node) || (await containerStatus(container)) === undefined) {
     throw new CoveyError('not-found', `The lab has no machine ${node}.`, {
       hint: 'Run `npm run lab -- list` to list the machines, or `npm run lab -- up` to create them.',
     });

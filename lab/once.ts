@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { engineOptions } from './containers.ts';
-import { scripts } from './disk.ts';
+import { SCRIPTS_DIR } from './disk.ts';
 import { ensureDocker } from './host/engine.ts';
 import { ensureImages } from './host/images.ts';
-import { stateFolder } from './identity.ts';
+import { STATE_DIR } from './identity.ts';
 import type { Log } from './run.ts';
 import { images, label, root } from './settings.ts';
 
@@ -27,7 +27,7 @@ export async function onceArguments(
     ...['--volume', `${projectDir}:${projectDir}`, '--workdir', projectDir],
     ...['--env', `PATH=${join(projectDir, 'node_modules/.bin')}:${systemPath}`],
     // Hide the tools that tests have installed for the host, such as compose, from the machine.
-    ...['--tmpfs', `${stateFolder}:exec`],
-    ...['--entrypoint', 'tini', images.machine, '-g', '--', 'sh', `${scripts}/once.sh`, ...argv],
+    ...['--tmpfs', `${STATE_DIR}:exec`],
+    ...['--entrypoint', 'tini', images.machine, '-g', '--', 'sh', `${SCRIPTS_DIR}/once.sh`, ...argv],
   ];
 }

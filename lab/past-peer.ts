@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CoveyError } from '../src/lib/errors.ts';
 import { addressOf, docker } from './docker.ts';
-import { publishFolder } from './git-server.ts';
+import { publishDirectory } from './git-server.ts';
 import { capture, pipe } from './run.ts';
 import { names, root } from './settings.ts';
 
@@ -45,7 +45,7 @@ export async function withPeerImage(
   signal: AbortSignal | undefined,
   use: (image: string) => Promise<unknown>,
 ): Promise<void> {
-  await withCheckout(commit, signal, (checkout) => publishFolder(checkout, repository, branch));
+  await withCheckout(commit, signal, (checkout) => publishDirectory(checkout, repository, branch));
   const source = `http://${await addressOf(names.git)}/${repository}.git#${branch}`;
   await docker(['build', '--network', 'host', '--tag', pastPeer, source], { ...(signal && { signal }) });
   try {

@@ -1,8 +1,8 @@
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { execIn, mustExec } from './containers.ts';
-import { folderDigest } from './host/build.ts';
-import { stateFolder } from './identity.ts';
+import { directoryDigest } from './host/build.ts';
+import { STATE_DIR } from './identity.ts';
 import { pipe, run } from './run.ts';
 import { images, root } from './settings.ts';
 
@@ -20,8 +20,8 @@ export interface PeerPackage {
  * Every engine already has that stage's base image, so a source change costs a one-second build on
  * each machine instead of a transfer of hundreds of megabytes.
  */
-export async function peerPackage(signal?: AbortSignal): Promise<PeerPackage> {
-  const context = join(stateFolder, 'peer');
+export async function buildPeerPackage(signal?: AbortSignal): Promise<PeerPackage> {
+  const context = join(STATE_DIR, 'peer');
   await rm(context, { recursive: true, force: true });
   await mkdir(context, { recursive: true });
   const options = { cwd: root, ...(signal && { signal }) };
@@ -36,7 +36,7 @@ export async function peerPackage(signal?: AbortSignal): Promise<PeerPackage> {
     .replace('FROM deps', `FROM ${images.peerDeps}`)
     .replace('--from=package /covey/package', 'package');
   await writeFile(join(context, 'Dockerfile'), lastStage);
-  return { context, digest: await folderDigest(context) };
+  return { context, digest: await directoryDigest(context) };
 }
 
 /**
@@ -72,7 +72,7 @@ export async function buildPeer(container: string, peerBuild: PeerPackage, depsI
  * Loads the peer image of another version into a machine. `image` is a tag in the host's engine,
  * and `version` identifies the version.
  */
-export async function bringPeer(
+export async function loadPeerImage(
   container: string,
   image: string,
   version: string,

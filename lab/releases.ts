@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { copyInto, mustExec } from './containers.ts';
 import { syncImages } from './disk.ts';
 import { ensureImages } from './host/images.ts';
-import { stagePackaging, stateFolder } from './identity.ts';
-import { alone, type LabOptions, machineNames, type NodeSoftware, remove, up } from './lab.ts';
+import { STATE_DIR, stagePackaging } from './identity.ts';
+import { type LabOptions, machineNames, type NodeSoftware, remove, up, withLabLock } from './lab.ts';
 import { mustExist } from './machines.ts';
 import { withCheckout, withPeerImage } from './past-peer.ts';
-import { bringPeer, buildPeer, peerPackage } from './peer-image.ts';
+import { buildPeer, buildPeerPackage, loadPeerImage } from './peer-image.ts';
 import { step } from './run.ts';
 import { images, names, root, serviceImages } from './settings.ts';
 import { composeUp, probes, waitFor } from './stack.ts';
@@ -42,7 +42,7 @@ function releasedSoftware(commit: string, checkout: string): NodeSoftware {
         await syncImages(container, ids, signal);
         for (const service of ['consul', 'haproxy', 'caddy'] as const)
           await mustExec(container, ['docker', 'tag', images[service], tags[service]]);
-        await bringPeer(container, peerImage, commit, signal);
+        await loadPeerImage(container, peerImage, commit, signal);
         await composeUp(node, signal);
       };
       await step(log, `services: started (release ${commit})`, () =>
@@ -59,16 +59,16 @@ function releasedSoftware(commit: string, checkout: string): NodeSoftware {
  * Returns when its services respond.
  */
 export function upgradeNode(node: string, options: LabOptions): Promise<void> {
-  return alone(options, async () => {
+  return withLabLock(options, async () => {
     const { log, signal } = options;
     const container = await mustExist(node);
     const ids = await ensureImages(log, signal);
-    const stage = join(stateFolder, 'stage', node);
+    const stage = join(STATE_DIR, 'stage', node);
     await rm(stage, { recursive: true, force: true });
     await stagePackaging(root, stage);
     await step(log, `${node}: upgraded`, async () => {
       await copyInto(container, stage);
-      await buildPeer(container, await peerPackage(signal), ids.get(images.peerDeps) ?? '');
+      await buildPeer(container, await buildPeerPackage(signal), ids.get(images.peerDeps) ?? '');
       await mustExec(container, ['sh', '/opt/covey/node/join.sh', '--same', '--start']);
       for (const [service, probe] of Object.entries(probes(await machineNames())))
         await waitFor(node, service, probe, signal);

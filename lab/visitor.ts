@@ -1,7 +1,7 @@
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 
-export interface Visit {
+export interface SiteRequest {
   /** The address of the machine that receives the request. */
   via: string;
   /** The site's host name. */
@@ -33,7 +33,7 @@ const DEFAULT_TIMEOUT_MS = 20_000;
 /**
  * Sends one request on a new connection, like a client that DNS has directed to the machine `via`.
  */
-export function visit({
+export function requestSite({
   via,
   host,
   path = '/',
@@ -43,7 +43,7 @@ export function visit({
   ca,
   within = DEFAULT_TIMEOUT_MS,
   ...rest
-}: Visit): Promise<Page> {
+}: SiteRequest): Promise<Page> {
   const body = form ? new URLSearchParams(form).toString() : rest.body;
   const options = {
     host: via,

@@ -15,7 +15,7 @@ import { run as output } from '../lab/run.ts';
 import { testsOfChanges } from './changed.ts';
 import { expectedDurations } from './sharding/durations.ts';
 import { filesOfShard, parseShard, SHARD_VARIABLE, type Shard } from './sharding/shards.ts';
-import { traces } from './traces.ts';
+import { listTestResources } from './traces.ts';
 
 const reportSchema = z.object({
   numPassedTests: z.number(),
@@ -109,7 +109,7 @@ async function runSuite(name: string, filters: readonly string[]): Promise<[numb
 /** Checks that the tests removed everything that they created, even if they failed. */
 async function checkLeftovers(before: ReadonlySet<string>): Promise<[number, number]> {
   print('\n== what is left behind');
-  const left = [...(await traces())].filter((trace) => !before.has(trace));
+  const left = [...(await listTestResources())].filter((trace) => !before.has(trace));
   print(left.length === 0 ? 'nothing' : left.join('\n'));
   if (left.length === 0) return [1, 0];
   failures.push(`left behind: ${left.join(', ')}`);
@@ -149,7 +149,7 @@ const startedAt = Date.now();
 const results: [number, number][] = [];
 // Start Docker first, so that the leftovers of earlier runs are part of the baseline.
 if (!only) await ensureDocker(print);
-const before = only || changedTests ? undefined : await traces();
+const before = only || changedTests ? undefined : await listTestResources();
 // Download the lab's packages while the checks and the first tests use the CPU. After a failure,
 // the tests that need the lab retry.
 const prepared = before && prepare({ log: print }).catch((thrown) => print(`lab: ${thrown}`));

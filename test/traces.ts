@@ -13,7 +13,7 @@ const PERSISTENT_RESOURCE = /covey-lab|covey-buildx/;
 /**
  * Returns one line for each file, mount, process and Docker object of running or finished tests.
  */
-export async function traces(): Promise<Set<string>> {
+export async function listTestResources(): Promise<Set<string>> {
   const found = await Promise.all([files(), mounts(), processes(), dockerObjects()]);
   return new Set(
     found.flat().filter((trace) => TEST_RESOURCE.test(trace) && !PERSISTENT_RESOURCE.test(trace)),

@@ -1,14 +1,28 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { PlanReply__Output as PlanReply } from '../src/generated/covey/v1/PlanReply.ts';
-import { ask, type Refusal } from './api.ts';
+import { type ApiError, callApi } from './api.ts';
 import { rich, t } from './say.ts';
-import type { Cluster } from './state.ts';
-import { Trouble } from './trouble.tsx';
-import { type Act, type Fields, firstFields, type Wanted, wantedBy } from './wanted.ts';
+import type { ClusterState } from './state.ts';
+import { ErrorAlert } from './trouble.tsx';
+import {
+  type ActionCall,
+  type ActionFields,
+  buildActionCall,
+  initialFields,
+  type UiAction,
+} from './wanted.ts';
 import { Warnings, warningsIn } from './warnings.tsx';
-import { formatCount, length, moment, pageOf, quoted, size, titleOf } from './words.ts';
+import {
+  appLinkOf,
+  appTitleOf,
+  formatCount,
+  formatDateTime,
+  formatSize,
+  formatTimeSpan,
+  shellQuote,
+} from './words.ts';
 
-export const TITLES: Record<Act['kind'], string> = {
+export const ACTION_TITLES: Record<UiAction['kind'], string> = {
   deploy: t('Deploy an app'),
   again: t('Deploy the newest commit'),
   restart: t('Restart'),
@@ -35,7 +49,7 @@ const ROLLBACK_SCOPES = {
 /**
  * Returns a plain description of an action, for users who cannot infer its effect from the plan.
  */
-function describeAction(action: Act): string | undefined {
+function describeAction(action: UiAction): string | undefined {
   switch (action.kind) {
     case 'again':
       return t(
@@ -62,7 +76,7 @@ function describeAction(action: Act): string | undefined {
       const at = action.kind === 'backup' ? action.at : (action.snapshots[0]?.at ?? 0);
       return t(
         'Restores the volumes to their state as of {}. The writes of the last {} are removed from the app and kept in a safety snapshot.',
-        ...[moment(at), length(Date.now() - at)],
+        ...[formatDateTime(at), formatTimeSpan(Date.now() - at)],
       );
     }
     case 'migrate':
@@ -96,8 +110,8 @@ function describeAction(action: Act): string | undefined {
 const PLAN_DEBOUNCE_MS = 800;
 
 interface Props {
-  action: Act;
-  cluster: Cluster | undefined;
+  action: UiAction;
+  cluster: ClusterState | undefined;
   /** The nodes on which a tenant's apps may run. Empty if there is no restriction. */
   allowed: readonly string[];
   onClose: () => void;
@@ -107,14 +121,14 @@ interface Props {
  * The dialog for an action. It prompts for the missing fields, shows the plan, and starts the
  * action on confirmation.
  */
-export function ActDialog({ action, cluster, allowed, onClose }: Props) {
+export function ActionDialog({ action, cluster, allowed, onClose }: Props) {
   const dialog = useRef<HTMLDialogElement>(null);
   const app = 'app' in action ? action.app : undefined;
-  const [fields, setFields] = useState(() => firstFields(action));
+  const [fields, setFields] = useState(() => initialFields(action));
   const [typed, setTyped] = useState('');
   const submission = useBusy();
-  const [startError, setStartError] = useState<Refusal>();
-  const call = wantedBy(action, fields);
+  const [startError, setStartError] = useState<ApiError>();
+  const call = buildActionCall(action, fields);
   const { plan, error = startError, isLoading, requestPlan } = usePlan(call);
   const isToggle = action.kind === 'maintenance' || action.kind === 'follow';
   /** Peers compute no plan for a toggle, or for a backup, which does not change the app. */
@@ -135,17 +149,17 @@ export function ActDialog({ action, cluster, allowed, onClose }: Props) {
     const timer = setTimeout(requestPlan, PLAN_DEBOUNCE_MS);
     return () => clearTimeout(timer);
   }, [JSON.stringify(call), isLoading]);
-  const set = (changes: Partial<Fields>) => setFields({ ...fields, ...changes });
-  const start = async ({ method, request }: Wanted) => {
+  const set = (changes: Partial<ActionFields>) => setFields({ ...fields, ...changes });
+  const start = async ({ method, request }: ActionCall) => {
     try {
       // `from` makes the peer reject the rollback if the release has changed since the user saw the
       // plan.
       const from = method === 'Rollback' ? { from: plan?.plan?.from } : {};
-      if (isToggle) await ask(method, request);
-      else await ask('begin', { method, request: { ...request, ...from } });
+      if (isToggle) await callApi(method, request);
+      else await callApi('begin', { method, request: { ...request, ...from } });
       dialog.current?.close();
     } catch (thrown) {
-      setStartError(thrown as Refusal);
+      setStartError(thrown as ApiError);
     }
   };
   const onSubmit = (event: SubmitEvent) => {
@@ -190,7 +204,7 @@ export function ActDialog({ action, cluster, allowed, onClose }: Props) {
   const existing =
     action.kind === 'deploy' &&
     cluster?.apps.find((each) => each.repo === fields.repo && each.branch === fields.branch);
-  const title = action.kind === 'move' && action.isLost ? t('Fail over') : TITLES[action.kind];
+  const title = action.kind === 'move' && action.isLost ? t('Fail over') : ACTION_TITLES[action.kind];
   const isOn = action.kind === 'maintenance' ? action.app.maintenance : Boolean(app?.following);
   const name = !isToggle ? title : isOn ? t('Disable') : t('Enable');
   const description = describeAction(action);
@@ -199,7 +213,7 @@ export function ActDialog({ action, cluster, allowed, onClose }: Props) {
       <form onSubmit={onSubmit}>
         <h2 id="act">
           {title}
-          {app && <span class="soft"> {titleOf(app)}</span>}
+          {app && <span class="soft"> {appTitleOf(app)}</span>}
           {action.kind === 'drain' && <span class="soft"> {action.node}</span>}
         </h2>
         {description && <p>{description}</p>}
@@ -211,7 +225,7 @@ export function ActDialog({ action, cluster, allowed, onClose }: Props) {
             {rich(
               'This app already runs on {} as {}. It will be redeployed.',
               existing.master,
-              <a href={pageOf(existing.name)}>{existing.name}</a>,
+              <a href={appLinkOf(existing.name)}>{existing.name}</a>,
             )}{' '}
             {fields.master &&
               fields.master !== existing.master &&
@@ -245,7 +259,7 @@ export function ActDialog({ action, cluster, allowed, onClose }: Props) {
         )}
         {action.kind === 'rollback' && (
           <fieldset>
-            <legend>{t('Roll back to the state as of {}', moment(action.release.endedAt))}</legend>
+            <legend>{t('Roll back to the state as of {}', formatDateTime(action.release.endedAt))}</legend>
             {(['all', 'code', 'data'] as const).map((data) => (
               <label key={data} class="choice">
                 <input
@@ -276,10 +290,10 @@ export function ActDialog({ action, cluster, allowed, onClose }: Props) {
             isOpen={action.kind === 'drain' || action.kind === 'drill'}
           />
         )}
-        <Trouble error={error} />
+        <ErrorAlert error={error} />
         {call && (
           <p class="command">
-            <code>covey {call.command.map(quoted).join(' ')}</code>
+            <code>covey {call.command.map(shellQuote).join(' ')}</code>
           </p>
         )}
         {action.kind === 'destroy' && (
@@ -331,9 +345,9 @@ function useBusy() {
  * Fetches the plan for a call. Only one request runs at a time, because the peer holds the app's
  * lock and fetches the repository while it plans.
  */
-function usePlan(call: Wanted | undefined) {
+function usePlan(call: ActionCall | undefined) {
   const request = JSON.stringify(call && { [call.method.toLowerCase()]: call.request });
-  const [result, setResult] = useState<{ request?: string; plan?: PlanReply; error?: Refusal }>({});
+  const [result, setResult] = useState<{ request?: string; plan?: PlanReply; error?: ApiError }>({});
   const { isBusy: isLoading, runExclusive } = useBusy();
   const controller = useRef(new AbortController());
   useEffect(() => () => controller.current.abort(), []);
@@ -341,9 +355,9 @@ function usePlan(call: Wanted | undefined) {
     runExclusive(async () => {
       if (request === undefined) return;
       setResult({});
-      const pending = ask<PlanReply>('Plan', JSON.parse(request), controller.current.signal).then(
+      const pending = callApi<PlanReply>('Plan', JSON.parse(request), controller.current.signal).then(
         (plan) => ({ plan }),
-        (error: Refusal) => ({ error }),
+        (error: ApiError) => ({ error }),
       );
       setResult({ request, ...(await pending) });
     });
@@ -369,13 +383,15 @@ function PlanSummary({
       <div role="status">
         {isLoading && <p class="soft">{t('Computing the plan. Nothing has changed yet.')}</p>}
         {bytes >= 0 && (
-          <p>{t('About {} will be transferred, most of it while the app is still running.', size(bytes))}</p>
+          <p>
+            {t('About {} will be transferred, most of it while the app is still running.', formatSize(bytes))}
+          </p>
         )}
         {holdMs >= 0 && (
           <p>
             {t(
               'Requests will be held for about {}, as they were last time.',
-              length(Math.max(holdMs, 1_000)),
+              formatTimeSpan(Math.max(holdMs, 1_000)),
             )}
           </p>
         )}

@@ -1,7 +1,7 @@
 import { t } from './say.ts';
 
 /** An error returned by the API, or a failure to reach it. */
-export class Refusal extends Error {
+export class ApiError extends Error {
   readonly code: string;
   readonly hint: string;
   constructor({ code, message, hint }: { code: string; message: string; hint: string }) {
@@ -17,13 +17,13 @@ const TOKEN_STORAGE_KEY = 'covey-key';
  * The error code for a lost connection to the server of this page (`covey ui` or a node), as
  * opposed to an error in the cluster.
  */
-export const GONE = 'gone';
+export const CONNECTION_LOST = 'gone';
 
 /**
  * Moves the key from the URL fragment, where it is passed once, into local storage. All tabs share
  * it, including those opened from a link.
  */
-export function takeKey(): void {
+export function storeKeyFromUrl(): void {
   const [, key] = /^#([\w-]{32})$/.exec(location.hash) ?? [];
   if (key === undefined) return;
   localStorage.setItem(TOKEN_STORAGE_KEY, key);
@@ -34,13 +34,13 @@ export function takeKey(): void {
  * True if a node serves the web UI, which requires sign-in. False if the user's own `covey ui`
  * serves it.
  */
-export const isOfNode = location.protocol === 'https:';
+export const isServedByNode = location.protocol === 'https:';
 
 /** The session storage key for the reason why the user has to sign in again. */
 const REASON_STORAGE_KEY = 'covey-why';
-export const whyOut = (): string | null => sessionStorage.getItem(REASON_STORAGE_KEY);
+export const signOutReason = (): string | null => sessionStorage.getItem(REASON_STORAGE_KEY);
 
-export const isSignedIn = (): boolean => !isOfNode || localStorage.getItem(TOKEN_STORAGE_KEY) !== null;
+export const isSignedIn = (): boolean => !isServedByNode || localStorage.getItem(TOKEN_STORAGE_KEY) !== null;
 
 /** Stores the token and reloads the page, so that all data is fetched again with it. */
 export function signIn(token: string): void {
@@ -61,7 +61,7 @@ const SIGN_OUT_TIMEOUT_MS = 3_000;
 /** Signs out. After single sign-on, this also closes the session on the node. */
 export async function signOut(): Promise<void> {
   // If the call fails, the session expires later.
-  await ask('sign-out', {}, AbortSignal.timeout(SIGN_OUT_TIMEOUT_MS)).catch(() => undefined);
+  await callApi('sign-out', {}, AbortSignal.timeout(SIGN_OUT_TIMEOUT_MS)).catch(() => undefined);
   clearSession();
 }
 
@@ -72,7 +72,7 @@ const [TOKEN_TIMEOUT_MS, TOKEN_POLL_MS] = [10_000, 200];
  * Resolves once the node that serves this browser accepts a newly created token, or after the
  * timeout.
  */
-export async function untilKnown(token: string): Promise<void> {
+export async function waitForToken(token: string): Promise<void> {
   const deadline = Date.now() + TOKEN_TIMEOUT_MS;
   for (;;) {
     const { status } = await fetch('/api/WhoAmI', {
@@ -95,7 +95,7 @@ const IDLE_TIMEOUT_MS = 15_000;
  * Yields the replies of a call as they arrive. Leaving the loop cancels the call. Errors:
  * `ApiError`.
  */
-export async function* stream<Reply>(
+export async function* streamApi<Reply>(
   path: string,
   request: object,
   signal?: AbortSignal,
@@ -118,14 +118,14 @@ export async function* stream<Reply>(
       signal: combined,
     });
     if (response.status === 403) {
-      throw new Refusal({
-        code: GONE,
+      throw new ApiError({
+        code: CONNECTION_LOST,
         message: t('This page belongs to a `covey ui` process that has exited.'),
         hint: t('Open the full URL that `covey ui` printed when you last started it.'),
       });
     }
     if (response.status === 401) {
-      const { error } = (await response.json()) as { error: Refusal };
+      const { error } = (await response.json()) as { error: ApiError };
       // If several calls are rejected, only the first one stores the reason. Also, another tab may
       // have signed in with a new token, which must not be removed.
       if (key !== null && key === localStorage.getItem(TOKEN_STORAGE_KEY))
@@ -134,23 +134,23 @@ export async function* stream<Reply>(
       await new Promise(() => undefined); // Never resolves, because the page is reloading.
     }
     for await (const line of readLines(response, resetIdleTimer)) {
-      const { reply, error } = JSON.parse(line) as { reply?: Reply; error?: Refusal };
-      if (error) throw new Refusal(error);
+      const { reply, error } = JSON.parse(line) as { reply?: Reply; error?: ApiError };
+      if (error) throw new ApiError(error);
       if (reply) yield reply;
     }
   } catch (thrown) {
-    if (thrown instanceof Refusal || (combined.aborted && !lost.signal.aborted)) throw thrown;
-    throw new Refusal(
-      isOfNode
+    if (thrown instanceof ApiError || (combined.aborted && !lost.signal.aborted)) throw thrown;
+    throw new ApiError(
+      isServedByNode
         ? {
-            code: GONE,
+            code: CONNECTION_LOST,
             message: t('{} is unreachable.', location.hostname),
             hint: t(
               'Check that the node is up, or open the web UI on another node. Apps keep running without the web UI.',
             ),
           }
         : {
-            code: GONE,
+            code: CONNECTION_LOST,
             message: t('`covey ui` is no longer running on your machine.'),
             hint: t('Run `covey ui` again. Apps keep running without the web UI.'),
           },
@@ -162,13 +162,17 @@ export async function* stream<Reply>(
 }
 
 /** Makes a call and returns its single reply. */
-export async function ask<Reply>(path: string, request: object = {}, signal?: AbortSignal): Promise<Reply> {
-  for await (const reply of stream<Reply>(path, request, signal)) return reply;
-  throw new Refusal({ code: 'internal', message: t('The {} call returned no response.', path), hint: '' });
+export async function callApi<Reply>(
+  path: string,
+  request: object = {},
+  signal?: AbortSignal,
+): Promise<Reply> {
+  for await (const reply of streamApi<Reply>(path, request, signal)) return reply;
+  throw new ApiError({ code: 'internal', message: t('The {} call returned no response.', path), hint: '' });
 }
 
 /** Decodes a base64 field of a reply. */
-export const bytesOf = (text: string): Uint8Array<ArrayBuffer> =>
+export const decodeBase64 = (text: string): Uint8Array<ArrayBuffer> =>
   Uint8Array.from(atob(text), (each) => each.charCodeAt(0));
 
 async function* readLines({ body }: Response, onChunk: () => void): AsyncGenerator<string> {

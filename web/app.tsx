@@ -1,22 +1,32 @@
 import { useState } from 'preact/hooks';
 import type { AppReply__Output as AppReply } from '../src/generated/covey/v1/AppReply.ts';
 import type { SnapshotsReply__Output as SnapshotsReply } from '../src/generated/covey/v1/SnapshotsReply.ts';
-import { ask } from './api.ts';
-import { Definition } from './app/definition.tsx';
+import { callApi } from './api.ts';
+import { ComposeFiles } from './app/definition.tsx';
 import { Timeline } from './app/timeline.tsx';
-import { doing, isLost, keyOf } from './facts.ts';
-import { Files, shortName } from './files.tsx';
+import { describeMember, isMasterLost, serviceKeyOf } from './facts.ts';
+import { FileBrowser, shortVolumeName } from './files.tsx';
 import { InlineCode } from './inline-code.tsx';
-import { Logs } from './logs.tsx';
+import { LiveLogs } from './logs.tsx';
 import { ProblemFix, ProblemMessage } from './problem-text.tsx';
 import { listProblems } from './problems.ts';
-import { rich, t, word } from './say.ts';
-import { type Cluster, useFollowed } from './state.ts';
-import { type Place, Terminal } from './terminal.tsx';
-import { PastUse, Requests, type Use, useTraffic } from './traffic.tsx';
-import { Trouble } from './trouble.tsx';
-import type { Act } from './wanted.ts';
-import { ago, deployedAt, formatCount, length, moment, siteOf, size, stepsOf, titleOf } from './words.ts';
+import { rich, t, translateTerm } from './say.ts';
+import { type ClusterState, useFetched } from './state.ts';
+import { Terminal, type TerminalTarget } from './terminal.tsx';
+import { type AppTraffic, RequestCharts, UsageCharts, useTraffic } from './traffic.tsx';
+import { ErrorAlert } from './trouble.tsx';
+import type { UiAction } from './wanted.ts';
+import {
+  appTitleOf,
+  formatCount,
+  formatDateTime,
+  formatRelativeTime,
+  formatSize,
+  formatTimeSpan,
+  operationLinkOf,
+  parseDeployDate,
+  safeSiteUrl,
+} from './words.ts';
 
 /** A certificate that expires this soon should have been renewed, and is shown as a warning. */
 const EXPIRY_WARNING_MS = 7 * 86_400_000;
@@ -25,17 +35,17 @@ const EXPIRY_WARNING_MS = 7 * 86_400_000;
  * Shows the issuer and expiry of a site's certificate. Shows nothing for a certificate that the app
  * supplies itself, because peers do not report those.
  */
-function CertificateInfo({ url, traffic: { data } }: { url: string; traffic: Use }) {
-  const { protocol, hostname } = new URL(siteOf(url) ?? location.href);
+function CertificateInfo({ url, traffic: { data } }: { url: string; traffic: AppTraffic }) {
+  const { protocol, hostname } = new URL(safeSiteUrl(url) ?? location.href);
   const certificate = data?.certificates.find(
     ({ host }) => host === hostname || matchesWildcard(hostname, host),
   );
-  if (siteOf(url) === undefined || protocol !== 'https:' || !certificate) return null;
+  if (safeSiteUrl(url) === undefined || protocol !== 'https:' || !certificate) return null;
   const expiresSoon = certificate.until < Date.now() + EXPIRY_WARNING_MS;
   return (
     <span class={expiresSoon ? 'warning' : 'soft'}>
       {' '}
-      {t('certificate from {}, valid until {}', certificate.issuer, moment(certificate.until))}
+      {t('certificate from {}, valid until {}', certificate.issuer, formatDateTime(certificate.until))}
     </span>
   );
 }
@@ -46,23 +56,23 @@ const matchesWildcard = (name: string, wildcard: string) =>
 
 interface Props {
   name: string;
-  cluster: Cluster | undefined;
+  cluster: ClusterState | undefined;
   /** Undefined for a read-only user. */
-  onAction: ((action: Act) => void) | undefined;
+  onAction: ((action: UiAction) => void) | undefined;
   /** A tenant may not see the deployed compose file, only their own file in git. */
   isTenant: boolean;
 }
 
 export function AppPage({ name, cluster, onAction, isTenant }: Props) {
-  const { data, error } = useFollowed(async (signal) => {
+  const { data, error } = useFetched(async (signal) => {
     const [reply, snapshots] = await Promise.all([
-      ask<AppReply>('App', { app: name }, signal),
-      ask<SnapshotsReply>('Snapshots', { app: name }, signal),
+      callApi<AppReply>('App', { app: name }, signal),
+      callApi<SnapshotsReply>('Snapshots', { app: name }, signal),
     ]);
     return { ...reply, snapshots: snapshots.snapshots };
   }, name);
   const traffic = useTraffic(name);
-  const [terminalTarget, setTerminalTarget] = useState<Place>();
+  const [terminalTarget, setTerminalTarget] = useState<TerminalTarget>();
   const [volume, setVolume] = useState<string>();
   if (error?.code === 'not-found')
     return (
@@ -77,16 +87,16 @@ export function AppPage({ name, cluster, onAction, isTenant }: Props) {
       </section>
     );
   if (data?.app == null)
-    return error ? <Trouble error={error} isNested /> : <p class="soft">{t('Loading {}…', name)}</p>;
+    return error ? <ErrorAlert error={error} isNested /> : <p class="soft">{t('Loading {}…', name)}</p>;
   const { app, problems, details, containers, volumes, releases, lock } = data;
   const currentRelease = releases.find(({ endedAt }) => endedAt === 0);
   return (
     <>
       <header class="title">
-        <h1>{titleOf(app)}</h1>
+        <h1>{appTitleOf(app)}</h1>
         {onAction && (
           <div class="acts">
-            {cluster && isLost(app, cluster.nodes) ? (
+            {cluster && isMasterLost(app, cluster.nodes) ? (
               <button
                 type="button"
                 class="main"
@@ -129,10 +139,10 @@ export function AppPage({ name, cluster, onAction, isTenant }: Props) {
           app.slave ? t('replica on {}', app.slave) : t('no replica'),
           ...(app.owner ? [t('owned by {}', app.owner)] : []),
           ...(app.trial ? [t('preview of {}', app.trial.of)] : []),
-          ...(app.trial?.until ? [t('expires {}', ago(app.trial.until))] : []),
+          ...(app.trial?.until ? [t('expires {}', formatRelativeTime(app.trial.until))] : []),
         ].join(', ')}
         . {app.branch} {currentRelease?.commit.slice(0, 10)},{' '}
-        {t('deployed {}', ago(deployedAt(app.deployDate)))}.
+        {t('deployed {}', formatRelativeTime(parseDeployDate(app.deployDate)))}.
       </p>
       <p class="soft">
         {app.following && (
@@ -157,14 +167,14 @@ export function AppPage({ name, cluster, onAction, isTenant }: Props) {
       {lock && (
         <p class="busy">
           {[
-            t('{} in progress', word(lock.operation) || t('Operation')),
+            t('{} in progress', translateTerm(lock.operation) || t('Operation')),
             ...(lock.by ? [t('started by {}', lock.by)] : []),
-            ...(lock.since > 0 ? [t('running for {}', length(Date.now() - lock.since))] : []),
+            ...(lock.since > 0 ? [t('running for {}', formatTimeSpan(Date.now() - lock.since))] : []),
           ].join(', ')}
-          . {lock.requestId && <a href={stepsOf(app.name, lock.requestId)}>{t('Show the steps')}</a>}
+          . {lock.requestId && <a href={operationLinkOf(app.name, lock.requestId)}>{t('Show the steps')}</a>}
         </p>
       )}
-      <Trouble error={error} isNested />
+      <ErrorAlert error={error} isNested />
       {problems.length > 0 && (
         <section class="needs" aria-label={t('Problems')}>
           <ul>
@@ -183,7 +193,7 @@ export function AppPage({ name, cluster, onAction, isTenant }: Props) {
         <Terminal target={terminalTarget} onClose={() => setTerminalTarget(undefined)} />
       )}
       {volume !== undefined && volumes.some((each) => each.volume === volume) && (
-        <Files
+        <FileBrowser
           key={volume}
           app={app.name}
           volume={volume}
@@ -199,7 +209,7 @@ export function AppPage({ name, cluster, onAction, isTenant }: Props) {
           {app.urls.length > 0 && (
             <section class="sheet">
               <h2>{t('Requests')}</h2>
-              <Requests traffic={traffic} />
+              <RequestCharts traffic={traffic} />
             </section>
           )}
           <Timeline
@@ -209,10 +219,10 @@ export function AppPage({ name, cluster, onAction, isTenant }: Props) {
             master={app.master}
             onAction={onAction && ((action) => onAction({ ...action, app }))}
           />
-          {onAction && !isTenant && <Definition app={app.name} release={app.deployId} />}
+          {onAction && !isTenant && <ComposeFiles app={app.name} release={app.deployId} />}
           <section class="sheet">
             <h2>{t('Logs')}</h2>
-            <Logs app={app.name} />
+            <LiveLogs app={app.name} />
           </section>
         </div>
         <div>
@@ -222,7 +232,7 @@ export function AppPage({ name, cluster, onAction, isTenant }: Props) {
             <ul class="plain">
               {app.urls.map((url) => (
                 <li key={url}>
-                  <a href={siteOf(url)} target="_blank" rel="noreferrer">
+                  <a href={safeSiteUrl(url)} target="_blank" rel="noreferrer">
                     {url}
                   </a>
                   <CertificateInfo url={url} traffic={traffic} />
@@ -242,8 +252,8 @@ export function AppPage({ name, cluster, onAction, isTenant }: Props) {
                     >
                       <th scope="row">{service}</th>
                       <td>
-                        {completed ? t('completed') : word(health || state)}
-                        {member && `, ${doing(member)}`}
+                        {completed ? t('completed') : translateTerm(health || state)}
+                        {member && `, ${describeMember(member)}`}
                         {restarts > 0 && `, ${t('restarted {}', formatCount(restarts, 'time'))}`}
                         {node !== app.master && `, ${t('on {}', node)}`}
                         <ServiceUsage traffic={traffic} node={node} service={service} />
@@ -264,7 +274,7 @@ export function AppPage({ name, cluster, onAction, isTenant }: Props) {
                 )}
               </tbody>
             </table>
-            <PastUse traffic={traffic} node={app.master} />
+            <UsageCharts traffic={traffic} node={app.master} />
           </section>
           <section class="sheet">
             <h2>{t('Data')}</h2>
@@ -273,13 +283,15 @@ export function AppPage({ name, cluster, onAction, isTenant }: Props) {
               <tbody>
                 {volumes.map(({ volume, lastSnapshotAt, lagMs, slave, error: fault }) => (
                   <tr key={volume} class={fault ? 'sick' : ''}>
-                    <th scope="row">{shortName(volume)}</th>
+                    <th scope="row">{shortVolumeName(volume)}</th>
                     <td>
                       {slave && lagMs >= 0
-                        ? t('replica on {}, {} old', slave, length(lagMs))
+                        ? t('replica on {}, {} old', slave, formatTimeSpan(lagMs))
                         : t('no replica')}
                       <br />
-                      {lastSnapshotAt > 0 ? t('last snapshot {}', ago(lastSnapshotAt)) : t('no snapshot yet')}
+                      {lastSnapshotAt > 0
+                        ? t('last snapshot {}', formatRelativeTime(lastSnapshotAt))
+                        : t('no snapshot yet')}
                       {fault && (
                         <p>
                           <InlineCode text={fault} />
@@ -290,7 +302,7 @@ export function AppPage({ name, cluster, onAction, isTenant }: Props) {
                       {onAction && (
                         <button
                           type="button"
-                          aria-label={t('Files of {}', shortName(volume))}
+                          aria-label={t('Files of {}', shortVolumeName(volume))}
                           onClick={() => setVolume(volume)}
                         >
                           {t('Files')}
@@ -315,14 +327,14 @@ export function AppPage({ name, cluster, onAction, isTenant }: Props) {
 }
 
 /** Shows the combined CPU and memory usage of a service's containers on one node. */
-function ServiceUsage({ traffic, node, service }: { traffic: Use; node: string; service: string }) {
+function ServiceUsage({ traffic, node, service }: { traffic: AppTraffic; node: string; service: string }) {
   const usage = traffic.data?.services.find((each) => each.node === node && each.service === service);
   if (!usage) return null;
-  const cpu = traffic.cpu.get(keyOf(usage));
+  const cpu = traffic.cpu.get(serviceKeyOf(usage));
   return (
     <span class="used">
       {cpu !== undefined && `${t('CPU')} ${cpu} %, `}
-      {size(usage.memoryBytes)}
+      {formatSize(usage.memoryBytes)}
     </span>
   );
 }

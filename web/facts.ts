@@ -4,19 +4,19 @@ import type { Node__Output as Node } from '../src/generated/covey/v1/Node.ts';
 import type { ServiceUse__Output as ServiceUse } from '../src/generated/covey/v1/ServiceUse.ts';
 import type { StatusReply__Output as Status } from '../src/generated/covey/v1/StatusReply.ts';
 import type { VolumeStatus__Output as Volume } from '../src/generated/covey/v1/VolumeStatus.ts';
-import { t, word } from './say.ts';
-import { ago, clock, size } from './words.ts';
+import { t, translateTerm } from './say.ts';
+import { formatRelativeTime, formatSize, formatTime } from './words.ts';
 
 /**
  * The containers and volumes that the nodes report, indexed by app because each render makes
  * thousands of lookups.
  */
-export interface Facts {
+export interface AppFacts {
   containers: ReadonlyMap<string, readonly Container[]>;
   volumes: ReadonlyMap<string, readonly Volume[]>;
 }
 
-export const factsOf = ({ nodes }: Status): Facts => ({
+export const indexAppFacts = ({ nodes }: Status): AppFacts => ({
   // The last report of an unreachable node is stale.
   containers: Map.groupBy(
     nodes.flatMap(({ reachable, containers }) => (reachable ? containers : [])),
@@ -29,11 +29,11 @@ export const factsOf = ({ nodes }: Status): Facts => ({
 });
 
 /** Returns whether the app's master is not alive, in which case the app can fail over. */
-export const isLost = ({ master }: App, nodes: readonly Node[]): boolean =>
+export const isMasterLost = ({ master }: App, nodes: readonly Node[]): boolean =>
   !nodes.some(({ name, state }) => name === master && state === 'alive');
 
 /** Returns a short label for the state of an app, and whether that state is a fault. */
-export function stateOf(app: App, facts: Facts): { word: string; isWrong: boolean } {
+export function describeAppState(app: App, facts: AppFacts): { word: string; isWrong: boolean } {
   if (app.error !== '') return { word: t('invalid record'), isWrong: true };
   if (app.state === 'unknown') return { word: t('unknown'), isWrong: true };
   const containers = facts.containers.get(app.name) ?? [];
@@ -45,37 +45,43 @@ export function stateOf(app: App, facts: Facts): { word: string; isWrong: boolea
   if (app.maintenance) return { word: t('in maintenance'), isWrong: false };
   if (containers.length === 0) return { word: t('not running'), isWrong: true };
   const isStarting = containers.some(({ health }) => health === 'starting');
-  return { word: isStarting ? word('starting') : t('running'), isWrong: false };
+  return { word: isStarting ? translateTerm('starting') : t('running'), isWrong: false };
 }
 
 /** Describes the role of a member of a database cluster, including a follower's lag. */
-export function doing({ role, lagBytes }: { role: string; lagBytes: number }): string {
+export function describeMember({ role, lagBytes }: { role: string; lagBytes: number }): string {
   if (role === 'leader') return t('leader');
-  return lagBytes > 0 ? t('follower, {} behind', size(lagBytes)) : t('follower');
+  return lagBytes > 0 ? t('follower, {} behind', formatSize(lagBytes)) : t('follower');
 }
 
 /** Describes the age of the app's replica on its slave. The oldest volume determines the age. */
-export function replicaOf(app: App, { volumes }: Facts): string {
+export function describeReplica(app: App, { volumes }: AppFacts): string {
   const replicated = (volumes.get(app.name) ?? []).filter(({ replicatedTo }) => replicatedTo === app.slave);
   if (replicated.length === 0) return t('ready for failover');
   const oldest = Math.min(...replicated.map(({ replicatedAt }) => replicatedAt));
-  return oldest === 0 ? t('no replica yet') : t('replicated {}', ago(oldest));
+  return oldest === 0 ? t('no replica yet') : t('replicated {}', formatRelativeTime(oldest));
 }
 
 /** Returns a map key for a service on a node. */
-export const keyOf = ({ node, service }: { node: string; service: string }): string => `${node} ${service}`;
+export const serviceKeyOf = ({ node, service }: { node: string; service: string }): string =>
+  `${node} ${service}`;
 
 /**
  * Returns the CPU usage of each service between two samples, in percent of one core. Omits a
  * service that is new or whose containers restarted.
  */
-export function cpuOf(before: readonly ServiceUse[], after: readonly ServiceUse[]): Map<string, number> {
-  const previousByKey = new Map(before.map((each) => [keyOf(each), each]));
+export function computeCpuPercent(
+  before: readonly ServiceUse[],
+  after: readonly ServiceUse[],
+): Map<string, number> {
+  const previousByKey = new Map(before.map((each) => [serviceKeyOf(each), each]));
   return new Map(
     after.flatMap((each) => {
-      const previous = previousByKey.get(keyOf(each));
+      const previous = previousByKey.get(serviceKeyOf(each));
       if (!previous || each.at <= previous.at || each.cpuMs < previous.cpuMs) return [];
-      return [[keyOf(each), Math.round(((each.cpuMs - previous.cpuMs) / (each.at - previous.at)) * 100)]];
+      return [
+        [serviceKeyOf(each), Math.round(((each.cpuMs - previous.cpuMs) / (each.at - previous.at)) * 100)],
+      ];
     }),
   );
 }
@@ -87,10 +93,10 @@ const INTERVAL_MS = 10 * 60_000;
  * Returns a function that formats the start time of the value at an index. `since` is the start
  * time of the last value.
  */
-export const timesOf =
+export const createTimeLabels =
   (since: number, count: number) =>
   (at: number): string =>
-    at >= count - 1 ? t('now') : clock(since - (count - 1 - at) * INTERVAL_MS);
+    at >= count - 1 ? t('now') : formatTime(since - (count - 1 - at) * INTERVAL_MS);
 
 /** A rate is computed over at least this time, because it would fluctuate over a shorter one. */
 const MIN_RATE_WINDOW_MS = 60_000;
@@ -99,7 +105,7 @@ const MIN_RATE_WINDOW_MS = 60_000;
  * Converts request counts to requests per second. The last count belongs to the current, incomplete
  * interval.
  */
-export const ratesOf = (requests: readonly number[], since: number, now: number): number[] =>
+export const toRequestRates = (requests: readonly number[], since: number, now: number): number[] =>
   requests.map((count, at) => {
     const isLast = at === requests.length - 1;
     const durationMs = isLast

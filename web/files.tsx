@@ -1,13 +1,13 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { FileEntry__Output as FileEntry } from '../src/generated/covey/v1/FileEntry.ts';
 import type { HeldSnapshot__Output as HeldSnapshot } from '../src/generated/covey/v1/HeldSnapshot.ts';
-import { bytesOf, Refusal, stream } from './api.ts';
+import { ApiError, decodeBase64, streamApi } from './api.ts';
 import { t } from './say.ts';
-import { Trouble } from './trouble.tsx';
-import { moment, size } from './words.ts';
+import { ErrorAlert } from './trouble.tsx';
+import { formatDateTime, formatSize } from './words.ts';
 
 /** Returns the name of a volume as written in the compose file, without the project prefix. */
-export const shortName = (volume: string) => volume.slice(volume.indexOf('_') + 1);
+export const shortVolumeName = (volume: string) => volume.slice(volume.indexOf('_') + 1);
 
 /**
  * The maximum number of entries that are shown for one directory. A longer list would not be
@@ -22,7 +22,7 @@ interface FilesReply {
 }
 
 /** Lets the user browse and download the files of a volume or of one of its snapshots. */
-export function Files({
+export function FileBrowser({
   app,
   volume,
   snapshots,
@@ -36,7 +36,7 @@ export function Files({
   const [snapshot, setSnapshot] = useState('');
   const [path, setPath] = useState<readonly string[]>([]);
   const [entries, setEntries] = useState<readonly FileEntry[]>();
-  const [error, setError] = useState<Refusal>();
+  const [error, setError] = useState<ApiError>();
   const [progress, setProgress] = useState('');
   const directory = path.join('/');
   const box = useRef<HTMLElement>(null);
@@ -47,7 +47,7 @@ export function Files({
     setEntries(undefined);
     setError(undefined);
     const request = { app, volume, snapshot, path: directory };
-    listDirectory(request, controller.signal).then(setEntries, (thrown: Refusal) => {
+    listDirectory(request, controller.signal).then(setEntries, (thrown: ApiError) => {
       if (!controller.signal.aborted) setError(thrown);
     });
     return () => controller.abort();
@@ -55,28 +55,33 @@ export function Files({
   const download = async ({ name, size: totalBytes }: FileEntry) => {
     setError(undefined);
     const onProgress = (bytes: number) =>
-      setProgress(`${name}: ${t('{} of {}', size(bytes), size(totalBytes))}`);
+      setProgress(`${name}: ${t('{} of {}', formatSize(bytes), formatSize(totalBytes))}`);
     try {
       save(
         name,
         await fetchFile({ app, volume, snapshot, path: [...path, name].join('/') }, totalBytes, onProgress),
       );
     } catch (thrown) {
-      setError(thrown as Refusal);
+      setError(thrown as ApiError);
     }
     setProgress('');
   };
   return (
-    <section class="sheet files" ref={box} tabIndex={-1} aria-label={t('Files of {}', shortName(volume))}>
+    <section
+      class="sheet files"
+      ref={box}
+      tabIndex={-1}
+      aria-label={t('Files of {}', shortVolumeName(volume))}
+    >
       <header class="title">
-        <h2>{shortName(volume)}</h2>
+        <h2>{shortVolumeName(volume)}</h2>
         <label>
           {t('Point in time')}{' '}
           <select value={snapshot} onChange={({ currentTarget }) => setSnapshot(currentTarget.value)}>
             <option value="">{t('now')}</option>
             {snapshots.toReversed().map(({ name, at, mark }) => (
               <option key={name} value={name}>
-                {moment(at)} {mark}
+                {formatDateTime(at)} {mark}
               </option>
             ))}
           </select>
@@ -89,13 +94,13 @@ export function Files({
         {['', ...path].map((name, depth) => (
           <span key={path.slice(0, depth).join('/')}>
             <button type="button" onClick={() => setPath(path.slice(0, depth))}>
-              {name || shortName(volume)}
+              {name || shortVolumeName(volume)}
             </button>
             {' / '}
           </span>
         ))}
       </nav>
-      <Trouble error={error} />
+      <ErrorAlert error={error} />
       <p role="status">{progress}</p>
       {entries?.length === 0 && <p class="soft">{t('This directory is empty.')}</p>}
       <table>
@@ -115,8 +120,10 @@ export function Files({
                   entry.name
                 )}
               </th>
-              <td>{entry.kind === 'FILE' ? size(entry.size) : entry.kind === 'LINK' ? t('link') : ''}</td>
-              <td>{moment(entry.modifiedAt)}</td>
+              <td>
+                {entry.kind === 'FILE' ? formatSize(entry.size) : entry.kind === 'LINK' ? t('link') : ''}
+              </td>
+              <td>{formatDateTime(entry.modifiedAt)}</td>
             </tr>
           ))}
         </tbody>
@@ -133,7 +140,8 @@ const collator = new Intl.Collator('en', { numeric: true });
 /** Returns the entries of a directory, sorted by name with the subdirectories first. */
 async function listDirectory(request: object, signal: AbortSignal): Promise<FileEntry[]> {
   const entries: FileEntry[] = [];
-  for await (const { entry } of stream<FilesReply>('Files', request, signal)) if (entry) entries.push(entry);
+  for await (const { entry } of streamApi<FilesReply>('Files', request, signal))
+    if (entry) entries.push(entry);
   const rank = ({ kind }: FileEntry) => (kind === 'FOLDER' ? 0 : 1);
   return entries.sort((a, b) => rank(a) - rank(b) || collator.compare(a.name, b.name));
 }
@@ -150,8 +158,8 @@ async function fetchFile(
   let pending: BlobPart[] = [];
   let [bytes, flushedBytes] = [0, 0];
   onProgress(0);
-  for await (const { data } of stream<FilesReply>('Files', request)) {
-    const part = bytesOf(data ?? '');
+  for await (const { data } of streamApi<FilesReply>('Files', request)) {
+    const part = decodeBase64(data ?? '');
     pending.push(part);
     bytes += part.length;
     if (bytes - flushedBytes < BLOB_BYTES) continue;
@@ -162,9 +170,9 @@ async function fetchFile(
   }
   // A node that shuts down closes its streams without an error, so check the size.
   if (bytes < totalBytes) {
-    throw new Refusal({
+    throw new ApiError({
       code: 'unavailable',
-      message: t('The download is incomplete: received {} of {}.', size(bytes), size(totalBytes)),
+      message: t('The download is incomplete: received {} of {}.', formatSize(bytes), formatSize(totalBytes)),
       hint: t('Try again. The node may be shutting down, or the file may have been truncated.'),
     });
   }

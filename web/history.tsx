@@ -1,23 +1,23 @@
 import type { HistoryReply__Output as HistoryReply } from '../src/generated/covey/v1/HistoryReply.ts';
 import type { PastOperation__Output as PastOperation } from '../src/generated/covey/v1/PastOperation.ts';
-import { ask } from './api.ts';
+import { callApi } from './api.ts';
 import { InlineCode } from './inline-code.tsx';
-import { t, word } from './say.ts';
-import { useFollowed } from './state.ts';
-import { Trouble } from './trouble.tsx';
-import { length, moment, pageOf, stepsOf } from './words.ts';
+import { t, translateTerm } from './say.ts';
+import { useFetched } from './state.ts';
+import { ErrorAlert } from './trouble.tsx';
+import { appLinkOf, formatDateTime, formatTimeSpan, operationLinkOf } from './words.ts';
 
 /** Shows the recent operations on all apps, newest first. */
 export function HistoryPage() {
-  const { data, error } = useFollowed((signal) => ask<HistoryReply>('History', { limit: 200 }, signal));
+  const { data, error } = useFetched((signal) => callApi<HistoryReply>('History', { limit: 200 }, signal));
   return (
     <>
       <h1>{t('History')}</h1>
-      <Trouble error={error} isNested />
+      <ErrorAlert error={error} isNested />
       {data && (
         <section class="sheet">
           {data.operations.length === 0 && <p class="soft">{t('No operations yet.')}</p>}
-          <Operations operations={data.operations} />
+          <OperationList operations={data.operations} />
         </section>
       )}
     </>
@@ -25,16 +25,16 @@ export function HistoryPage() {
 }
 
 /** Lists operations, newest first. */
-export const Operations = ({ operations }: { operations: readonly PastOperation[] }) => (
+export const OperationList = ({ operations }: { operations: readonly PastOperation[] }) => (
   <ol class="history">
     {operations.toReversed().map((operation) => (
       <li
         key={`${operation.app} ${operation.id} ${operation.ended}`}
         class={operation.outcome === 'done' ? '' : 'sick'}
       >
-        <time dateTime={new Date(operation.ended).toISOString()}>{moment(operation.ended)}</time>
+        <time dateTime={new Date(operation.ended).toISOString()}>{formatDateTime(operation.ended)}</time>
         <span>
-          <a href={pageOf(operation.app)}>{operation.app}</a>: <Sentence operation={operation} />
+          <a href={appLinkOf(operation.app)}>{operation.app}</a>: <OperationLink operation={operation} />
           {operation.errorMessage && (
             <span class="why">
               <InlineCode text={operation.errorMessage} />
@@ -48,8 +48,8 @@ export const Operations = ({ operations }: { operations: readonly PastOperation[
 );
 
 /** Shows an operation and its outcome as a link to its steps. */
-export const Sentence = ({ operation }: { operation: PastOperation }) => (
-  <a href={stepsOf(operation.app, operation.id)}>{describeOperation(operation)}</a>
+export const OperationLink = ({ operation }: { operation: PastOperation }) => (
+  <a href={operationLinkOf(operation.app, operation.id)}>{describeOperation(operation)}</a>
 );
 
 function describeOperation({
@@ -61,6 +61,8 @@ function describeOperation({
   ended,
 }: PastOperation): string {
   const isMoved = fromMaster && toMaster && fromMaster !== toMaster;
-  const title = isMoved ? t('{} from {} to {}', word(operation), fromMaster, toMaster) : word(operation);
-  return t('{} {} after {}', title, word(outcome), length(ended - begun));
+  const title = isMoved
+    ? t('{} from {} to {}', translateTerm(operation), fromMaster, toMaster)
+    : translateTerm(operation);
+  return t('{} {} after {}', title, translateTerm(outcome), formatTimeSpan(ended - begun));
 }

@@ -1,9 +1,9 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { LogsEvent__Output as LogsEvent } from '../src/generated/covey/v1/LogsEvent.ts';
-import type { Refusal } from './api.ts';
+import type { ApiError } from './api.ts';
 import { locale, t } from './say.ts';
-import { follow } from './state.ts';
-import { Trouble } from './trouble.tsx';
+import { followStream } from './state.ts';
+import { ErrorAlert } from './trouble.tsx';
 
 interface Line {
   id: number;
@@ -20,10 +20,10 @@ const BATCH_MS = 250;
 const timeFormat = new Intl.DateTimeFormat(locale, { timeStyle: 'medium' });
 
 /** Shows the live output of an app's containers. */
-export function Logs({ app }: { app: string }) {
+export function LiveLogs({ app }: { app: string }) {
   const [lines, setLines] = useState<readonly Line[]>([]);
   const [filter, setFilter] = useState('');
-  const [error, setError] = useState<Refusal>();
+  const [error, setError] = useState<ApiError>();
   const box = useRef<HTMLElement>(null);
   const isAtEnd = useRef(true);
   useEffect(() => {
@@ -40,7 +40,7 @@ export function Logs({ app }: { app: string }) {
       setError(undefined);
       setLines((current) => [...(isFirst ? [] : current), ...added].slice(-MAX_LINES));
     };
-    void follow<LogsEvent>(
+    void followStream<LogsEvent>(
       { path: 'Logs', request: { app, follow: true, tail: 200 }, signal: controller.signal },
       {
         // A new stream repeats the last lines, so its first batch replaces the displayed ones.
@@ -80,7 +80,7 @@ export function Logs({ app }: { app: string }) {
           onInput={({ currentTarget }) => setFilter(currentTarget.value)}
         />
       </label>
-      <Trouble error={error} isNested />
+      <ErrorAlert error={error} isNested />
       <section
         class="log"
         ref={box}

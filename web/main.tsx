@@ -1,29 +1,29 @@
 import { render } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { WhoAmIReply__Output as WhoAmI } from '../src/generated/covey/v1/WhoAmIReply.ts';
-import { ActDialog } from './act.tsx';
-import { ask, GONE, isOfNode, isSignedIn, signOut, takeKey } from './api.ts';
+import { ActionDialog } from './act.tsx';
+import { CONNECTION_LOST, callApi, isServedByNode, isSignedIn, signOut, storeKeyFromUrl } from './api.ts';
 import { AppPage } from './app.tsx';
 import { ClusterPage } from './cluster/cluster.tsx';
 import { HistoryPage } from './history.tsx';
 import { OperationPage } from './operation.tsx';
-import { Running } from './running.tsx';
-import { choose, LANGUAGES, language, t } from './say.ts';
-import { SignedIn, SignIn } from './sign-in.tsx';
-import { followLive, useCluster, useFollowed, useIsOld, usePlace } from './state.ts';
-import { Trouble } from './trouble.tsx';
+import { RunningOperations } from './running.tsx';
+import { LANGUAGES, language, saveLanguage, t } from './say.ts';
+import { SignIn, SignInCallback } from './sign-in.tsx';
+import { followLive, useCluster, useFetched, useIsOutdated, useRoute } from './state.ts';
+import { ErrorAlert } from './trouble.tsx';
 import { UsersPage } from './users.tsx';
-import type { Act } from './wanted.ts';
+import type { UiAction } from './wanted.ts';
 
 const PAGES = { '': t('Cluster'), history: t('History'), users: t('Users') } as const;
 /** The roles that may manage users. `peer` is a node's own certificate, which has full access. */
 const ADMIN_ROLES = ['admin', 'peer'];
 
 function WebUi() {
-  const [page = '', appName = '', id = ''] = usePlace();
+  const [page = '', appName = '', id = ''] = useRoute();
   const { data: cluster, error } = useCluster();
-  const { data: me, error: identityError } = useFollowed<WhoAmI>((signal) => ask('WhoAmI', {}, signal));
-  const [action, setAction] = useState<Act>();
+  const { data: me, error: identityError } = useFetched<WhoAmI>((signal) => callApi('WhoAmI', {}, signal));
+  const [action, setAction] = useState<UiAction>();
   // An older peer does not implement `WhoAmI` and grants full access to anyone with a certificate.
   const onAction = (me ? me.role !== 'viewer' : identityError) ? setAction : undefined;
   const [query, setQuery] = useState('');
@@ -69,7 +69,7 @@ function WebUi() {
               </a>
             ),
           )}
-          {isOfNode && (
+          {isServedByNode && (
             <button type="button" class="quiet" title={me && t('Signed in as {}', me.name)} onClick={signOut}>
               {t('Sign out')}
             </button>
@@ -95,8 +95,8 @@ function WebUi() {
       <main ref={main} tabIndex={-1}>
         <UpgradeNotice />
         {/* These pages show the errors of their own calls, so only a lost connection is shown here. */}
-        {(error?.code === GONE || !['app', 'history', 'operation'].includes(page)) && (
-          <Trouble error={error} />
+        {(error?.code === CONNECTION_LOST || !['app', 'history', 'operation'].includes(page)) && (
+          <ErrorAlert error={error} />
         )}
         {cluster === undefined && error === undefined && (
           <p class="soft">{t('Loading the cluster status…')}</p>
@@ -114,9 +114,9 @@ function WebUi() {
         )}
       </main>
       <LanguagePicker />
-      <Running />
+      <RunningOperations />
       {action && (
-        <ActDialog
+        <ActionDialog
           action={action}
           cluster={cluster}
           allowed={me?.limits?.nodes ?? []}
@@ -129,7 +129,7 @@ function WebUi() {
 
 /** Offers a reload if covey was upgraded after the page was loaded. */
 const UpgradeNotice = () =>
-  useIsOld() && (
+  useIsOutdated() && (
     <p role="status" class="notices">
       {t('covey was upgraded after this page was loaded.')}{' '}
       <button type="button" onClick={() => location.reload()}>
@@ -145,7 +145,7 @@ const LanguagePicker = () => (
       <select
         value={language}
         onChange={({ currentTarget }) => {
-          choose(currentTarget.value);
+          saveLanguage(currentTarget.value);
           location.reload();
         }}
       >
@@ -159,9 +159,9 @@ const LanguagePicker = () => (
   </footer>
 );
 
-takeKey();
+storeKeyFromUrl();
 document.documentElement.lang = language;
-if (isOfNode && location.pathname === '/signed-in') render(<SignedIn />, document.body);
+if (isServedByNode && location.pathname === '/signed-in') render(<SignInCallback />, document.body);
 else if (isSignedIn()) {
   void followLive();
   render(<WebUi />, document.body);

@@ -1,28 +1,28 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { HistoryReply__Output as HistoryReply } from '../src/generated/covey/v1/HistoryReply.ts';
-import type { Operation } from '../src/ui/operations.ts';
-import { ask, GONE, type Refusal } from './api.ts';
-import { Sentence } from './history.tsx';
-import { Output, Steps, titleOf, wordOf } from './running.tsx';
+import type { UiOperation } from '../src/ui/operations.ts';
+import { type ApiError, CONNECTION_LOST, callApi } from './api.ts';
+import { OperationLink } from './history.tsx';
+import { describeProgress, OperationOutput, OperationSteps, operationTitleOf } from './running.tsx';
 import { t } from './say.ts';
-import { follow, useFollowed } from './state.ts';
-import { Trouble } from './trouble.tsx';
+import { followStream, useFetched } from './state.ts';
+import { ErrorAlert } from './trouble.tsx';
 import { Warnings } from './warnings.tsx';
-import { moment, pageOf } from './words.ts';
+import { appLinkOf, formatDateTime } from './words.ts';
 
 /** After these errors the steps may still arrive, from another peer or once the plan exists. */
-const RETRYABLE_CODES = [GONE, 'unavailable', 'not-found'];
+const RETRYABLE_CODES = [CONNECTION_LOST, 'unavailable', 'not-found'];
 
 /**
  * Shows the live steps and the outcome of an operation, whichever user started it. The URL can be
  * shared.
  */
 export function OperationPage({ app, id }: { app: string; id: string }) {
-  const [operation, setOperation] = useState<Operation>();
-  const [error, setError] = useState<Refusal>();
+  const [operation, setOperation] = useState<UiOperation>();
+  const [error, setError] = useState<ApiError>();
   const [isFinished, setIsFinished] = useState(false);
-  const { data: history } = useFollowed(
-    (signal) => ask<HistoryReply>('History', { app, limit: 100 }, signal),
+  const { data: history } = useFetched(
+    (signal) => callApi<HistoryReply>('History', { app, limit: 100 }, signal),
     `${app} ${id}`,
   );
   const past = history?.operations.findLast((each) => each.id === id);
@@ -31,7 +31,7 @@ export function OperationPage({ app, id }: { app: string; id: string }) {
     setError(undefined);
     setIsFinished(false);
     const controller = new AbortController();
-    void follow<Operation>(
+    void followStream<UiOperation>(
       { path: 'follow', request: { app, id }, signal: controller.signal },
       {
         reply: setOperation,
@@ -51,31 +51,33 @@ export function OperationPage({ app, id }: { app: string; id: string }) {
   const isRunning = !isFinished && past === undefined;
   return (
     <>
-      <h1>{operation ? titleOf(operation) : t('Operation')}</h1>
+      <h1>{operation ? operationTitleOf(operation) : t('Operation')}</h1>
       <p>
-        <a href={pageOf(app)}>{app}</a>
+        <a href={appLinkOf(app)}>{app}</a>
         {past && (
           <>
-            : <Sentence operation={past} />
+            : <OperationLink operation={past} />
             <span class="soft">
               {' '}
-              {moment(past.begun)}, {past.by}
+              {formatDateTime(past.begun)}, {past.by}
             </span>
           </>
         )}
       </p>
       {past?.errorMessage ? (
-        <Trouble error={{ code: past.errorCode, message: past.errorMessage, hint: error?.hint ?? '' }} />
+        <ErrorAlert error={{ code: past.errorCode, message: past.errorMessage, hint: error?.hint ?? '' }} />
       ) : (
-        !areStepsLost && <Trouble error={error} isNested />
+        !areStepsLost && <ErrorAlert error={error} isNested />
       )}
       {areStepsLost && <p class="soft">{t('The steps of this operation are no longer available.')}</p>}
       {operation && (
         <section class="sheet whole">
-          {isRunning && <p role="status">{wordOf(operation)}</p>}
+          {isRunning && <p role="status">{describeProgress(operation)}</p>}
           <Warnings warnings={operation.warnings} />
-          <Steps operation={isRunning ? operation : { ...operation, ended: past?.ended ?? Date.now() }} />
-          {operation.output.length > 0 && <Output operation={operation} />}
+          <OperationSteps
+            operation={isRunning ? operation : { ...operation, ended: past?.ended ?? Date.now() }}
+          />
+          {operation.output.length > 0 && <OperationOutput operation={operation} />}
         </section>
       )}
     </>

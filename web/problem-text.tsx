@@ -1,6 +1,6 @@
 import { InlineCode } from './inline-code.tsx';
 import type { ListedProblem } from './problems.ts';
-import { pageOf } from './words.ts';
+import { appLinkOf } from './words.ts';
 
 /** A problem's message. With `linksApp`, the name of its app links to the app's page. */
 export function ProblemMessage({ text, problem, linksApp = false }: ListedProblem & { linksApp?: boolean }) {
@@ -11,7 +11,7 @@ export function ProblemMessage({ text, problem, linksApp = false }: ListedProble
   return (
     <>
       <InlineCode text={message.slice(0, start)} />
-      <a href={pageOf(app)}>{app}</a>
+      <a href={appLinkOf(app)}>{app}</a>
       <InlineCode text={message.slice(start + app.length)} />
     </>
   );

@@ -1,13 +1,13 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Operation } from '../src/ui/operations.ts';
-import type { Load } from '../src/workflows/drill.ts';
-import { ask, type Refusal } from './api.ts';
+import type { UiOperation } from '../src/ui/operations.ts';
+import type { DrillLoadSeries } from '../src/workflows/drill.ts';
+import { type ApiError, callApi } from './api.ts';
 import { Charts } from './chart.tsx';
-import { rich, t, word } from './say.ts';
+import { rich, t, translateTerm } from './say.ts';
 import { useOperations } from './state.ts';
-import { Trouble } from './trouble.tsx';
+import { ErrorAlert } from './trouble.tsx';
 import { Warnings } from './warnings.tsx';
-import { formatCount, length, numeral, stepsOf } from './words.ts';
+import { formatCount, formatNumber, formatTimeSpan, operationLinkOf } from './words.ts';
 
 /**
  * How long a successful operation stays visible. One that failed, has warnings or is a drill stays
@@ -15,11 +15,11 @@ import { formatCount, length, numeral, stepsOf } from './words.ts';
  */
 const SUCCESS_VISIBLE_MS = 20_000;
 
-const staysVisible = ({ ended, error, warnings, load }: Operation) =>
+const staysVisible = ({ ended, error, warnings, load }: UiOperation) =>
   ended === undefined || error !== undefined || warnings.length > 0 || load !== undefined;
 
 /** Shows the running and recently finished operations on every page. */
-export function Running() {
+export function RunningOperations() {
   const all = useOperations();
   const [now, setNow] = useState(Date.now());
   const shown = all.filter((each) => staysVisible(each) || now - (each.ended ?? 0) < SUCCESS_VISIBLE_MS);
@@ -36,7 +36,7 @@ export function Running() {
     <>
       {/* Screen readers announce that an operation has finished, but not each step. */}
       <p class="unseen" role="status">
-        {last && `${titleOf(last)}: ${wordOf(last)}`}
+        {last && `${operationTitleOf(last)}: ${describeProgress(last)}`}
       </p>
       {shown.length > 0 && (
         <section class="under-way" aria-label={t('Running operations')}>
@@ -56,28 +56,28 @@ export function Running() {
 const SHAREABLE_METHODS = ['Deploy', 'Destroy', 'Rollback'];
 
 const FINAL_STATES = ['DONE', 'FAILED', 'UNDONE'];
-const currentStepOf = ({ steps }: Operation) =>
+const currentStepOf = ({ steps }: UiOperation) =>
   Object.values(steps).findLast(({ state }) => !FINAL_STATES.includes(String(state)));
 
-export const titleOf = ({ plan, method }: Operation) =>
-  `${word(plan?.operation ?? method.toLowerCase())} ${plan?.app ?? ''}`.trim();
+export const operationTitleOf = ({ plan, method }: UiOperation) =>
+  `${translateTerm(plan?.operation ?? method.toLowerCase())} ${plan?.app ?? ''}`.trim();
 
-export function wordOf(operation: Operation): string {
+export function describeProgress(operation: UiOperation): string {
   const { ended, error, begun, plan } = operation;
   if (error) return error.code === 'cancelled' ? t('cancelled') : t('failed');
-  if (ended !== undefined) return t('done in {}', length(ended - begun));
+  if (ended !== undefined) return t('done in {}', formatTimeSpan(ended - begun));
   const step = currentStepOf(operation);
   if (step) return t('{} on {}', step.title, step.node);
   return plan ? '' : t('computing the plan');
 }
 
-function OperationPanel({ operation }: { operation: Operation }) {
+function OperationPanel({ operation }: { operation: UiOperation }) {
   const { id, method, plan, steps, ended, error, warnings, output } = operation;
-  const [callError, setCallError] = useState<Refusal>();
-  const send = (command: 'cancel' | 'forget') => void ask(command, { id }).catch(setCallError);
+  const [callError, setCallError] = useState<ApiError>();
+  const send = (command: 'cancel' | 'forget') => void callApi(command, { id }).catch(setCallError);
   const done = Object.values(steps).filter(({ state }) => state === 'DONE').length;
   const total = plan?.steps.length ?? 0;
-  const title = titleOf(operation);
+  const title = operationTitleOf(operation);
   return (
     <details
       class={error ? 'one failed' : 'one'}
@@ -88,10 +88,10 @@ function OperationPanel({ operation }: { operation: Operation }) {
         {ended === undefined && (
           <progress max={Math.max(1, total)} value={total === 0 ? undefined : done} aria-label={title} />
         )}
-        <span>{wordOf(operation)}</span>
+        <span>{describeProgress(operation)}</span>
         {ended === undefined && <span class="soft detail">{currentStepOf(operation)?.detail}</span>}
       </summary>
-      <Trouble error={error} />
+      <ErrorAlert error={error} />
       {error?.code === 'unavailable' && plan && (
         <p>
           {rich(
@@ -100,7 +100,7 @@ function OperationPanel({ operation }: { operation: Operation }) {
           )}
         </p>
       )}
-      <Trouble error={callError} />
+      <ErrorAlert error={callError} />
       {ended === undefined ? (
         <button type="button" onClick={() => send('cancel')}>
           {t('Cancel and undo')}
@@ -111,12 +111,12 @@ function OperationPanel({ operation }: { operation: Operation }) {
         </button>
       )}
       <Warnings warnings={warnings} />
-      {error && output.length > 0 && <Output operation={operation} />}
+      {error && output.length > 0 && <OperationOutput operation={operation} />}
       {operation.load && <DrillCharts load={operation.load} />}
-      <Steps operation={operation} />
+      <OperationSteps operation={operation} />
       {plan && SHAREABLE_METHODS.includes(method) && (
         <p>
-          <a href={stepsOf(plan.app, id)}>{t('Shareable link')}</a>
+          <a href={operationLinkOf(plan.app, id)}>{t('Shareable link')}</a>
         </p>
       )}
     </details>
@@ -124,32 +124,32 @@ function OperationPanel({ operation }: { operation: Operation }) {
 }
 
 /** Charts the requests of a drill. */
-function DrillCharts({ load: { span, requests, failed, longest } }: { load: Load }) {
+function DrillCharts({ load: { span, requests, failed, longest } }: { load: DrillLoadSeries }) {
   const sum = (numbers: readonly number[]) => numbers.reduce((all, each) => all + each, 0);
   const all = formatCount(sum(requests), 'request');
   return (
     <>
       <p class={sum(failed) > 0 ? 'warning' : 'well'}>
-        {sum(failed) === 0 ? t('{}, none failed', all) : t('{}, {} failed', all, numeral(sum(failed)))}
+        {sum(failed) === 0 ? t('{}, none failed', all) : t('{}, {} failed', all, formatNumber(sum(failed)))}
       </p>
       <Charts
         curves={[
           {
             title: t('Requests'),
             numbers: requests.map((each) => (each / span) * 1_000),
-            format: (value) => t('{} per second', numeral(value)),
+            format: (value) => t('{} per second', formatNumber(value)),
           },
-          { title: t('Failed'), numbers: failed, format: numeral, isBad: sum(failed) > 0 },
-          { title: t('Longest wait'), numbers: longest, format: (value) => `${numeral(value)} ms` },
+          { title: t('Failed'), numbers: failed, format: formatNumber, isBad: sum(failed) > 0 },
+          { title: t('Longest wait'), numbers: longest, format: (value) => `${formatNumber(value)} ms` },
         ]}
-        timeOf={(at) => length(at * span)}
+        timeOf={(at) => formatTimeSpan(at * span)}
       />
     </>
   );
 }
 
 /** Lists the steps of an operation's plan with their states. */
-export const Steps = ({ operation: { plan, steps, ended } }: { operation: Operation }) => (
+export const OperationSteps = ({ operation: { plan, steps, ended } }: { operation: UiOperation }) => (
   <ol class="steps">
     {(plan?.steps ?? []).map((step) => {
       const last = String(steps[step.id]?.state ?? '').toLowerCase();
@@ -157,7 +157,7 @@ export const Steps = ({ operation: { plan, steps, ended } }: { operation: Operat
       const state = ended !== undefined && last === 'running' ? '' : last;
       return (
         <li key={step.id} class={state}>
-          <span>{step.node}</span> {step.title} <span class="soft">{word(state)}</span>
+          <span>{step.node}</span> {step.title} <span class="soft">{translateTerm(state)}</span>
         </li>
       );
     })}
@@ -167,7 +167,7 @@ export const Steps = ({ operation: { plan, steps, ended } }: { operation: Operat
 /**
  * Shows the recent output of the steps, scrolled to the bottom, where the cause of a failure is.
  */
-export function Output({ operation: { output } }: { operation: Operation }) {
+export function OperationOutput({ operation: { output } }: { operation: UiOperation }) {
   const box = useRef<HTMLElement>(null);
   useEffect(() => box.current?.scrollTo(0, box.current.scrollHeight), [output.length]);
   return (

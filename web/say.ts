@@ -27,7 +27,7 @@ export const locale = { en: 'en-GB', fr: 'fr-FR' }[language];
  * Stores the selected language. It takes effect after a reload, because many texts are translated
  * at load time.
  */
-export const choose = (name: string): void => localStorage.setItem(LANGUAGE_STORAGE_KEY, name);
+export const saveLanguage = (name: string): void => localStorage.setItem(LANGUAGE_STORAGE_KEY, name);
 
 const translate = (english: string): string => (language === 'fr' && FRENCH[english]) || english;
 
@@ -64,5 +64,5 @@ function fillPlaceholders<Value>(text: string, values: readonly Value[]): (Value
 const ENGLISH_TERMS = new Map([['prove', 'test restore']]);
 
 /** Returns the term for an API value, such as a state or an operation, or else the value itself. */
-export const word = (value: string): string =>
+export const translateTerm = (value: string): string =>
   (language === 'en' && ENGLISH_TERMS.get(value)) || translate(value);

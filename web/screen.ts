@@ -3,14 +3,14 @@ import { Terminal } from '@xterm/xterm';
 import xtermCss from '@xterm/xterm/css/xterm.css';
 
 /** The size of a terminal, in characters. */
-export interface Size {
+export interface TerminalSize {
   rows: number;
   columns: number;
 }
 
 /** A terminal emulator. xterm is large, so this module is loaded only when a terminal is opened. */
-export interface Screen {
-  size(): Size;
+export interface TerminalScreen {
+  size(): TerminalSize;
   write(bytes: Uint8Array): void;
   focus(): void;
   close(): void;
@@ -22,8 +22,8 @@ export interface Screen {
  */
 export function createScreen(
   element: HTMLElement,
-  handlers: { onKeys: (text: string) => void; onSize: (size: Size) => void },
-): Screen {
+  handlers: { onKeys: (text: string) => void; onSize: (size: TerminalSize) => void },
+): TerminalScreen {
   const forbidStyles = allowStyles();
   const currentTheme = () => {
     const { color, backgroundColor } = getComputedStyle(element);

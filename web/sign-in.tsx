@@ -1,8 +1,8 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { ask, type Refusal, signIn, untilKnown, whyOut } from './api.ts';
+import { type ApiError, callApi, signIn, signOutReason, waitForToken } from './api.ts';
 import { rich, t } from './say.ts';
-import { Trouble } from './trouble.tsx';
+import { ErrorAlert } from './trouble.tsx';
 
 /** The single sign-on provider, if one is configured, and the origins on which it can be used. */
 interface SignInMethods {
@@ -15,7 +15,7 @@ const ATTEMPT_STORAGE_KEY = 'covey-sign-in';
 
 /** Redirects to the provider, which redirects back to `SignInCallback`. */
 async function startSingleSignOn(): Promise<void> {
-  const { url, kept: providerState } = await ask<{ url: string; kept: object }>('sign-in/begin', {
+  const { url, kept: providerState } = await callApi<{ url: string; kept: object }>('sign-in/begin', {
     site: location.origin,
   });
   sessionStorage.setItem(ATTEMPT_STORAGE_KEY, JSON.stringify({ kept: providerState, place: location.hash }));
@@ -31,12 +31,12 @@ const Frame = ({ children }: { children: ComponentChildren }) => (
 
 /** The sign-in page. A token is sufficient, and the browser can store it like a password. */
 export function SignIn() {
-  const reason = whyOut();
+  const reason = signOutReason();
   const [methods, setMethods] = useState<SignInMethods>({ sites: [] });
-  const [error, setError] = useState<Refusal>();
+  const [error, setError] = useState<ApiError>();
   useEffect(() => {
     // Ignore the error: an unreachable node is reported when the user signs in.
-    ask<SignInMethods>('sign-in/ways').then(setMethods, () => undefined);
+    callApi<SignInMethods>('sign-in/ways').then(setMethods, () => undefined);
   }, []);
   const { provider, sites } = methods;
   const onSubmit = (event: SubmitEvent) => {
@@ -46,8 +46,8 @@ export function SignIn() {
   };
   return (
     <Frame>
-      {reason && <Trouble error={{ code: '', message: reason, hint: '' }} />}
-      <Trouble error={error} />
+      {reason && <ErrorAlert error={{ code: '', message: reason, hint: '' }} />}
+      <ErrorAlert error={error} />
       {provider && (
         <section class="sheet" aria-label={t('Single sign-on')}>
           {sites.includes(location.origin) ? (
@@ -86,8 +86,8 @@ export function SignIn() {
  * The page to which the provider redirects. It completes the sign-in and returns to the page that
  * the user had opened.
  */
-export function SignedIn() {
-  const [error, setError] = useState<Pick<Refusal, 'code' | 'message' | 'hint'>>();
+export function SignInCallback() {
+  const [error, setError] = useState<Pick<ApiError, 'code' | 'message' | 'hint'>>();
   useEffect(() => {
     const attempt = sessionStorage.getItem(ATTEMPT_STORAGE_KEY);
     sessionStorage.removeItem(ATTEMPT_STORAGE_KEY);
@@ -106,12 +106,12 @@ export function SignedIn() {
         kept: object;
         place: string;
       };
-      const { token } = await ask<{ token: string }>('sign-in/finish', {
+      const { token } = await callApi<{ token: string }>('sign-in/finish', {
         site: location.origin,
         query,
         kept: providerState,
       });
-      await untilKnown(token);
+      await waitForToken(token);
       history.replaceState(null, '', `/${returnHash}`);
       signIn(token);
     };
@@ -119,7 +119,7 @@ export function SignedIn() {
   }, []);
   return (
     <Frame>
-      <Trouble error={error} />
+      <ErrorAlert error={error} />
       {error ? <a href="/">{t('Sign in')}</a> : <p class="soft">{t('Signing in…')}</p>}
     </Frame>
   );

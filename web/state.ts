@@ -4,12 +4,12 @@ import type { AppsReply__Output as AppsReply } from '../src/generated/covey/v1/A
 import type { Node__Output as Node } from '../src/generated/covey/v1/Node.ts';
 import type { NodesReply__Output as NodesReply } from '../src/generated/covey/v1/NodesReply.ts';
 import type { StatusReply__Output as Status } from '../src/generated/covey/v1/StatusReply.ts';
-import type { Operation } from '../src/ui/operations.ts';
-import { ask, GONE, type Refusal, stream } from './api.ts';
-import { placeOf } from './words.ts';
+import type { UiOperation } from '../src/ui/operations.ts';
+import { type ApiError, CONNECTION_LOST, callApi, streamApi } from './api.ts';
+import { parseRoute } from './words.ts';
 
 /** The most recently fetched state of the cluster. */
-export interface Cluster {
+export interface ClusterState {
   apps: readonly App[];
   nodes: readonly Node[];
   status: Status;
@@ -26,10 +26,10 @@ interface LiveUpdate {
   changes: number;
   /** The version of the web UI that the server currently serves. */
   version: string;
-  operations: readonly Operation[];
+  operations: readonly UiOperation[];
 }
 
-let operations: readonly Operation[] = [];
+let operations: readonly UiOperation[] = [];
 /** True if the server now serves a different version of the web UI than the loaded one. */
 let isOutdated = false;
 /** Counts the changes in the cluster that were reported to this page. */
@@ -70,9 +70,9 @@ async function waitUntilVisible(
  * Reads a stream, and reconnects whenever it closes. The stream is open only while the page is
  * visible, because all tabs share the browser's few connections.
  */
-export async function follow<Reply>(
+export async function followStream<Reply>(
   { path, request, signal }: { path: string; request: object; signal: AbortSignal },
-  handlers: { start?: () => void; reply: (reply: Reply) => void; end: (error?: Refusal) => void },
+  handlers: { start?: () => void; reply: (reply: Reply) => void; end: (error?: ApiError) => void },
 ): Promise<void> {
   while (!signal.aborted) {
     await waitUntilVisible(signal, () => true);
@@ -82,10 +82,10 @@ export async function follow<Reply>(
     const combined = AbortSignal.any([signal, hidden.signal]);
     try {
       handlers.start?.();
-      for await (const reply of stream<Reply>(path, request, combined)) handlers.reply(reply);
+      for await (const reply of streamApi<Reply>(path, request, combined)) handlers.reply(reply);
       handlers.end();
     } catch (thrown) {
-      if (!combined.aborted) handlers.end(thrown as Refusal);
+      if (!combined.aborted) handlers.end(thrown as ApiError);
     }
     document.removeEventListener('visibilitychange', onChange);
     if (!combined.aborted) await pause(RETRY_DELAY_MS);
@@ -93,7 +93,7 @@ export async function follow<Reply>(
 }
 
 /** Refetches everything that the page shows, after a change in the cluster. */
-export function lookAgain(): void {
+export function refreshAll(): void {
   changeCount += 1;
   for (const listener of listeners) listener();
 }
@@ -101,7 +101,7 @@ export function lookAgain(): void {
 /** Subscribes to live updates. All components of the page share this one connection. */
 export function followLive(): Promise<void> {
   let previous = '';
-  return follow<LiveUpdate>(
+  return followStream<LiveUpdate>(
     { path: 'live', request: {}, signal: new AbortController().signal },
     {
       start: () => {
@@ -112,11 +112,11 @@ export function followLive(): Promise<void> {
         isOutdated =
           update.version !== document.querySelector<HTMLMetaElement>('meta[name=version]')?.content;
         const fingerprint = fingerprintOf(update);
-        if (fingerprint !== previous) lookAgain();
+        if (fingerprint !== previous) refreshAll();
         else for (const listener of listeners) listener();
         previous = fingerprint;
       },
-      end: lookAgain, // The refetch reports the error.
+      end: refreshAll, // The refetch reports the error.
     },
   );
 }
@@ -134,15 +134,15 @@ function useLive<T>(read: () => T): T {
 }
 
 /** Returns the operations that were started from this web UI, even while no page was open. */
-export const useOperations = (): readonly Operation[] => useLive(() => operations);
+export const useOperations = (): readonly UiOperation[] => useLive(() => operations);
 
 /** Returns whether the page needs a reload because covey was upgraded. */
-export const useIsOld = (): boolean => useLive(() => isOutdated);
+export const useIsOutdated = (): boolean => useLive(() => isOutdated);
 
-export interface Followed<T> {
+export interface Fetched<T> {
   data?: T;
   /** The error of the last fetch. The fetch is retried, and `data` may be stale until then. */
-  error?: Refusal;
+  error?: ApiError;
 }
 
 /**
@@ -150,8 +150,8 @@ export interface Followed<T> {
  * while the page is hidden.
  * @param key identifies the value; a new key discards the value and starts over
  */
-export function useFollowed<T>(load: (signal: AbortSignal) => Promise<T>, key = ''): Followed<T> {
-  const [result, setResult] = useState<Followed<T> & { key: string }>({ key });
+export function useFetched<T>(load: (signal: AbortSignal) => Promise<T>, key = ''): Fetched<T> {
+  const [result, setResult] = useState<Fetched<T> & { key: string }>({ key });
   useEffect(() => {
     const controller = new AbortController();
     const { signal } = controller;
@@ -167,8 +167,8 @@ export function useFollowed<T>(load: (signal: AbortSignal) => Promise<T>, key = 
             if (!signal.aborted) setResult({ key, data });
             return IDLE_REFRESH_MS;
           },
-          (error: Refusal) => {
-            if (error.code === GONE && !hasRetried) {
+          (error: ApiError) => {
+            if (error.code === CONNECTION_LOST && !hasRetried) {
               hasRetried = true;
               return 0;
             }
@@ -188,21 +188,21 @@ export function useFollowed<T>(load: (signal: AbortSignal) => Promise<T>, key = 
   return result.key === key ? result : {};
 }
 
-export const useCluster = (): Followed<Cluster> =>
-  useFollowed(async (signal) => {
+export const useCluster = (): Fetched<ClusterState> =>
+  useFetched(async (signal) => {
     const [{ apps }, { nodes }, status] = await Promise.all([
-      ask<AppsReply>('Apps', {}, signal),
-      ask<NodesReply>('Nodes', {}, signal),
-      ask<Status>('Status', {}, signal),
+      callApi<AppsReply>('Apps', {}, signal),
+      callApi<NodesReply>('Nodes', {}, signal),
+      callApi<Status>('Status', {}, signal),
     ]);
     return { apps, nodes: nodes.filter(({ state }) => state !== 'left'), status };
   });
 
 /** Returns the segments of the URL fragment: the page, followed by its parameters. */
-export function usePlace(): readonly string[] {
-  const [route, setRoute] = useState(() => placeOf(location.hash));
+export function useRoute(): readonly string[] {
+  const [route, setRoute] = useState(() => parseRoute(location.hash));
   useEffect(() => {
-    const onChange = () => setRoute(placeOf(location.hash));
+    const onChange = () => setRoute(parseRoute(location.hash));
     window.addEventListener('hashchange', onChange);
     return () => window.removeEventListener('hashchange', onChange);
   }, []);

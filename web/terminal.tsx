@@ -1,10 +1,10 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { ask, bytesOf, Refusal, stream } from './api.ts';
+import { ApiError, callApi, decodeBase64, streamApi } from './api.ts';
 import { t } from './say.ts';
-import { Trouble } from './trouble.tsx';
+import { ErrorAlert } from './trouble.tsx';
 
 /** The container in which to open a shell. */
-export interface Place {
+export interface TerminalTarget {
   app: string;
   container: string;
   node: string;
@@ -18,10 +18,10 @@ type TerminalEvent = { id: string } | { bytes: string } | { exitCode: number };
 const INPUT_CHUNK = /^.{1,100000}/su;
 
 /** Shows a shell in a container until the shell exits or the user closes it. */
-export function Terminal({ target, onClose }: { target: Place; onClose: () => void }) {
+export function Terminal({ target, onClose }: { target: TerminalTarget; onClose: () => void }) {
   const { app, container, node } = target;
   const box = useRef<HTMLDivElement>(null);
-  const [error, setError] = useState<Refusal>();
+  const [error, setError] = useState<ApiError>();
   const [exitMessage, setExitMessage] = useState<string>();
   const [attempt, setAttempt] = useState(0);
   useEffect(() => {
@@ -34,7 +34,7 @@ export function Terminal({ target, onClose }: { target: Place; onClose: () => vo
           exitCode === 0 ? t('The shell exited.') : t('The shell exited with status {}.', exitCode),
         ),
       (thrown: unknown) => {
-        if (!controller.signal.aborted) setError(thrown as Refusal);
+        if (!controller.signal.aborted) setError(thrown as ApiError);
       },
     );
     return () => controller.abort();
@@ -54,14 +54,14 @@ export function Terminal({ target, onClose }: { target: Place; onClose: () => vo
         </button>
       </header>
       <div class="screen" ref={box} />
-      <Trouble error={error} />
+      <ErrorAlert error={error} />
       <p role="status">{exitMessage}</p>
     </section>
   );
 }
 
 /** Runs the shell and returns its exit status. */
-async function runShell(target: Place, box: HTMLElement, signal: AbortSignal): Promise<number> {
+async function runShell(target: TerminalTarget, box: HTMLElement, signal: AbortSignal): Promise<number> {
   const { createScreen } = await import('./screen.ts');
   signal.throwIfAborted();
   const failed = Promise.withResolvers<never>();
@@ -75,7 +75,7 @@ async function runShell(target: Place, box: HTMLElement, signal: AbortSignal): P
     while (typed !== '' && !signal.aborted) {
       const [chunk = typed] = INPUT_CHUNK.exec(typed) ?? [];
       typed = typed.slice(chunk.length);
-      await ask('type', { id, typed: chunk }, signal);
+      await callApi('type', { id, typed: chunk }, signal);
     }
     isSending = false;
   };
@@ -86,22 +86,26 @@ async function runShell(target: Place, box: HTMLElement, signal: AbortSignal): P
     },
     onSize: (size) => {
       // A failed resize only affects the layout.
-      if (id !== undefined) void ask('type', { id, size }, signal).catch(() => undefined);
+      if (id !== undefined) void callApi('type', { id, size }, signal).catch(() => undefined);
     },
   });
   signal.addEventListener('abort', () => screen.close());
   box.scrollIntoView({ block: 'nearest' });
   screen.focus();
   const listen = async () => {
-    for await (const event of stream<TerminalEvent>('terminal', { ...target, size: screen.size() }, signal)) {
+    for await (const event of streamApi<TerminalEvent>(
+      'terminal',
+      { ...target, size: screen.size() },
+      signal,
+    )) {
       if ('exitCode' in event) return event.exitCode;
-      if ('bytes' in event) screen.write(bytesOf(event.bytes));
+      if ('bytes' in event) screen.write(decodeBase64(event.bytes));
       else {
         id = event.id;
         void send().catch(failed.reject);
       }
     }
-    throw new Refusal({
+    throw new ApiError({
       code: 'unavailable',
       message: t('The connection to the shell was lost.'),
       hint: t('Any running command was interrupted.'),

@@ -4,12 +4,12 @@ import type { Token__Output as Token } from '../src/generated/covey/v1/Token.ts'
 import type { TokensReply__Output as TokensReply } from '../src/generated/covey/v1/TokensReply.ts';
 import type { User__Output as User } from '../src/generated/covey/v1/User.ts';
 import type { UsersReply__Output as UsersReply } from '../src/generated/covey/v1/UsersReply.ts';
-import { ask, type Refusal } from './api.ts';
+import { type ApiError, callApi } from './api.ts';
 import { InlineCode } from './inline-code.tsx';
-import { rich, t, word } from './say.ts';
-import { lookAgain, useFollowed } from './state.ts';
-import { Trouble } from './trouble.tsx';
-import { formatCount, moment } from './words.ts';
+import { rich, t, translateTerm } from './say.ts';
+import { refreshAll, useFetched } from './state.ts';
+import { ErrorAlert } from './trouble.tsx';
+import { formatCount, formatDateTime } from './words.ts';
 
 /**
  * The roles that can be selected, with their descriptions. A tenant needs quotas and is added with
@@ -24,26 +24,26 @@ const ROLES = {
 
 /** The page on which admins manage users and tokens. */
 export function UsersPage() {
-  const { data, error } = useFollowed(async (signal) => {
+  const { data, error } = useFetched(async (signal) => {
     const [{ users }, { tokens }] = await Promise.all([
-      ask<UsersReply>('Users', {}, signal),
-      ask<TokensReply>('Tokens', {}, signal),
+      callApi<UsersReply>('Users', {}, signal),
+      callApi<TokensReply>('Tokens', {}, signal),
     ]);
     return { users, tokens };
   });
-  const [callError, setCallError] = useState<Refusal>();
+  const [callError, setCallError] = useState<ApiError>();
   /** Makes a call and refreshes the page's data when it succeeds. */
   const change = async (path: string, request: object) => {
     setCallError(undefined);
-    await ask(path, request).then(lookAgain, setCallError);
+    await callApi(path, request).then(refreshAll, setCallError);
   };
   /** The tokens of people who signed in through a single sign-on group and have no user entry. */
   const groupTokens = data?.tokens.filter(({ user }) => !data.users.some(({ name }) => name === user)) ?? [];
   return (
     <>
       <h1>{t('Users')}</h1>
-      <Trouble error={error} isNested />
-      <Trouble error={callError} />
+      <ErrorAlert error={error} isNested />
+      <ErrorAlert error={callError} />
       {data?.users.length === 0 && (
         <p class="soft">{t('No users exist yet. Anyone with an operator certificate has full access.')}</p>
       )}
@@ -75,7 +75,8 @@ function UserSection({ user, tokens, change }: { user: User; tokens: readonly To
     <section class="sheet" aria-label={name}>
       <header class="title">
         <h2>
-          {name} <span class="soft">{blocked ? t('{}, blocked', word(role)) : word(role)}</span>
+          {name}{' '}
+          <span class="soft">{blocked ? t('{}, blocked', translateTerm(role)) : translateTerm(role)}</span>
         </h2>
         <button type="button" onClick={() => change('SetUser', { user: { ...user, blocked: !blocked } })}>
           {blocked ? t('Unblock') : t('Block')}
@@ -119,8 +120,8 @@ function Tokens({
             {titleOf(token)} <span class="soft">{token.id}</span>
           </span>
           <span class="soft">
-            {t('created {}', moment(token.since))}
-            {token.until > 0 && `, ${t('valid until {}', moment(token.until))}`}
+            {t('created {}', formatDateTime(token.since))}
+            {token.until > 0 && `, ${t('valid until {}', formatDateTime(token.until))}`}
           </span>
           <button type="button" onClick={() => change('RemoveToken', { id: token.id })}>
             {t('Revoke')}
@@ -145,7 +146,7 @@ const DAY_SECONDS = 24 * 60 * 60;
  */
 function NewToken({ user }: { user: string }) {
   const [text, setText] = useState<string>();
-  const [callError, setCallError] = useState<Refusal>();
+  const [callError, setCallError] = useState<ApiError>();
   const onSubmit = async (event: SubmitEvent) => {
     event.preventDefault();
     const form = event.currentTarget as HTMLFormElement;
@@ -153,13 +154,13 @@ function NewToken({ user }: { user: string }) {
     const days = Number(values.get('days'));
     try {
       const request = { user, note: String(values.get('note')), seconds: days * DAY_SECONDS };
-      const reply = await ask<MakeTokenReply>('MakeToken', request);
+      const reply = await callApi<MakeTokenReply>('MakeToken', request);
       setCallError(undefined);
       setText(reply.text);
       form.reset();
-      lookAgain();
+      refreshAll();
     } catch (thrown) {
-      setCallError(thrown as Refusal);
+      setCallError(thrown as ApiError);
     }
   };
   return (
@@ -181,7 +182,7 @@ function NewToken({ user }: { user: string }) {
         </label>
         <button type="submit">{t('Create a token')}</button>
       </form>
-      <Trouble error={callError} />
+      <ErrorAlert error={callError} />
       <div role="status">
         {text && (
           <p class="token">
@@ -214,7 +215,7 @@ function AddUser({ change }: { change: Change }) {
           <select name="role">
             {Object.entries(ROLES).map(([role, description]) => (
               <option key={role} value={role}>
-                {t('{}: {}', word(role), description)}
+                {t('{}: {}', translateTerm(role), description)}
               </option>
             ))}
           </select>

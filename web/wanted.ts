@@ -3,12 +3,12 @@ import type { HeldSnapshot__Output as HeldSnapshot } from '../src/generated/cove
 import type { PastRelease__Output as PastRelease } from '../src/generated/covey/v1/PastRelease.ts';
 
 /** An action that the user has selected and not yet confirmed. */
-export type Act =
+export type UiAction =
   | { kind: 'deploy' }
   | { kind: 'drain'; node: string }
   | { kind: 'again' | 'restart' | 'snapshot' | 'back-up' | 'maintenance' | 'destroy'; app: App }
   | { kind: 'drill' | 'migrate' | 'follow'; app: App }
-  /** With `isLost`, the master is down and the move is a failover. */
+  /** With `isMasterLost`, the master is down and the move is a failover. */
   | { kind: 'move'; app: App; to?: string; isLost?: boolean }
   | { kind: 'rollback'; app: App; release: PastRelease }
   | { kind: 'restore'; app: App; snapshots: readonly HeldSnapshot[] }
@@ -16,7 +16,7 @@ export type Act =
   | { kind: 'backup'; app: App; at: number };
 
 /** The API call for an action, and the equivalent CLI command. */
-export interface Wanted {
+export interface ActionCall {
   method:
     | 'Deploy'
     | 'Destroy'
@@ -33,7 +33,7 @@ export interface Wanted {
   command: readonly string[];
 }
 
-export interface Fields {
+export interface ActionFields {
   repo: string;
   branch: string;
   master: string;
@@ -45,8 +45,8 @@ export interface Fields {
   replicas: boolean;
 }
 
-export function firstFields(action: Act): Fields {
-  const fields: Fields = {
+export function initialFields(action: UiAction): ActionFields {
+  const fields: ActionFields = {
     repo: '',
     branch: 'main',
     master: '',
@@ -64,7 +64,7 @@ export function firstFields(action: Act): Fields {
 }
 
 /** Returns the call for an action, or undefined if a field is missing or invalid. */
-export function wantedBy(action: Act, fields: Fields): Wanted | undefined {
+export function buildActionCall(action: UiAction, fields: ActionFields): ActionCall | undefined {
   const { repo, branch, master, slave, source, data, replicas } = fields;
   const nodes = ['--master', master, ...(slave ? ['--slave', slave] : [])];
   if (action.kind === 'deploy') {

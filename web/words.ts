@@ -1,20 +1,20 @@
-import { locale, t, word } from './say.ts';
+import { locale, t, translateTerm } from './say.ts';
 
 const numberFormat = new Intl.NumberFormat(locale, { maximumFractionDigits: 1 });
-export const numeral = (value: number): string => numberFormat.format(value);
+export const formatNumber = (value: number): string => numberFormat.format(value);
 
 const plural = new Intl.PluralRules(locale);
 
 /** Formats a count with its translated noun: "1 app", "2 apps". */
 export const formatCount = (count: number, one: string, other = `${one}s`): string =>
-  `${numeral(count)} ${word(plural.select(count) === 'one' ? one : other)}`;
+  `${formatNumber(count)} ${translateTerm(plural.select(count) === 'one' ? one : other)}`;
 
 const UNITS = [t('B'), t('KB'), t('MB'), t('GB'), t('TB')];
 
-export function size(bytes: number): string {
+export function formatSize(bytes: number): string {
   const power = bytes < 1 ? 0 : Math.min(UNITS.length - 1, Math.floor(Math.log2(bytes) / 10));
   const value = bytes / 1024 ** power;
-  return `${numeral(value < 10 && power > 0 ? value : Math.round(value))} ${UNITS[power]}`;
+  return `${formatNumber(value < 10 && power > 0 ? value : Math.round(value))} ${UNITS[power]}`;
 }
 
 const TIME_UNITS: readonly (readonly [number, Intl.RelativeTimeFormatUnit])[] = [
@@ -29,7 +29,7 @@ const TIME_UNITS: readonly (readonly [number, Intl.RelativeTimeFormatUnit])[] = 
 const relativeFormat = new Intl.RelativeTimeFormat(locale, { numeric: 'auto' });
 
 /** Formats a time in unix milliseconds relative to now: "3 minutes ago". */
-export function ago(at: number, now = Date.now()): string {
+export function formatRelativeTime(at: number, now = Date.now()): string {
   let value = (at - now) / 1000;
   for (const [limit, unit] of TIME_UNITS) {
     if (Math.abs(value) < limit) return relativeFormat.format(Math.round(value), unit);
@@ -39,7 +39,7 @@ export function ago(at: number, now = Date.now()): string {
 }
 
 /** Formats a duration: "3 min". */
-export function length(ms: number): string {
+export function formatTimeSpan(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1000));
   if (seconds < 90) return `${seconds} s`;
   const minutes = Math.round(seconds / 60);
@@ -54,20 +54,20 @@ const dateFormat = new Intl.DateTimeFormat(locale, { dateStyle: 'full' });
 const day = (at: number): string => dateFormat.format(at);
 
 const timeFormat = new Intl.DateTimeFormat(locale, { timeStyle: 'short' });
-export const clock = (at: number): string => timeFormat.format(at);
+export const formatTime = (at: number): string => timeFormat.format(at);
 
 /** Formats only the time if it is today, and the date and time otherwise. */
-export const when = (at: number, now = Date.now()): string =>
-  day(at) === day(now) ? clock(at) : dateTimeFormat.format(at);
+export const formatRecentTime = (at: number, now = Date.now()): string =>
+  day(at) === day(now) ? formatTime(at) : dateTimeFormat.format(at);
 
 /** Formats a date and time in the user's time zone. */
-export const moment = (at: number): string => (at > 0 ? dateTimeFormat.format(at) : t('unknown'));
+export const formatDateTime = (at: number): string => (at > 0 ? dateTimeFormat.format(at) : t('unknown'));
 
 /**
  * Parses the name of a release directory (%Y-%m-%dT%H%M%S.%f, UTC) into unix milliseconds. Returns
  * 0 for any other text.
  */
-export function deployedAt(date: string): number {
+export function parseDeployDate(date: string): number {
   const [, day, hour, minute, second] = /^(\d{4}-\d\d-\d\d)T(\d\d)(\d\d)(\d\d)/.exec(date) ?? [];
   return day === undefined ? 0 : Date.parse(`${day}T${hour}:${minute}:${second}Z`);
 }
@@ -76,28 +76,28 @@ export function deployedAt(date: string): number {
  * Returns the display name of an app: the address of its first site, or else its name without the
  * hash.
  */
-export function titleOf({ name, urls }: { name: string; urls: readonly string[] }): string {
+export function appTitleOf({ name, urls }: { name: string; urls: readonly string[] }): string {
   const [first] = urls;
-  return first === undefined ? name.replace(/\.[0-9a-f]{5}$/, '') : hostOf(first);
+  return first === undefined ? name.replace(/\.[0-9a-f]{5}$/, '') : displayUrlOf(first);
 }
 
-export const hostOf = (url: string): string => url.replace(/^https?:\/\//, '').replace(/\/$/, '');
+export const displayUrlOf = (url: string): string => url.replace(/^https?:\/\//, '').replace(/\/$/, '');
 
 /**
  * Returns a URL from an app's record only if it uses HTTP or HTTPS, so that a link can never run a
  * script.
  */
-export const siteOf = (url: string): string | undefined => (/^https?:\/\//i.test(url) ? url : undefined);
+export const safeSiteUrl = (url: string): string | undefined => (/^https?:\/\//i.test(url) ? url : undefined);
 
 /** Returns the link to an app's page. */
-export const pageOf = (app: string): string => `#/app/${encodeURIComponent(app)}`;
+export const appLinkOf = (app: string): string => `#/app/${encodeURIComponent(app)}`;
 
 /** Returns the link to the page of an operation. */
-export const stepsOf = (app: string, id: string): string =>
+export const operationLinkOf = (app: string, id: string): string =>
   `#/operation/${encodeURIComponent(app)}/${encodeURIComponent(id)}`;
 
 /** Splits a URL fragment into its decoded segments. */
-export function placeOf(hash: string): readonly string[] {
+export function parseRoute(hash: string): readonly string[] {
   try {
     return hash.replace(/^#\/?/, '').split('/').map(decodeURIComponent);
   } catch {
@@ -106,5 +106,5 @@ export function placeOf(hash: string): readonly string[] {
 }
 
 /** Quotes a command-line argument for a shell, if necessary. */
-export const quoted = (argument: string): string =>
+export const shellQuote = (argument: string): string =>
   /^[\w./:=@,+*-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", `'\\''`)}'`;

@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { startLoad } from '../../src/drill/load.ts';
-import { lanesOf } from '../../src/drill/look.ts';
-import type { Sample } from '../../src/drill/report.ts';
-import type { Part } from './stage.ts';
+import { startDrillLoad } from '../../src/drill/load.ts';
+import { openDrillLanes } from '../../src/drill/look.ts';
+import type { DrillSample } from '../../src/drill/report.ts';
+import type { Scenario } from './stage.ts';
 
 /**
  * How long the load continues after each run, so that failures just after the operation are
@@ -11,8 +11,8 @@ import type { Part } from './stage.ts';
 const COOL_DOWN_MS = 1_000;
 
 /** The results of one scenario that was run repeatedly under load. */
-export interface Measured {
-  samples: Sample[];
+export interface Measurement {
+  samples: DrillSample[];
   /** The duration of each run, in milliseconds. */
   durations: number[];
   /** The bytes that each run sent between nodes. */
@@ -23,20 +23,20 @@ export interface Measured {
  * Repeats a scenario under load. Stops after `times` runs if that is set, and otherwise once each
  * connection type has made `requests` requests.
  */
-export async function underLoad(
-  { targets, run }: Part,
+export async function measureUnderLoad(
+  { targets, run }: Scenario,
   { rate, requests, times }: { rate: number; requests: number; times?: number },
   signal: AbortSignal,
-): Promise<Measured> {
-  const lanes = await lanesOf(targets, { signal });
+): Promise<Measurement> {
+  const lanes = await openDrillLanes(targets, { signal });
   const ways = new Set(lanes.map(({ client: asker }) => asker.way));
-  const measured: Measured = { samples: [], durations: [], sentBytes: [] };
+  const measured: Measurement = { samples: [], durations: [], sentBytes: [] };
   const { samples, durations, sentBytes } = measured;
   const isEnough = () => {
     if (times !== undefined) return durations.length >= times;
     return [...ways].every((way) => samples.filter((sample) => sample.way === way).length >= requests);
   };
-  const load = startLoad({ lanes, rate, onSample: (sample) => samples.push(sample) }, 'bench');
+  const load = startDrillLoad({ lanes, rate, onSample: (sample) => samples.push(sample) }, 'bench');
   try {
     await load.waitForAllLanes(signal);
     while (!isEnough()) {
@@ -55,7 +55,7 @@ export async function underLoad(
  * Returns the longest wait, in milliseconds, of a client that retries until it gets a response:
  * from the start of the first failed request to the end of the next successful one.
  */
-export function longestOutage(samples: readonly Sample[]): number {
+export function longestOutage(samples: readonly DrillSample[]): number {
   let longest = 0;
   let since: number | undefined;
   for (const { at, wait, problem } of samples.toSorted((a, b) => a.at - b.at)) {

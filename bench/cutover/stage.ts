@@ -5,16 +5,16 @@ import { setTimeout as pause } from 'node:timers/promises';
 import * as lab from '../../lab/lab.ts';
 import { until } from '../../lab/run.ts';
 import { identify } from '../../src/app/identity.ts';
-import type { Target } from '../../src/drill/connections/asker.ts';
+import type { DrillTarget } from '../../src/drill/connections/asker.ts';
 import type { Cleanup } from '../routes/cleanup.ts';
 
 const NODES = ['node1', 'node2', 'node3'] as const;
 const MIB = 1024 * 1024;
 
 /** An operation to run while an app's site is under load. */
-export interface Part {
+export interface Scenario {
   /** The site on every node, over HTTP and HTTPS. */
-  targets: readonly Target[];
+  targets: readonly DrillTarget[];
   run(): Promise<RunResult>;
 }
 
@@ -27,22 +27,22 @@ export interface Stage {
    * The baseline without covey: `docker compose stop`, then `up`, in the release directory of an
    * app whose volume is filled and being written to.
    */
-  bare: Part;
+  bare: Scenario;
   /** Redeploys that app on the same node. */
-  redeploy: Part;
+  redeploy: Scenario;
   /** Moves that app to its slave, so that master and slave swap roles. */
-  move: Part;
+  move: Scenario;
   /** Redeploys an app without data on the same node, which uses start-first. */
-  beside: Part;
+  beside: Scenario;
   /**
    * `quiet` only waits a few seconds, for comparison with `backup`, in which the slave writes a
    * backup to a local directory.
    */
-  quiet: Part;
-  backup: Part;
+  quiet: Scenario;
+  backup: Scenario;
 }
 
-/** The result of one run. `sentBytes` is the volume data sent between nodes. */
+/** The result of one run. `sentBytesOf` is the volume data sent between nodes. */
 interface RunResult {
   sentBytes: number;
 }
@@ -153,14 +153,14 @@ async function publishApp(repo: string, composeFile: string, size: number): Prom
  * Waits until the site is served over HTTPS, which needs its certificate, and returns the load
  * targets.
  */
-async function targetsOf(host: string, signal: AbortSignal): Promise<Target[]> {
+async function targetsOf(host: string, signal: AbortSignal): Promise<DrillTarget[]> {
   const visit = ['curl', '-sfk', '--max-time', '3', '--resolve', `${host}:443:127.0.0.1`, `https://${host}/`];
   await until(async () => (await lab.exec('node1', visit)).exitCode === 0 || undefined, {
     timeout: 60_000,
     signal,
     describe: () => `https://${host} does not answer`,
   });
-  const targets = NODES.map(async (node): Promise<Target[]> => {
+  const targets = NODES.map(async (node): Promise<DrillTarget[]> => {
     const endpoint = { node, address: await lab.address(node) };
     return [
       { ...endpoint, port: 80, site: { scheme: 'http', host, path: '/' } },

@@ -1,6 +1,6 @@
 import { markdown } from '../markdown.ts';
 import { median, quantile } from '../statistics.ts';
-import { longestOutage, type Measured } from './measure.ts';
+import { longestOutage, type Measurement } from './measure.ts';
 
 /** The target: a client waits at most this much longer than for a bare stop and start. */
 const ALLOWED_EXTRA_MS = 500;
@@ -9,7 +9,7 @@ const MIB = 1024 * 1024;
 const ms = (value: number) => `${value.toFixed(value < 10 ? 2 : 0)} ms`;
 
 /** Returns a table with one row per scenario and connection type, and a total for each scenario. */
-export function requestsTable(results: Readonly<Record<string, Measured>>): string {
+export function requestsTable(results: Readonly<Record<string, Measurement>>): string {
   const rows = Object.entries(results).flatMap(([scenario, { samples }]) => {
     const byWay = Map.groupBy(samples, ({ way }) => way);
     const all: [string, typeof samples][] = [...[...byWay].toSorted(), ['all', samples]];
@@ -35,7 +35,7 @@ export function requestsTable(results: Readonly<Record<string, Measured>>): stri
  * Returns a table with the runs and the duration of each scenario, and compares its longest wait
  * with the baseline.
  */
-export function operationsTable(results: Readonly<Record<string, Measured>>): string {
+export function operationsTable(results: Readonly<Record<string, Measurement>>): string {
   const { bare } = results;
   const limit = bare && longestOutage(bare.samples) + ALLOWED_EXTRA_MS;
   const rows = Object.entries(results).map(([scenario, { samples, durations, sentBytes }]) => {
@@ -57,7 +57,7 @@ export function operationsTable(results: Readonly<Record<string, Measured>>): st
 }
 
 /** Returns the first `limit` failed requests, one per line. */
-export function failures({ samples }: Measured, limit: number): string[] {
+export function formatFailures({ samples }: Measurement, limit: number): string[] {
   return samples
     .toSorted((a, b) => a.at - b.at)
     .flatMap(({ at, node, way, problem }) =>

@@ -1,4 +1,8 @@
-import { type Simulation, type SimulationOptions, simulate } from '../../test/support/gossip-simulation.ts';
+import {
+  type Simulation,
+  type SimulationOptions,
+  simulateGossip,
+} from '../../test/support/gossip-simulation.ts';
 
 /**
  * The rounds until one change reached all live nodes, for each seed. `aim` is the target: log2(n) +
@@ -27,12 +31,12 @@ function fill(simulation: Simulation): Simulation {
 }
 
 function createCluster(options: SimulationOptions): Simulation {
-  const simulation = fill(simulate(options));
+  const simulation = fill(simulateGossip(options));
   simulation.acquaint();
   return simulation;
 }
 
-export async function spread(
+export async function measureSpread(
   { nodes, loss, news }: { nodes: number; loss: number; news: boolean },
   seeds: readonly number[],
 ): Promise<Spread> {
@@ -70,7 +74,7 @@ export interface Costs {
 
 const ROUNDS = 10;
 
-export async function costs(nodes: number): Promise<Costs> {
+export async function measureCosts(nodes: number): Promise<Costs> {
   const run = async (changing: number) => {
     const simulation = createCluster({ nodes, seed: 1 });
     for (let round = 0; round < ROUNDS; round++) {
@@ -98,7 +102,7 @@ export interface Join {
   bytes: number[];
 }
 
-export async function join(nodes: number, seeds: readonly number[]): Promise<Join> {
+export async function measureJoin(nodes: number, seeds: readonly number[]): Promise<Join> {
   const result: Join = { nodes, one: [], all: [], longest: 0, bytes: [] };
   for (const seed of seeds) {
     const one = createCluster({ nodes, seed });
@@ -107,7 +111,7 @@ export async function join(nodes: number, seeds: readonly number[]): Promise<Joi
     one.start('node2');
     one.replica('node2').write('version', '"1"');
     result.one.push(await one.until(one.agree, MAX_ROUNDS));
-    const all = fill(simulate({ nodes, seed }));
+    const all = fill(simulateGossip({ nodes, seed }));
     result.all.push(await all.until(all.agree, MAX_ROUNDS));
     const { longest, perNodeAndRound } = all.traffic();
     result.longest = Math.max(result.longest, longest);

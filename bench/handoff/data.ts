@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { run } from '../../src/lib/command.ts';
-import { initCa, issue } from '../../src/rpc/ca.ts';
-import { openStore } from '../../src/volumes/store.ts';
+import { runCommand } from '../../src/lib/command.ts';
+import { initCa, issueCertificate } from '../../src/rpc/ca.ts';
+import { openVolumeStore } from '../../src/volumes/store.ts';
 
 export const MIB = 1024 * 1024;
 
@@ -42,22 +42,22 @@ export async function setStage(
     for (const step of undo.splice(0).reverse()) await step();
   };
   const image = (name: string) => join(directory, `${name}.img`);
-  const mount = (name: string) => run('mount', ['-o', 'loop', image(name), join(directory, name)]);
+  const mount = (name: string) => runCommand('mount', ['-o', 'loop', image(name), join(directory, name)]);
   try {
     if (on === null) {
-      await run('mount', ['-t', 'tmpfs', '-o', `size=${3 * size + 1024}M`, 'tmpfs', directory]);
-      undo.push(() => run('umount', [directory]));
+      await runCommand('mount', ['-t', 'tmpfs', '-o', `size=${3 * size + 1024}M`, 'tmpfs', directory]);
+      undo.push(() => runCommand('umount', [directory]));
     }
     for (const name of ['a', 'b']) {
       await mkdir(join(directory, name));
-      await run('truncate', ['-s', `${2 * size + 1024}M`, image(name)]);
-      await run('mkfs.btrfs', ['-q', '-K', image(name)]);
+      await runCommand('truncate', ['-s', `${2 * size + 1024}M`, image(name)]);
+      await runCommand('mkfs.btrfs', ['-q', '-K', image(name)]);
       await mount(name);
-      undo.push(() => run('umount', [join(directory, name)]));
+      undo.push(() => runCommand('umount', [join(directory, name)]));
     }
     await initCa({ dir: join(directory, 'ca') });
     for (const name of ['node1', 'node2'])
-      await issue({ name, role: 'peer', dir: join(directory, 'ca'), out: join(directory, name) });
+      await issueCertificate({ name, role: 'peer', dir: join(directory, 'ca'), out: join(directory, name) });
     const snapshots = await makeData(join(directory, 'a'), size, content);
     return {
       directory,
@@ -66,9 +66,9 @@ export async function setStage(
       reset: async () => {
         await empty(join(directory, 'b'));
         if (on === null) return;
-        await run('umount', [join(directory, 'a')]);
+        await runCommand('umount', [join(directory, 'a')]);
         // Drops the image file from the page cache.
-        await run('dd', [`of=${image('a')}`, 'oflag=nocache', 'conv=notrunc,fdatasync', 'count=0']);
+        await runCommand('dd', [`of=${image('a')}`, 'oflag=nocache', 'conv=notrunc,fdatasync', 'count=0']);
         await mount('a');
       },
     };
@@ -83,10 +83,11 @@ export async function setStage(
  * second snapshot.
  */
 async function makeData(root: string, size: number, content: Content): Promise<[string, string]> {
-  const store = await openStore(root);
+  const store = await openVolumeStore(root);
   await store.create('db');
   const file = join(store.volumePath('db'), 'data');
-  const dd = (...args: string[]) => run('dd', ['if=/dev/urandom', `of=${file}`, 'conv=notrunc', ...args]);
+  const dd = (...args: string[]) =>
+    runCommand('dd', ['if=/dev/urandom', `of=${file}`, 'conv=notrunc', ...args]);
   if (content === 'rows') await writeFile(file, rows(size));
   else await dd('bs=1M', `count=${size}`);
   const first = await store.snapshot('db');
@@ -96,7 +97,7 @@ async function makeData(root: string, size: number, content: Content): Promise<[
     await dd(`bs=${blockBytes}`, 'count=1', `seek=${at}`);
   }
   const second = await store.snapshot('db');
-  await run('sync', []);
+  await runCommand('sync', []);
   return [first, second];
 }
 
@@ -127,8 +128,8 @@ function rows(size: number): Buffer[] {
 
 /** Removes the received snapshots and waits until their space is freed. */
 async function empty(root: string): Promise<void> {
-  const store = await openStore(root);
+  const store = await openVolumeStore(root);
   for (const { name } of await store.snapshots()) await store.removeSnapshot(name);
-  await run('btrfs', ['filesystem', 'sync', root]);
-  await run('btrfs', ['subvolume', 'sync', root]);
+  await runCommand('btrfs', ['filesystem', 'sync', root]);
+  await runCommand('btrfs', ['subvolume', 'sync', root]);
 }

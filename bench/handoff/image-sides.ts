@@ -1,8 +1,8 @@
 import { once } from 'node:events';
-import { makeEngine } from '../../src/docker/engine.ts';
+import { createDockerEngine } from '../../src/docker/engine.ts';
 import { startImageTransfers } from '../../src/peer/images/images.ts';
-import { listen } from '../../src/rpc/listener.ts';
-import { logger, material, peakMemory, print } from './sides.ts';
+import { listenOnPeerPort } from '../../src/rpc/listener.ts';
+import { loadNodeTls, logger, peakMemory, print } from './sides.ts';
 
 // The two nodes of an image transfer. Each runs in its own process.
 
@@ -15,16 +15,16 @@ export interface ImageReport {
   sent?: { bytes: number; memory: number };
 }
 
-const engineAt = (host: string) => makeEngine({ socket: host.replace('unix://', '') });
+const engineAt = (host: string) => createDockerEngine({ socket: host.replace('unix://', '') });
 
 /** Runs the node that has the images. Prints its port, and exits when standard input closes. */
 export async function imageSourceSide(directory: string, host: string): Promise<void> {
-  const tls = await material(directory, 'node1');
+  const tls = await loadNodeTls(directory, 'node1');
   const address = async () => undefined;
   const transfers = startImageTransfers({ engine: engineAt(host), port: 0, address, tls, logger });
   const { protocols } = transfers;
   const onGrpc = (socket: { destroy(): unknown }) => void socket.destroy();
-  const listener = await listen({ host: '127.0.0.1', port: 0, tls, logger, onGrpc, protocols });
+  const listener = await listenOnPeerPort({ host: '127.0.0.1', port: 0, tls, logger, onGrpc, protocols });
   print(`${listener.port}`);
   await once(process.stdin.resume(), 'end');
   listener.close();
@@ -38,7 +38,7 @@ export async function imageFetchSide(
   port: number,
   name: string,
 ): Promise<void> {
-  const tls = await material(directory, 'node2');
+  const tls = await loadNodeTls(directory, 'node2');
   const address = async () => '127.0.0.1';
   const transfers = startImageTransfers({ engine: engineAt(host), port, address, tls, logger });
   const startedAt = performance.now();

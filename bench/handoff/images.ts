@@ -3,13 +3,13 @@ import { once } from 'node:events';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { run } from '../../src/lib/command.ts';
-import { initCa, issue } from '../../src/rpc/ca.ts';
-import { type OwnEngine, startOwnEngine } from '../../test/support/engines.ts';
+import { runCommand } from '../../src/lib/command.ts';
+import { initCa, issueCertificate } from '../../src/rpc/ca.ts';
+import { startTestEngine, type TestEngine } from '../../test/support/engines.ts';
 import { startSshd } from '../../test/support/sshd.ts';
 import { MIB } from './data.ts';
 import type { ImageReport } from './image-sides.ts';
-import type { Place } from './table.ts';
+import type { MediumResult } from './table.ts';
 import { type Sample, sideCommand, sideEnvironment } from './ways.ts';
 
 /** The sizes of the base image and of the app's own layer. */
@@ -18,8 +18,8 @@ const APP_LAYER_MIB = 300;
 
 /** Two Docker Engines, and the names of the app image and its base image in the first one. */
 interface Engines {
-  from: OwnEngine;
-  to: OwnEngine;
+  from: TestEngine;
+  to: TestEngine;
   app: string;
   base: string;
 }
@@ -37,15 +37,15 @@ interface ImageMethod {
 export async function measureImages(
   directory: string,
   { program, rounds, print }: { program: string; rounds: number; print: (line: string) => void },
-): Promise<{ result: Place; saved: [all: number, own: number] }> {
+): Promise<{ result: MediumResult; saved: [all: number, own: number] }> {
   const sshd = await startSshd(directory);
   const methods = [...(sshd ? [bySsh(sshd.config)] : []), byPeers(directory, program)];
   const samples = new Map(methods.map(({ name }) => [name, [] as Sample[]]));
-  const [from, to] = await Promise.all([startOwnEngine(), startOwnEngine()]);
+  const [from, to] = await Promise.all([startTestEngine(), startTestEngine()]);
   try {
     await initCa({ dir: join(directory, 'ca') });
     for (const name of ['node1', 'node2'])
-      await issue({ name, role: 'peer', dir: join(directory, 'ca'), out: join(directory, name) });
+      await issueCertificate({ name, role: 'peer', dir: join(directory, 'ca'), out: join(directory, name) });
     const engines = { from, to, ...(await makeImages(from, directory)) };
     for (let round = 0; round < rounds; round++) {
       for (const method of round % 2 === 0 ? methods : methods.toReversed()) {
@@ -88,7 +88,7 @@ function bySsh(config: string): ImageMethod {
     name: 'ssh',
     async copy({ from, to }, name) {
       const startedAt = performance.now();
-      await run('bash', ['-c', script, 'ssh', from.host, to.host, name, config]);
+      await runCommand('bash', ['-c', script, 'ssh', from.host, to.host, name, config]);
       return { seconds: (performance.now() - startedAt) / 1000 };
     },
   };
@@ -107,7 +107,7 @@ function byPeers(directory: string, program: string): ImageMethod {
       const { value: port = '' } = await createInterface({ input: source.stdout })
         [Symbol.asyncIterator]()
         .next();
-      const { stdout } = await run(
+      const { stdout } = await runCommand(
         process.execPath,
         sideCommand(program, 'take', directory, to.host, port, name),
         {
@@ -125,13 +125,13 @@ function byPeers(directory: string, program: string): ImageMethod {
  * Builds a base image and an app image from 100 KiB files of random bytes, and tags them with the
  * names that nodes use.
  */
-async function makeImages(engine: OwnEngine, directory: string): Promise<{ app: string; base: string }> {
+async function makeImages(engine: TestEngine, directory: string): Promise<{ app: string; base: string }> {
   const make = async (project: string, size: number, parent: string) => {
     const context = join(directory, project);
     const files = join(context, project);
     await mkdir(files, { recursive: true });
     const script = 'head -c "$1" /dev/urandom | split -b 100k -a 4 - "$2"';
-    await run('bash', ['-c', script, 'make', `${size * MIB}`, join(files, 'part')]);
+    await runCommand('bash', ['-c', script, 'make', `${size * MIB}`, join(files, 'part')]);
     await writeFile(
       join(context, 'Dockerfile'),
       `FROM ${parent}\nCOPY ${project} /${project}\nCMD ["${project}"]\n`,
@@ -147,7 +147,13 @@ async function makeImages(engine: OwnEngine, directory: string): Promise<{ app: 
   return { base, app: await make('app', APP_LAYER_MIB, base) };
 }
 
-async function savedBytes({ host }: OwnEngine, name: string): Promise<number> {
-  const { stdout } = await run('bash', ['-c', 'docker --host "$1" save "$2" | wc -c', 'save', host, name]);
+async function savedBytes({ host }: TestEngine, name: string): Promise<number> {
+  const { stdout } = await runCommand('bash', [
+    '-c',
+    'docker --host "$1" save "$2" | wc -c',
+    'save',
+    host,
+    name,
+  ]);
   return Number(stdout);
 }

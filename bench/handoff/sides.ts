@@ -2,16 +2,16 @@ import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createLogger } from '../../src/lib/logger.ts';
-import { listen } from '../../src/rpc/listener.ts';
-import { acceptStreams, openStream, volumeProtocol } from '../../src/rpc/streams.ts';
+import { listenOnPeerPort } from '../../src/rpc/listener.ts';
+import { acceptStreams, openPeerStream, volumeProtocol } from '../../src/rpc/streams.ts';
 import { loadTls, type TlsMaterial } from '../../src/rpc/tls.ts';
 import { assertSnapshotName } from '../../src/volumes/snapshot-name.ts';
-import { openStore } from '../../src/volumes/store.ts';
-import { volumeGuard } from '../../src/volumes/transfer/guard.ts';
+import { openVolumeStore } from '../../src/volumes/store.ts';
+import { createVolumeGuard } from '../../src/volumes/transfer/guard.ts';
 import { handOff } from '../../src/volumes/transfer/handoff.ts';
-import { openPins } from '../../src/volumes/transfer/pins.ts';
+import { openSnapshotPins } from '../../src/volumes/transfer/pins.ts';
 import { createRateLimiter } from '../../src/volumes/transfer/rate-limiter.ts';
-import { openReceiver } from '../../src/volumes/transfer/receive.ts';
+import { openVolumeReceiver } from '../../src/volumes/transfer/receive.ts';
 
 // The two nodes of a volume transfer. Each runs in its own process, whose memory is measured, so
 // this file imports only what a transfer needs.
@@ -34,14 +34,14 @@ export interface SideReport {
  * memory when the input closes.
  */
 export async function receiveSide(directory: string): Promise<void> {
-  const store = await openStore(join(directory, 'b'));
-  const pins = await openPins(join(directory, 'state-b'), logger);
-  const guard = volumeGuard();
-  const tls = await material(directory, 'node2');
+  const store = await openVolumeStore(join(directory, 'b'));
+  const pins = await openSnapshotPins(join(directory, 'state-b'), logger);
+  const guard = createVolumeGuard();
+  const tls = await loadNodeTls(directory, 'node2');
   const admit = async () => undefined;
-  const receive = await openReceiver({ store, pins, guard, log: logger, admit, keys: tls });
+  const receive = await openVolumeReceiver({ store, pins, guard, log: logger, admit, keys: tls });
   const acceptor = acceptStreams({ name: volumeProtocol, handle: receive, logger });
-  const listener = await listen({
+  const listener = await listenOnPeerPort({
     host: '127.0.0.1',
     port: 0,
     tls,
@@ -50,7 +50,7 @@ export async function receiveSide(directory: string): Promise<void> {
     protocols: { [volumeProtocol]: acceptor.protocol },
   });
   print(`${listener.port}`);
-  process.stdin.on('data', async () => print(`${await processorTime()}`));
+  process.stdin.on('data', async () => print(`${await cpuSeconds()}`));
   await once(process.stdin, 'end');
   listener.close();
   await acceptor.close();
@@ -67,10 +67,10 @@ export async function sendSide(
   snapshot: string,
   rate: number,
 ): Promise<void> {
-  const tls = await material(directory, 'node1');
-  const store = await openStore(join(directory, 'a'));
-  const pins = await openPins(join(directory, 'state-a'), logger);
-  const before = await processorTime();
+  const tls = await loadNodeTls(directory, 'node1');
+  const store = await openVolumeStore(join(directory, 'a'));
+  const pins = await openSnapshotPins(join(directory, 'state-a'), logger);
+  const before = await cpuSeconds();
   const startedAt = performance.now();
   const { bytes } = await handOff({
     store,
@@ -85,15 +85,15 @@ export async function sendSide(
     pace: createRateLimiter(rate),
     keys: tls,
     open: (name, signal) =>
-      openStream({ host: '127.0.0.1', port, name }, { tls, protocol: volumeProtocol, signal }),
+      openPeerStream({ host: '127.0.0.1', port, name }, { tls, protocol: volumeProtocol, signal }),
   });
   const seconds = (performance.now() - startedAt) / 1000;
-  const cpu = (await processorTime()) - before;
+  const cpu = (await cpuSeconds()) - before;
   const report: SideReport = { seconds, bytes, memory: await peakMemory(), cpu };
   print(JSON.stringify(report));
 }
 
-export const material = (directory: string, name: string): Promise<TlsMaterial> =>
+export const loadNodeTls = (directory: string, name: string): Promise<TlsMaterial> =>
   loadTls({
     ca: join(directory, name, 'ca.pem'),
     cert: join(directory, name, 'node.pem'),
@@ -107,7 +107,7 @@ export async function peakMemory(): Promise<number> {
 }
 
 /** Returns the CPU time of this process and of its exited children, in seconds. */
-export async function processorTime(): Promise<number> {
+export async function cpuSeconds(): Promise<number> {
   const fields = (await readFile('/proc/self/stat', 'utf8')).split(') ').at(-1)?.split(' ') ?? [];
   // The fields are the user and kernel time of the process, then of its children. Linux reports
   // them in ticks of 1/100 s.

@@ -1,15 +1,15 @@
 import { median } from '../statistics.ts';
 import { MIB } from './data.ts';
-import type { Sample, Way } from './ways.ts';
+import type { Sample, TransferMethod } from './ways.ts';
 
 /**
  * The samples of each method on one medium (disk, tmpfs or images), in the order of measurement.
  */
-export interface Place {
+export interface MediumResult {
   name: string;
   /** The size of the full copy, in MiB. */
   size: number;
-  samples: Partial<Record<Way['name'], Sample[]>>;
+  samples: Partial<Record<TransferMethod['name'], Sample[]>>;
 }
 
 const HEAD =
@@ -20,11 +20,11 @@ const ALIGN = '--- | --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: | ---:
  * Returns the results as a Markdown table. Times are medians. A ratio is the median of the ratios
  * within each round, because other load on the machine slows all methods of a round equally.
  */
-export function table(results: readonly Place[]): string {
+export function table(results: readonly MediumResult[]): string {
   const rows = results.flatMap(({ name: medium, size, samples }) =>
     Object.entries(samples).map(([method, rounds]) => {
       const full = median(rounds.map((round) => round.full));
-      const ratio = (to: Way['name'], field: 'full' | 'increment' = 'full') => {
+      const ratio = (to: TransferMethod['name'], field: 'full' | 'increment' = 'full') => {
         const other = samples[to];
         if (!other) return '-';
         return median(rounds.map((round, index) => (other[index]?.[field] ?? 0) / round[field])).toFixed(2);

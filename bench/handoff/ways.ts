@@ -2,10 +2,10 @@ import { spawn } from 'node:child_process';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { run } from '../../src/lib/command.ts';
+import { runCommand } from '../../src/lib/command.ts';
 import { startSshd } from '../../test/support/sshd.ts';
 import type { Stage } from './data.ts';
-import { processorTime, type SideReport } from './sides.ts';
+import { cpuSeconds, type SideReport } from './sides.ts';
 
 /** One round of one method: the seconds for the full copy and for the increment. */
 export interface Sample {
@@ -20,14 +20,14 @@ export interface Sample {
   details?: { bytes: [full: number, increment: number]; sending?: number; receiving: number };
 }
 
-export interface Way {
+export interface TransferMethod {
   name: 'pipe' | 'ssh' | 'handoff';
   measure(stage: Stage): Promise<Sample>;
   dispose?(): Promise<void>;
 }
 
 /** The baseline: `btrfs send | btrfs receive` on one machine. */
-export function pipe(): Way {
+export function pipe(): TransferMethod {
   return {
     name: 'pipe',
     measure: (stage) =>
@@ -35,7 +35,7 @@ export function pipe(): Way {
         // The shell creates the pipe, so that the data does not pass through this process.
         const script = 'to=$1; shift; btrfs "$@" | btrfs receive -q "$to"; btrfs filesystem sync "$to"';
         const args = sendArgs(stage, snapshot, parent);
-        await run('bash', ['-c', script, 'pipe', await target(stage), ...args]);
+        await runCommand('bash', ['-c', script, 'pipe', await target(stage), ...args]);
       }),
   };
 }
@@ -44,7 +44,7 @@ export function pipe(): Way {
  * The same pipe through ssh with default settings, to a private server. Returns undefined if sshd
  * is not installed.
  */
-export async function ssh(directory: string): Promise<Way | undefined> {
+export async function ssh(directory: string): Promise<TransferMethod | undefined> {
   const server = await startSshd(directory);
   if (!server) return undefined;
   const remoteCommand = 'btrfs receive -q $to && btrfs filesystem sync $to';
@@ -54,7 +54,7 @@ export async function ssh(directory: string): Promise<Way | undefined> {
     measure: (stage) =>
       timed(stage, async (snapshot, parent) => {
         const args = [await target(stage), server.config, ...sendArgs(stage, snapshot, parent)];
-        await run('bash', ['-c', script, 'ssh', ...args]);
+        await runCommand('bash', ['-c', script, 'ssh', ...args]);
       }),
     dispose: server.stop,
   };
@@ -73,7 +73,7 @@ export const sideCommand = (program: string, ...args: string[]): string[] => [
 export const sideEnvironment = { MALLOC_ARENA_MAX: '1' };
 
 /** covey's method, with one process per peer. */
-export function handoff(program: string, rate = 0): Way {
+export function handoff(program: string, rate = 0): TransferMethod {
   return {
     name: 'handoff',
     async measure({ directory, snapshots }) {
@@ -84,7 +84,7 @@ export function handoff(program: string, rate = 0): Way {
       const lines = createInterface({ input: receiver.stdout })[Symbol.asyncIterator]();
       const { value: port = '' } = await lines.next();
       const send = async (snapshot: string): Promise<SideReport> => {
-        const { stdout } = await run(
+        const { stdout } = await runCommand(
           process.execPath,
           sideCommand(program, 'send', directory, port, snapshot, `${rate}`),
           {
@@ -128,9 +128,9 @@ async function timed(
     await work;
     return (performance.now() - startedAt) / 1000;
   };
-  const before = await processorTime();
+  const before = await cpuSeconds();
   const full = await clock(transfer(first, undefined));
-  const cpu = (await processorTime()) - before;
+  const cpu = (await cpuSeconds()) - before;
   return { full, increment: await clock(transfer(second, first)), cpu };
 }
 

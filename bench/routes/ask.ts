@@ -2,12 +2,12 @@ import { type Agent, request } from 'node:http';
 import { request as requestTls } from 'node:https';
 import { setTimeout as pause } from 'node:timers/promises';
 
-export interface Answer {
+export interface HttpResponse {
   status: number;
   body: string;
 }
 
-export interface Question {
+export interface HttpRequest {
   address: string;
   host: string;
   port?: number;
@@ -17,7 +17,7 @@ export interface Question {
 }
 
 /** Sends one `GET /` request. */
-export function ask({ address, host, port, tls = false, agent }: Question): Promise<Answer> {
+export function httpGet({ address, host, port, tls = false, agent }: HttpRequest): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
     const options = {
       host: address,
@@ -51,8 +51,8 @@ const POLL_INTERVAL_MS = 2;
  * Polls until the response has status 200 and the expected `body`.
  * @throws Error after `timeoutMs`
  */
-export async function untilAnswered(
-  target: Question,
+export async function waitForResponse(
+  target: HttpRequest,
   body: string,
   { signal, timeoutMs = 60_000 }: { signal: AbortSignal; timeoutMs?: number },
 ): Promise<void> {
@@ -61,7 +61,7 @@ export async function untilAnswered(
   for (;;) {
     signal.throwIfAborted();
     // A reload may close the connection. Treat that as "not yet".
-    const response = await ask(target).catch((error: Error) => ({ status: 0, body: error.message }));
+    const response = await httpGet(target).catch((error: Error) => ({ status: 0, body: error.message }));
     if (response.status === 200 && response.body === body) return;
     last = `${response.status} ${response.body.slice(0, 100)}`;
     if (performance.now() > deadline)

@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { capture } from '../../lab/run.ts';
-import { untilAnswered } from './ask.ts';
+import { waitForResponse } from './ask.ts';
 import type { Cleanup } from './cleanup.ts';
 import { controlsOf, startNodeProxies } from './containers.ts';
 import type { Router } from './latency.ts';
-import { isCalm } from './process.ts';
+import { waitUntilIdle } from './process.ts';
 import { hostOf, SELF } from './records.ts';
 import { OTHERS, type Stage, UPSTREAM } from './stage.ts';
 
@@ -65,9 +65,9 @@ export async function startConsulTemplate(
   const { pid = 0 } = child;
   for (const app of stage.apps.slice(-2)) {
     const body = app.master === SELF ? UPSTREAM : app.master;
-    await untilAnswered({ address, host: hostOf(app) }, body, { signal, timeoutMs: 120_000 });
+    await waitForResponse({ address, host: hostOf(app) }, body, { signal, timeoutMs: 120_000 });
   }
-  await isCalm(pid, signal);
+  await waitUntilIdle(pid, signal);
   return { address, pid };
 }
 

@@ -3,11 +3,11 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { run } from '../../lab/run.ts';
 import { images } from '../../lab/settings.ts';
-import { makeEngine } from '../../src/docker/engine.ts';
+import { createDockerEngine } from '../../src/docker/engine.ts';
 import { createCaddy } from '../../src/proxy/caddy/caddy.ts';
 import { createHaproxy } from '../../src/proxy/haproxy/haproxy.ts';
-import { commandSocket } from '../../src/proxy/haproxy/runtime.ts';
-import { caddyPaths } from '../../src/render/caddy.ts';
+import { createHaproxyCommand } from '../../src/proxy/haproxy/runtime.ts';
+import { defaultCaddyPaths } from '../../src/render/caddy.ts';
 import { haproxyDefaults } from '../../src/render/haproxy/settings.ts';
 import { type ProxyContainers, startProxyContainers } from '../../test/support/proxies.ts';
 import type { Cleanup } from './cleanup.ts';
@@ -58,7 +58,7 @@ export async function startHaproxy(
   const full = `${PREFIX}-${name}-${SUFFIX}`;
   await mkdir(directory, { recursive: true });
   await writeFile(join(directory, 'haproxy.cfg'), config);
-  cleanup.add(() => makeEngine().removeContainer(full, { force: true }));
+  cleanup.add(() => createDockerEngine().removeContainer(full, { force: true }));
   await run([
     ...[
       'docker',
@@ -89,7 +89,7 @@ export async function startHaproxy(
  * Starts a stub that responds to every request with `name`. It acts as an upstream on port 8080,
  * and as another node's HAProxy on the inter-node port 1080.
  */
-export async function startAnswering(
+export async function startStubServer(
   name: string,
   parent: string,
   cleanup: Cleanup,
@@ -110,7 +110,7 @@ frontend answer
 
 /** Returns the clients and settings that a peer would use to configure these proxies. */
 export function controlsOf({ node, directory, names }: NodeProxies) {
-  const engine = makeEngine();
+  const engine = createDockerEngine();
   const execIn = (container: string) => (argv: readonly string[], signal: AbortSignal, input?: string) =>
     engine.exec(container, argv, { signal, ...(input === undefined ? {} : { input }) });
   const run = (name: string) => join(directory, 'run', name);
@@ -127,10 +127,10 @@ export function controlsOf({ node, directory, names }: NodeProxies) {
     haproxy: createHaproxy({
       paths: { config: at('haproxy.cfg'), map: at('domains.map'), serverState: at('server-state') },
       exec: execIn(names.haproxy),
-      runtime: commandSocket(run('haproxy.sock')),
-      master: commandSocket(run('haproxy-master.sock')),
+      runtime: createHaproxyCommand(run('haproxy.sock')),
+      master: createHaproxyCommand(run('haproxy-master.sock')),
     }),
-    settings: { internalCa: true, paths: { ...caddyPaths, ...caddy } },
+    settings: { internalCa: true, paths: { ...defaultCaddyPaths, ...caddy } },
     haproxySettings: {
       ...haproxyDefaults,
       paths: {

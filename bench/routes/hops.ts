@@ -2,7 +2,7 @@ import { Agent } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
 import { viewOf } from '../../src/cluster/view.ts';
 import { createApplier } from '../../src/proxy/applier.ts';
-import { ask, type Question, untilAnswered } from './ask.ts';
+import { type HttpRequest, httpGet, waitForResponse } from './ask.ts';
 import type { Cleanup } from './cleanup.ts';
 import { controlsOf, startNodeProxies } from './containers.ts';
 import { hostOf, keyOf, makeApps, recordOf } from './records.ts';
@@ -11,8 +11,8 @@ import { type Stage, UPSTREAM } from './stage.ts';
 /** The node to which the first node forwards requests. */
 const SECOND = 'node4';
 
-export const ways = ['container', 'one hop', 'two hops', 'two hops, HTTPS'] as const;
-export type HopWay = (typeof ways)[number];
+export const HOP_PATHS = ['container', 'one hop', 'two hops', 'two hops, HTTPS'] as const;
+export type HopPath = (typeof HOP_PATHS)[number];
 
 /**
  * Returns the latency of each request in milliseconds, by path and round. Requests are sequential
@@ -24,7 +24,7 @@ export async function measureHops(
   { rounds, requests }: { rounds: number; requests: number },
   cleanup: Cleanup,
   signal: AbortSignal,
-): Promise<Record<HopWay, number[][]>> {
+): Promise<Record<HopPath, number[][]>> {
   const second = await startNodeProxies(SECOND, stage.directory, cleanup);
   stage.addresses.nodes = { ...stage.addresses.nodes, [SECOND]: second.address };
   // The app's number is higher than all others, and is one whose site also has HTTPS.
@@ -40,23 +40,23 @@ export async function measureHops(
     new TlsAgent({ keepAlive: true, maxSockets: 1 }),
   ];
   const [agent, tlsAgent] = agents;
-  const targets: Record<HopWay, Question> = {
+  const targets: Record<HopPath, HttpRequest> = {
     container: { address: upstream, port: Number(port), host, agent },
     'one hop': { address: second.address, host, agent },
     'two hops': { address, host, agent },
     'two hops, HTTPS': { address, host, agent: tlsAgent, tls: true },
   };
-  const latencies: Record<HopWay, number[][]> = {
+  const latencies: Record<HopPath, number[][]> = {
     container: [],
     'one hop': [],
     'two hops': [],
     'two hops, HTTPS': [],
   };
   try {
-    for (const path of ways) await untilAnswered(targets[path], UPSTREAM, { signal });
+    for (const path of HOP_PATHS) await waitForResponse(targets[path], UPSTREAM, { signal });
     for (let round = 0; round < rounds; round++) {
-      const turn = round % ways.length;
-      for (const path of [...ways.slice(turn), ...ways.slice(0, turn)])
+      const turn = round % HOP_PATHS.length;
+      for (const path of [...HOP_PATHS.slice(turn), ...HOP_PATHS.slice(0, turn)])
         latencies[path].push(await timeRequests(targets[path], requests, signal));
     }
   } finally {
@@ -81,12 +81,12 @@ function lastOf(count: number) {
   return app;
 }
 
-async function timeRequests(target: Question, requests: number, signal: AbortSignal): Promise<number[]> {
+async function timeRequests(target: HttpRequest, requests: number, signal: AbortSignal): Promise<number[]> {
   const latencies: number[] = [];
   for (let index = 0; index < requests; index++) {
     signal.throwIfAborted();
     const startedAt = performance.now();
-    const { status, body } = await ask(target);
+    const { status, body } = await httpGet(target);
     latencies.push(performance.now() - startedAt);
     if (status !== 200 || body !== UPSTREAM) throw new Error(`${target.host} answers ${status} ${body}`);
   }

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { untilAnswered } from './ask.ts';
-import { cpuOf, isCalm } from './process.ts';
+import { waitForResponse } from './ask.ts';
+import { cpuOf, waitUntilIdle } from './process.ts';
 import { type BenchApp, hostOf, SELF } from './records.ts';
 import { OTHERS, type Stage, UPSTREAM } from './stage.ts';
 
@@ -50,13 +50,13 @@ export async function measureChanges(
   for (let index = 0; index < samples; index++) {
     await stage.check();
     const before = await cpuOf(pid);
-    const { app, host, body } = kind === 'map' ? otherMaster(stage, index) : addDomain(stage, index);
+    const { app, host, body } = kind === 'map' ? switchMaster(stage, index) : addDomain(stage, index);
     const startedAt = performance.now();
     await stage.write(app);
-    await untilAnswered({ address, host }, body, { signal });
+    await waitForResponse({ address, host }, body, { signal });
     times.push(performance.now() - startedAt);
     await pause(SPACING_MS, undefined, { signal });
-    await isCalm(pid, signal);
+    await waitUntilIdle(pid, signal);
     cpu += (await cpuOf(pid)) - before;
   }
   return { times, cpu: (cpu * 1000) / samples };
@@ -69,7 +69,7 @@ export async function measureChanges(
 const PINNED_APPS = 4;
 
 /** Moves an app between the two other nodes, so that only the map changes on the measured node. */
-export function otherMaster({ apps }: Pick<Stage, 'apps'>, index: number): Change {
+export function switchMaster({ apps }: Pick<Stage, 'apps'>, index: number): Change {
   const app = pick(apps, index, ({ master, number }) => master !== SELF && number >= PINNED_APPS);
   app.master = app.master === OTHERS[0] ? OTHERS[1] : OTHERS[0];
   app.release++;

@@ -1,10 +1,14 @@
 import { parseRecord } from '../../src/app/record.ts';
-import { caddyApp } from '../../src/proxy/app-parts.ts';
-import { createAdapter, type Pieces, wholeOf } from '../../src/proxy/caddy/adapter.ts';
-import { askCaddy, assertTaken } from '../../src/proxy/caddy/admin.ts';
-import { atSlot, type CaddyConfig, configOf } from '../../src/proxy/caddy/config.ts';
-import { sharedJson } from '../../src/proxy/caddy/json.ts';
-import { type CaddySettings, caddyPieces } from '../../src/render/caddy.ts';
+import { buildCaddyApp } from '../../src/proxy/app-parts.ts';
+import {
+  type CaddyfileSections,
+  createCaddyfileAdapter,
+  joinCaddyfile,
+} from '../../src/proxy/caddy/adapter.ts';
+import { assertCaddyAccepted, callCaddyAdmin } from '../../src/proxy/caddy/admin.ts';
+import { type CaddyConfig, parseAdaptResponse, prepareCaddyConfig } from '../../src/proxy/caddy/config.ts';
+import { serializeCaddyConfig } from '../../src/proxy/caddy/json.ts';
+import { type CaddySettings, renderCaddySections } from '../../src/render/caddy.ts';
 import { controlsOf, type NodeProxies } from './containers.ts';
 import { cpuOfContainer } from './process.ts';
 import { hostOf, makeApps, recordOf, SELF } from './records.ts';
@@ -43,27 +47,32 @@ export async function measureLoads(
   const { admin, https } = settings.paths;
   const run = `${proxies.directory}/run`;
   const read = async (text: string): Promise<CaddyConfig> => {
-    const response = await askCaddy(admin, '/adapt', signal, { type: 'text/caddyfile', text });
-    assertTaken(response);
-    return configOf(response);
+    const response = await callCaddyAdmin(admin, '/adapt', signal, { type: 'text/caddyfile', text });
+    assertCaddyAccepted(response);
+    return parseAdaptResponse(response);
   };
   let slot = Date.now();
   const withNextSlot = (config: CaddyConfig) =>
-    atSlot(config, { slot: `${++slot}`, delay: 50, https, asides: { run, pages: settings.paths.pages } });
+    prepareCaddyConfig(config, {
+      slot: `${++slot}`,
+      delay: 50,
+      https,
+      asides: { run, pages: settings.paths.pages },
+    });
   const send = async (path: string, text: string) =>
-    assertTaken(await askCaddy(admin, path, signal, { type: 'application/json', text }));
-  const { adapt } = createAdapter(read);
-  const preparers: Record<Form, (pieces: Pieces) => Promise<() => Promise<void>>> = {
+    assertCaddyAccepted(await callCaddyAdmin(admin, path, signal, { type: 'application/json', text }));
+  const { adapt } = createCaddyfileAdapter(read);
+  const preparers: Record<Form, (pieces: CaddyfileSections) => Promise<() => Promise<void>>> = {
     'each site by itself': async (pieces) => {
-      const text = JSON.stringify(withNextSlot(await read(wholeOf(pieces))));
+      const text = JSON.stringify(withNextSlot(await read(joinCaddyfile(pieces))));
       return () => send('/load', text);
     },
     'what sites do is shared': async (pieces) => {
-      const text = sharedJson(withNextSlot(await read(wholeOf(pieces))));
+      const text = serializeCaddyConfig(withNextSlot(await read(joinCaddyfile(pieces))));
       return () => send('/load', text);
     },
     'only what changed is read': async (pieces) => {
-      const text = sharedJson(withNextSlot(await adapt(pieces)));
+      const text = serializeCaddyConfig(withNextSlot(await adapt(pieces)));
       return () => send('/load', text);
     },
     'one path': async () => () => send('/config/apps/http/servers/srv0/routes/0/group', `"${++slot}"`),
@@ -93,17 +102,17 @@ export async function measureLoads(
  * Returns the Caddyfile of the measured node for the apps of `makeApps`. The first app gets a
  * domain that is unique to `round`.
  */
-function piecesOf(count: number, round: number, settings: CaddySettings): Pieces {
+function piecesOf(count: number, round: number, settings: CaddySettings): CaddyfileSections {
   const addresses = { nodes: { [SELF]: '127.0.0.1' }, upstream: '127.0.0.1:8080' };
   const apps = makeApps(count, ['node2']).filter(({ master }) => master === SELF);
   const own = apps.map((app, index) => {
     const extraDomains = index === 0 ? [`v${round}.${hostOf(app)}`] : [];
-    return caddyApp(
+    return buildCaddyApp(
       app.name,
       parseRecord(app.name, recordOf({ ...app, extraDomains }, addresses)),
       false,
       SELF,
     );
   });
-  return caddyPieces({ node: SELF, apps: own, settings });
+  return renderCaddySections({ node: SELF, apps: own, settings });
 }

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mkdir, open, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { run, until } from '../../lab/run.ts';
-import { initCa, issue } from '../../src/rpc/ca.ts';
+import { initCa, issueCertificate } from '../../src/rpc/ca.ts';
 import { freePort } from '../../test/support/free-port.ts';
 import type { Cleanup } from './cleanup.ts';
 import type { NodeProxies } from './containers.ts';
@@ -46,7 +46,7 @@ export async function startPeerProcess(
   const at = (name: string) => join(directory, name);
   await makeStore(directory, cleanup);
   await initCa({ dir: at('ca') });
-  await issue({ name: SELF, role: 'peer', dir: at('ca'), out: at('tls') });
+  await issueCertificate({ name: SELF, role: 'peer', dir: at('ca'), out: at('tls') });
   for (const name of ['plugins', 'deploy']) await mkdir(at(name));
   const settings = {
     node: SELF,

@@ -4,7 +4,7 @@ import { type AppRecord, formatRecord } from '../../src/app/record.ts';
 export const SELF = 'node1';
 
 /** The addresses at which the cluster's apps are reached. */
-export interface Places {
+export interface Addresses {
   /** The address of each node, by name. */
   nodes: Readonly<Record<string, string>>;
   /** The `address:port` of the upstream that serves all apps. */
@@ -48,7 +48,7 @@ export function keyOf({ name }: BenchApp): string {
  * Returns the record of an app. It has one or two domains. Every third app uses only HTTP, and
  * every twentieth has its own TCP port.
  */
-export function recordOf(app: BenchApp, { nodes, upstream }: Places): string {
+export function recordOf(app: BenchApp, { nodes, upstream }: Addresses): string {
   const { name, master, number, release } = app;
   const domains = [
     hostOf(app),

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createKv, type Kv } from '../../src/consul/kv.ts';
 import { startConsul } from '../../test/support/consul.ts';
-import { untilAnswered } from './ask.ts';
+import { waitForResponse } from './ask.ts';
 import type { Cleanup } from './cleanup.ts';
-import { type NodeProxies, startAnswering, startNodeProxies } from './containers.ts';
+import { type NodeProxies, startNodeProxies, startStubServer } from './containers.ts';
 import { type BenchPeer, startPeerProcess } from './peer.ts';
-import { isCalm } from './process.ts';
-import { type BenchApp, hostOf, keyOf, makeApps, type Places, recordOf } from './records.ts';
+import { waitUntilIdle } from './process.ts';
+import { type Addresses, type BenchApp, hostOf, keyOf, makeApps, recordOf } from './records.ts';
 
 /** The maximum number of operations in a Consul transaction. */
 const MAX_TRANSACTION_OPS = 64;
@@ -23,7 +23,7 @@ export interface Stage {
   consul: { host: string; port: number };
   proxies: NodeProxies;
   peer: BenchPeer;
-  addresses: Places;
+  addresses: Addresses;
   /** The apps that currently have records. */
   apps: BenchApp[];
   /**
@@ -40,7 +40,7 @@ export interface Stage {
 export const OTHERS = ['node2', 'node3'] as const;
 
 /** Creates a temporary directory for all files of a run. */
-export async function makeFolder(cleanup: Cleanup): Promise<string> {
+export async function makeTempDirectory(cleanup: Cleanup): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'covey-bench-'));
   cleanup.add(() => rm(directory, { recursive: true, force: true }));
   return directory;
@@ -51,15 +51,15 @@ export async function setStage(directory: string, cleanup: Cleanup, signal: Abor
   cleanup.add(consul.stop);
   const proxies = await startNodeProxies('node1', directory, cleanup);
   const nodes: Record<string, string> = { node1: proxies.address };
-  for (const name of OTHERS) nodes[name] = (await startAnswering(name, directory, cleanup)).address;
-  const upstream = await startAnswering(UPSTREAM, directory, cleanup);
+  for (const name of OTHERS) nodes[name] = (await startStubServer(name, directory, cleanup)).address;
+  const upstream = await startStubServer(UPSTREAM, directory, cleanup);
   const addresses = { nodes, upstream: `${upstream.address}:8080` };
   const { host, port } = consul;
   const peer = await startPeerProcess(proxies, { host, port }, cleanup);
   const kv = createKv(consul.client);
   // Let the peer finish starting first. At startup it searches for its apps' containers, and these
   // apps have none.
-  await isCalm(peer.pid, signal);
+  await waitUntilIdle(peer.pid, signal);
   const stage: Stage = {
     directory,
     kv,
@@ -83,13 +83,13 @@ export async function setStage(directory: string, cleanup: Cleanup, signal: Abor
       const responses = added.slice(-2).map((app) => {
         const body = app.master === 'node1' ? UPSTREAM : app.master;
         const timeoutMs = 120_000;
-        return untilAnswered({ address: proxies.address, host: hostOf(app) }, body, { signal, timeoutMs });
+        return waitForResponse({ address: proxies.address, host: hostOf(app) }, body, { signal, timeoutMs });
       });
       await Promise.all(responses).catch(async (error) => {
         await stage.check();
         throw error;
       });
-      await isCalm(peer.pid, signal);
+      await waitUntilIdle(peer.pid, signal);
     },
     check: async () => {
       const failure = await peer.failure();

@@ -1,6 +1,6 @@
 import { markdown } from '../markdown.ts';
 import { median, quantile } from '../statistics.ts';
-import { type HopWay, ways } from './hops.ts';
+import { HOP_PATHS, type HopPath } from './hops.ts';
 import type { ChangeKind, ChangeTimes } from './latency.ts';
 import { type Form, forms, type LoadCost } from './loads.ts';
 import type { Throughput } from './throughput.ts';
@@ -69,10 +69,10 @@ export function loadsTable(apps: number, results: Record<Form, LoadCost[]>): str
   );
 }
 
-export function hopsTable(results: Record<HopWay, number[][]>): string {
+export function hopsTable(results: Record<HopPath, number[][]>): string {
   return markdown(
     ['way', 'requests', 'p50', 'p99', 'p50 to the container'],
-    ways.map((path) => {
+    HOP_PATHS.map((path) => {
       const all = results[path].flat();
       const ratios = results[path].map(
         (round, index) => median(round) / median(results.container[index] ?? []),

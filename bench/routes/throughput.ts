@@ -2,7 +2,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { untilAnswered } from './ask.ts';
+import { waitForResponse } from './ask.ts';
 import type { Cleanup } from './cleanup.ts';
 import { startHaproxy } from './containers.ts';
 import { requestsPerSecond } from './load.ts';
@@ -71,7 +71,7 @@ export async function measureThroughput(
       ['--cpuset-cpus', '0', '--volume', `${join(directory, 'answer')}:${join(directory, 'answer')}`],
       cleanup,
     );
-    await untilAnswered({ address, host: requestHosts.at(-1) ?? '' }, BODY, { signal });
+    await waitForResponse({ address, host: requestHosts.at(-1) ?? '' }, BODY, { signal });
     return { name, container, address };
   }
 }

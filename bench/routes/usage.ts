@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { untilAnswered } from './ask.ts';
-import { otherMaster } from './latency.ts';
-import { cpuOf, isCalm, memoryOf } from './process.ts';
+import { waitForResponse } from './ask.ts';
+import { switchMaster } from './latency.ts';
+import { cpuOf, memoryOf, waitUntilIdle } from './process.ts';
 import { hostOf } from './records.ts';
 import type { Stage } from './stage.ts';
 
@@ -13,8 +13,8 @@ export interface Usage {
 }
 
 /** Measures the peer's resource usage while nothing changes. */
-export async function atRest(stage: Stage, seconds: number, signal: AbortSignal): Promise<Usage> {
-  await isCalm(stage.peer.pid, signal);
+export async function measureAtRest(stage: Stage, seconds: number, signal: AbortSignal): Promise<Usage> {
+  await waitUntilIdle(stage.peer.pid, signal);
   // This delay is the measured interval.
   return measureUsage(stage, () => pause(seconds * 1000, undefined, { signal }));
 }
@@ -30,7 +30,7 @@ export interface Load extends Usage {
 const MAX_CONCURRENT_WRITES = 16;
 
 /** Measures the peer's resource usage while `rate` records per second get a new master. */
-export async function underChanges(
+export async function measureUnderChanges(
   stage: Stage,
   { rate, seconds }: { rate: number; seconds: number },
   signal: AbortSignal,
@@ -38,7 +38,7 @@ export async function underChanges(
   const writes = new Set<Promise<void>>();
   const failures: unknown[] = [];
   let written = 0;
-  let last = otherMaster(stage, 0);
+  let last = switchMaster(stage, 0);
   const startedAt = performance.now();
   const deadline = startedAt + seconds * 1000;
   const work = async () => {
@@ -46,7 +46,7 @@ export async function underChanges(
       signal.throwIfAborted();
       await pause(Math.max(0, startedAt + (index * 1000) / rate - performance.now()));
       while (writes.size >= MAX_CONCURRENT_WRITES) await Promise.race(writes);
-      last = otherMaster(stage, index);
+      last = switchMaster(stage, index);
       const write = stage
         .write(last.app)
         .then(() => void written++)
@@ -61,7 +61,7 @@ export async function underChanges(
   if (failure !== undefined) throw failure;
   const finishedAt = performance.now();
   const target = { address: stage.proxies.address, host: hostOf(last.app) };
-  await untilAnswered(target, last.app.master, { signal });
+  await waitForResponse(target, last.app.master, { signal });
   return {
     ...usage,
     rate: written / ((finishedAt - startedAt) / 1000),

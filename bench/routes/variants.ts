@@ -1,5 +1,5 @@
 import { type HaproxyApp, renderHaproxy } from '../../src/render/haproxy/config.ts';
-import { hostsOf, renderDomainMap } from '../../src/render/haproxy/domains.ts';
+import { hostsOfDomains, renderDomainMap } from '../../src/render/haproxy/domains.ts';
 import { haproxyDefaults } from '../../src/render/haproxy/settings.ts';
 import { SELF } from './records.ts';
 
@@ -62,7 +62,7 @@ function rendered(apps: readonly HaproxyApp[], { map, backendSocket, directory }
 /** Replaces the map lookup in the HTTP frontend with one rule per host. */
 function chained(config: string, apps: readonly HaproxyApp[]): string {
   const rules = apps
-    .flatMap(({ name, domains }) => hostsOf(name, domains))
+    .flatMap(({ name, domains }) => hostsOfDomains(name, domains))
     .map((host) => `    use_backend node-${SELF}-http if { hdr(host) -i ${host} }`);
   const [before = '', after = ''] = config.split(/(?<=^frontend http-in\n)/m);
   const [frontend = '', ...rest] = after.split(/(?=^frontend )/m);

@@ -1,5 +1,5 @@
 import protobuf from 'protobufjs';
-import { code, escaped, markdownTable } from './markdown.ts';
+import { code, escapeMarkdown, markdownTable } from './markdown.ts';
 import { fullName, type Protos } from './protos.ts';
 
 const intro = `# API reference
@@ -96,7 +96,7 @@ const anchorOf = (heading: string): string => heading.toLowerCase().replaceAll('
 function escapeComment(comment: string | null): string {
   return (comment ?? '')
     .split(/(`[^`]*`)/)
-    .map((part) => (part.startsWith('`') ? part : escaped(part)))
+    .map((part) => (part.startsWith('`') ? part : escapeMarkdown(part)))
     .join('');
 }
 

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import { exitsOfVerbs, exitTable } from '../../src/cli/exit.ts';
+import { exitStatusesByCommand, exitTable } from '../../src/cli/exit.ts';
 import { loadProgram } from '../../src/cli/program.ts';
-import { callerEnvironment } from '../../src/config/caller.ts';
-import { code, escaped, markdownTable } from './markdown.ts';
+import { cliVariables } from '../../src/config/caller.ts';
+import { code, escapeMarkdown, markdownTable } from './markdown.ts';
 
 const intro = `# CLI reference
 
@@ -70,7 +70,7 @@ export async function cliPage(): Promise<string> {
     commands.flatMap((command) => (command.commands.length > 0 ? command.commands : [command]));
   const all = withSubcommands(topLevel);
   const lineOf = (command: Command) =>
-    `- [${nameOf(command)}](#${anchorOf(command)}): ${escaped(command.description())}\n`;
+    `- [${nameOf(command)}](#${anchorOf(command)}): ${escapeMarkdown(command.description())}\n`;
   const names = [...Map.groupBy(topLevel, (command) => command.helpGroup())].map(
     ([heading, commands]) =>
       `**${heading.replace(/:$/, '')}**\n\n${withSubcommands(commands).map(lineOf).join('')}`,
@@ -91,12 +91,12 @@ function sectionOf(command: Command): string {
   const { text, examples } = helpFooterOf(command);
   const argumentRows = command.registeredArguments.map((argument) => [
     code(argument.name()),
-    escaped(help.argumentDescription(argument)),
+    escapeMarkdown(help.argumentDescription(argument)),
   ]);
-  const exits = exitsOfVerbs[command.name()] ?? [];
+  const exits = exitStatusesByCommand[command.name()] ?? [];
   return [
     `## ${nameOf(command)}\n`,
-    `${sentence(escaped(command.description()))}\n`,
+    `${sentence(escapeMarkdown(command.description()))}\n`,
     fenced(help.commandUsage(command)),
     ...(argumentRows.length === 0 ? [] : [markdownTable(['Argument', 'Description'], argumentRows)]),
     ...(command.options.length === 0 ? [] : [optionsOf(command)]),
@@ -123,16 +123,16 @@ function optionsOf(command: Command): string {
   const options = help.visibleOptions(command).filter(({ long }) => long !== '--help');
   const rows = options.map((option) => [
     code(option.flags.replaceAll('|', '\\|')),
-    `${option.mandatory ? 'required: ' : ''}${escaped(help.optionDescription(option))}`,
+    `${option.mandatory ? 'required: ' : ''}${escapeMarkdown(help.optionDescription(option))}`,
   ]);
   return markdownTable(['Option', 'Description'], rows);
 }
 
 function environment(): string {
-  const rows = Object.entries(callerEnvironment).map(([name, { fallback, meaning }]) => [
+  const rows = Object.entries(cliVariables).map(([name, { fallback, meaning }]) => [
     code(name),
     fallback === '' ? '' : code(fallback),
-    escaped(meaning),
+    escapeMarkdown(meaning),
   ]);
   return markdownTable(['Variable', 'Default', 'Description'], rows);
 }
@@ -141,13 +141,13 @@ function exitStatuses(): string {
   const rows = exitTable.map(({ status, code: name, meaning }) => [
     String(status),
     name === undefined ? '' : `[${name}](errors.md#${name})`,
-    escaped(meaning),
+    escapeMarkdown(meaning),
   ]);
   return markdownTable(['Status', 'Error code', 'Description'], rows);
 }
 
-const exitsText = (exits: (typeof exitsOfVerbs)[string]): string =>
-  exits.map(({ status, meaning }) => `- ${status}: ${escaped(meaning)}\n`).join('');
+const exitsText = (exits: (typeof exitStatusesByCommand)[string]): string =>
+  exits.map(({ status, meaning }) => `- ${status}: ${escapeMarkdown(meaning)}\n`).join('');
 
 const nameOf = (command: Command): string =>
   command.parent?.parent ? `${nameOf(command.parent)} ${command.name()}` : command.name();

@@ -8,7 +8,7 @@ export function markdownTable(head: readonly string[], rows: readonly (readonly 
 }
 
 /** Escapes the characters that Markdown would read as a tag, as emphasis or as a cell separator. */
-export const escaped = (text: string): string => text.replace(/[<*_|]/g, '\\$&');
+export const escapeMarkdown = (text: string): string => text.replace(/[<*_|]/g, '\\$&');
 
 /** Formats text as inline code, with double backticks if it contains a backtick. */
 export const code = (text: string): string => (text.includes('`') ? `\`\`${text}\`\`` : `\`${text}\``);

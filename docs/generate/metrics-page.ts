@@ -1,5 +1,5 @@
 import { createMetrics } from '../../src/monitoring/metrics.ts';
-import { code, escaped, markdownTable } from './markdown.ts';
+import { code, escapeMarkdown, markdownTable } from './markdown.ts';
 
 const intro = `# Metrics
 
@@ -26,7 +26,7 @@ interface Metric {
  * Returns covey's own metrics, sorted by name. They are never scraped here, so they need no data
  * source.
  */
-export function metricsOf(): Metric[] {
+export function listMetrics(): Metric[] {
   const { registry } = createMetrics('', () => {
     throw new Error('The documentation generator must not scrape metrics.');
   });
@@ -41,11 +41,11 @@ export function metricsOf(): Metric[] {
 }
 
 export function metricsPage(): string {
-  const rows = metricsOf().map(({ name, help, type, labels }) => [
+  const rows = listMetrics().map(({ name, help, type, labels }) => [
     code(name),
     type,
     labels.map(code).join(', '),
-    escaped(help),
+    escapeMarkdown(help),
   ]);
   return `${intro}${markdownTable(['Metric', 'Type', 'Labels', 'Description'], rows)}`;
 }

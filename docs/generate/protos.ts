@@ -37,7 +37,7 @@ export function fullName({ name, parent }: protobuf.ReflectionObject): string {
  * Returns the full names of the services, calls, fields and enum values without a comment. A
  * message needs none, because its fields describe it.
  */
-export function uncommented({ services, messages, enums }: Protos): string[] {
+export function findUncommented({ services, messages, enums }: Protos): string[] {
   const servicesAndCalls = [...services, ...services.flatMap((each) => each.methodsArray)];
   const fields = messages.flatMap((message) => message.fieldsArray);
   const values = enums.flatMap((each) =>

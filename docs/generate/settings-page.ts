@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import ts from 'typescript';
 import { z } from 'zod';
-import { settings } from '../../src/config/load.ts';
+import { peerSettings } from '../../src/config/load.ts';
 import { code, markdownTable } from './markdown.ts';
 import { root } from './root.ts';
 
@@ -80,9 +80,9 @@ interface SettingDescription {
  * Returns all settings with their comments from the schema. A comment that ends with "Default: …."
  * specifies a default that is not in the zod schema.
  */
-export function describedSettings(): SettingDescription[] {
+export function describeSettings(): SettingDescription[] {
   const comments = readComments();
-  return settings.map(({ key, variable, value }) => {
+  return peerSettings.map(({ key, variable, value }) => {
     const name = key.join('.');
     const [meaning = '', documentedDefault] = (comments.get(name) ?? '').split(' Default: ');
     return {
@@ -96,7 +96,7 @@ export function describedSettings(): SettingDescription[] {
 
 /** Returns docs/reference/settings.md. */
 export function settingsPage(): string {
-  const rows = describedSettings().map(({ key, variable, fallback, meaning }) => [
+  const rows = describeSettings().map(({ key, variable, fallback, meaning }) => [
     code(key),
     code(variable),
     fallback,

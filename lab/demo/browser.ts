@@ -4,7 +4,7 @@ import { expect } from './stage.ts';
 const USER = 'demo';
 
 /** Returns the URL of the lab's web UI and a token to sign in with. */
-export async function inBrowser(): Promise<{ url: string; token: string }> {
+export async function createWebUiAccess(): Promise<{ url: string; token: string }> {
   // The exit status is ignored because an earlier demo may have created the user.
   await exec('node1', ['covey', 'user', 'add', USER, '--role', 'operator']);
   const { exitCode, stdout } = await exec('node1', ['covey', 'token', 'add', USER]);

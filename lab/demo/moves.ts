@@ -1,7 +1,7 @@
 import type { Problem } from '../../src/lib/problem.ts';
 import { exec, kill, start } from '../lab.ts';
-import { deploy, expectNotes, type GuestBook, sign } from './deploys.ts';
-import { act, ask, covey, expect, SITE, until, watchGap } from './stage.ts';
+import { deploy, expectNotes, type GuestBook, postNote } from './deploys.ts';
+import { covey, expect, measureLongestWait, queryJson, runStep, SITE, until } from './stage.ts';
 
 interface Volume {
   app: string;
@@ -15,9 +15,9 @@ interface Volume {
  * Runs the second half of the demo: move the app with its data, power off its machine, fail over to
  * its slave, and boot the machine again.
  */
-export async function moves(book: GuestBook): Promise<void> {
-  await act('Move the app and its data to node2, with node1 as its slave', async () => {
-    const stopMeasuring = watchGap('node3');
+export async function runMoveSteps(book: GuestBook): Promise<void> {
+  await runStep('Move the app and its data to node2, with node1 as its slave', async () => {
+    const stopMeasuring = measureLongestWait('node3');
     const { exitCode, output } = await covey(
       'node3',
       'move',
@@ -34,17 +34,17 @@ export async function moves(book: GuestBook): Promise<void> {
     return `Transferred ${totalMegabytes.toFixed(1)} MB. A client of node3 waited at most ${longestWaitSeconds.toFixed(1)} s.`;
   });
 
-  await act('Read the note through node3', async () => {
+  await runStep('Read the note through node3', async () => {
     await expectNotes('node3', book.notes);
     return `GET http://${SITE}/ through node3: 200, with the note`;
   });
 
-  await act('Write another note and wait until it is replicated to node1', async () => {
-    const output = await sign('node3', book, `Hello again at ${new Date().toISOString()}`);
+  await runStep('Write another note and wait until it is replicated to node1', async () => {
+    const output = await postNote('node3', book, `Hello again at ${new Date().toISOString()}`);
     const writtenAt = Date.now();
     await until(
       'a replica on node1',
-      () => ask<{ volumes: Volume[] }>('node3', 'volumes'),
+      () => queryJson<{ volumes: Volume[] }>('node3', 'volumes'),
       (found) => {
         const appVolumes = found?.volumes.filter(({ app }) => app.startsWith(book.name)) ?? [];
         return appVolumes.length > 0 && appVolumes.every((each) => each.lastReplicatedAt > writtenAt);
@@ -54,8 +54,8 @@ export async function moves(book: GuestBook): Promise<void> {
   });
 
   const unreplicatedNote = `Written after the replica at ${new Date().toISOString()}`;
-  await act('Write one more note, then power off node2', async () => {
-    await sign('node3', book, unreplicatedNote);
+  await runStep('Write one more note, then power off node2', async () => {
+    await postNote('node3', book, unreplicatedNote);
     await kill('node2');
     await until('Consul to report node2 as failed', stateOf('node2'), (state) => state === 'failed');
     const rejected = await deploy('node3', book, 'node1');
@@ -63,7 +63,7 @@ export async function moves(book: GuestBook): Promise<void> {
     return 'Consul reports node2 as failed. covey rejects a deploy without `--from-replica`.';
   });
 
-  await act('Fail over to the replica on node1', async () => {
+  await runStep('Fail over to the replica on node1', async () => {
     const { exitCode, output } = await deploy('node3', book, 'node1', '--from-replica', '--yes');
     expect(exitCode === 0, 'the failover to succeed');
     const [, age = '?'] = /newest replica of .* on node1 is (.*?) old/.exec(output) ?? [];
@@ -72,13 +72,13 @@ export async function moves(book: GuestBook): Promise<void> {
     return `The app runs on node1 with data that is ${age} old. Later writes are only on node2.`;
   });
 
-  await act('Power on node2, which stops its copy of the app and keeps the newer data', async () => {
+  await runStep('Power on node2, which stops its copy of the app and keeps the newer data', async () => {
     await start('node2');
     await until('node2 to rejoin the cluster', stateOf('node2'), (state) => state === 'alive');
     const notice = await until(
       'a notice about the diverged data on node2',
       async () => {
-        const status = await ask<{ details?: Problem[] }>('node3', 'status');
+        const status = await queryJson<{ details?: Problem[] }>('node3', 'status');
         return status?.details?.find(
           ({ reason, app }) => reason === 'diverged-data' && app?.startsWith(`${book.name}_`),
         )?.message;
@@ -93,7 +93,7 @@ export async function moves(book: GuestBook): Promise<void> {
 
 function stateOf(node: string) {
   return async () => {
-    const found = await ask<{ nodes: { name: string; state: string }[] }>('node3', 'nodes');
+    const found = await queryJson<{ nodes: { name: string; state: string }[] }>('node3', 'nodes');
     return found?.nodes.find(({ name }) => name === node)?.state;
   };
 }

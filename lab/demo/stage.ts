@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { CoveyError } from '../../src/lib/errors.ts';
 import { address, exec } from '../lab.ts';
-import { type Page, visit } from '../visitor.ts';
+import { type Page, requestSite } from '../visitor.ts';
 
 export const SITE = 'guestbook.lab';
 
@@ -13,7 +13,7 @@ export const log = (line: string): void => {
 const finishedSteps: { description: string; seconds: number; outcome: string }[] = [];
 
 /** Runs one step of the demo, and records its outcome for the summary. */
-export async function act(description: string, work: () => Promise<string>): Promise<void> {
+export async function runStep(description: string, work: () => Promise<string>): Promise<void> {
   log(`\n== ${description}`);
   const startedAt = performance.now();
   const outcome = await work();
@@ -42,15 +42,15 @@ export async function covey(node: string, ...args: string[]): Promise<{ exitCode
 /**
  * Runs `covey --json` on a node without printing. Returns undefined if the node does not respond.
  */
-export async function ask<T>(node: string, ...args: string[]): Promise<T | undefined> {
+export async function queryJson<T>(node: string, ...args: string[]): Promise<T | undefined> {
   const { exitCode, stdout } = await exec(node, ['covey', ...args, '--json']);
   // Exit status 1 means that the node responded and reports a problem, possibly of another app.
   return exitCode === 0 || exitCode === 1 ? (JSON.parse(stdout) as T) : undefined;
 }
 
 /** Sends an HTTP request to the guest book through a machine. */
-export async function through(node: string, path: string, form?: Record<string, string>): Promise<Page> {
-  return visit({ via: await address(node), host: SITE, path, ...(form && { form }) });
+export async function requestVia(node: string, path: string, form?: Record<string, string>): Promise<Page> {
+  return requestSite({ via: await address(node), host: SITE, path, ...(form && { form }) });
 }
 
 /** Polls until the result satisfies the condition, and returns that result. */
@@ -76,13 +76,13 @@ export async function until<T>(
  * Sends requests through a machine continuously. The returned function stops them and returns the
  * longest time without a successful response, in seconds.
  */
-export function watchGap(node: string): () => Promise<number> {
+export function measureLongestWait(node: string): () => Promise<number> {
   let isRunning = true;
   let longest = 0;
   const finished = (async () => {
     for (let last = performance.now(); isRunning; await pause(50)) {
       // A failed request is part of the wait being measured.
-      const page = await through(node, '/notes').catch(() => undefined);
+      const page = await requestVia(node, '/notes').catch(() => undefined);
       const now = performance.now();
       longest = Math.max(longest, now - last);
       if (page?.status === 200) last = now;
@@ -95,7 +95,7 @@ export function watchGap(node: string): () => Promise<number> {
   };
 }
 
-export function table({ url, token }: { url: string; token: string }): void {
+export function printSummary({ url, token }: { url: string; token: string }): void {
   log('\nSummary');
   for (const { description, seconds, outcome } of finishedSteps)
     log(`${seconds.toFixed(1).padStart(7)} s  ${description}\n           ${outcome}`);

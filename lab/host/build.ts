@@ -25,7 +25,7 @@ export async function localImage(
 }
 
 /** Returns a hash of the names and contents of all files under a directory. */
-export async function folderDigest(directory: string): Promise<string> {
+export async function directoryDigest(directory: string): Promise<string> {
   const entries = await readdir(directory, { recursive: true, withFileTypes: true });
   const files = entries.filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name));
   const parts: (string | Uint8Array)[] = [];
@@ -73,7 +73,7 @@ const REGISTRY_PROBE_TIMEOUT_MS = 20_000;
  * Returns a function that pulls an image and reports success. If the first registry probe fails,
  * all later pulls are skipped.
  */
-export function puller(): (tag: string, signal?: AbortSignal) => Promise<boolean> {
+export function createPuller(): (tag: string, signal?: AbortSignal) => Promise<boolean> {
   let isRegistryReachable: Promise<boolean> | undefined;
   const probe = async (tag: string): Promise<boolean> => {
     const result = await capture(['docker', 'manifest', 'inspect', tag], {

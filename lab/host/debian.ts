@@ -52,7 +52,7 @@ const MMDEBSTRAP_OPTIONS = [
  * Returns a hash of everything that `buildDebianImage` puts into an image, except the packages. The
  * image is rebuilt when the hash changes.
  */
-export async function debianContent(release: string): Promise<string> {
+export async function debianDigest(release: string): Promise<string> {
   const certificates = await extraCertificates();
   return digest(
     release,
@@ -64,7 +64,7 @@ export async function debianContent(release: string): Promise<string> {
 /**
  * Builds and tags a base image of a Debian release from Debian's packages. Needs root on Debian.
  */
-export async function makeDebian(
+export async function buildDebianImage(
   release: string,
   tag: string,
   label: string,

@@ -5,8 +5,8 @@ import { exclusive } from '../exclusive.ts';
 import { type Log, limited, run, step } from '../run.ts';
 import { assertMachineKind, digest, host, images, root } from '../settings.ts';
 import { type Mirror, machineMirror } from './apt.ts';
-import { build, folderDigest, localImage, puller, recipeLabel, removeOldImages } from './build.ts';
-import { debianContent, makeDebian } from './debian.ts';
+import { build, createPuller, directoryDigest, localImage, recipeLabel, removeOldImages } from './build.ts';
+import { buildDebianImage, debianDigest } from './debian.ts';
 
 const IMAGES_DIR = join(root, 'lab/images');
 
@@ -32,9 +32,9 @@ function debianRecipe(release: string): Recipe {
     tag,
     needs: [],
     pullable: true,
-    content: () => debianContent(release),
+    content: () => debianDigest(release),
     make: async (recipe, mirror, signal) =>
-      makeDebian(release, tag, `${recipeLabel}=${recipe}`, await mirror(), signal),
+      buildDebianImage(release, tag, `${recipeLabel}=${recipe}`, await mirror(), signal),
   };
 }
 
@@ -81,7 +81,7 @@ function labRecipe(tag: string, name: string, needs: string[], args: Record<stri
     tag,
     needs,
     pullable: false,
-    content: () => folderDigest(context),
+    content: () => directoryDigest(context),
     make: (recipe, _mirror, signal) => build({ tag, recipe, context, args, ...(signal && { signal }) }),
   };
 }
@@ -154,7 +154,7 @@ async function provide(
   log: Log,
   signal?: AbortSignal,
 ): Promise<Map<string, string>> {
-  const pull = puller();
+  const pull = createPuller();
   let cachedMirror: Promise<Mirror> | undefined;
   let builtCount = 0;
   const mirror = (): Promise<Mirror> => (cachedMirror ??= machineMirror());

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
 import { readJson } from '../lib/json.ts';
-import { foldCase, STAFF } from './people.ts';
+import { foldCase, STAFF_ROLES } from './people.ts';
 
 /** An account at an OpenID Connect provider: the claims `iss` and `sub`, which never change. */
 export interface Account {
@@ -15,7 +15,7 @@ const bindingSchema = z.looseObject({
   /** Missing if no account may sign in under the name. */
   subject: z.string().optional(),
   /** The role that the account's groups had at its last sign-in. */
-  groupRole: z.enum(STAFF).optional(),
+  groupRole: z.enum(STAFF_ROLES).optional(),
 });
 
 /**

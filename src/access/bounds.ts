@@ -15,7 +15,7 @@ interface ServiceResources {
  * Returns the limits of each container of a tenant's service, which also count toward the quota. A
  * missing limit gets the default. So do `0` and `-1`, which Docker treats as unlimited.
  */
-export function boundsOf(service: ServiceResources): { cpus: number; memory: number; pids: number } {
+export function serviceLimitsOf(service: ServiceResources): { cpus: number; memory: number; pids: number } {
   const { limits } = service.deploy?.resources ?? {};
   const first = (...amounts: unknown[]) => amounts.map(Number).find((each) => each > 0);
   return {

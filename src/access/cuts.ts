@@ -11,21 +11,21 @@ import type { RenderReply } from '../generated/covey/v1/RenderReply.ts';
 import type { StatusReply } from '../generated/covey/v1/StatusReply.ts';
 import type { VolumesReply } from '../generated/covey/v1/VolumesReply.ts';
 import { statusTexts } from '../lib/problem.ts';
-import type { Sight } from './sight.ts';
+import type { TenantView } from './sight.ts';
 
 // Filters for responses that cover more than a tenant's own apps. Each filter lists the fields that
 // it retains, so that a new field stays hidden until it is added here.
 
 /** Returns the items that belong to one of the tenant's apps. */
-const ownItems = <T extends { app?: string }>(all: readonly T[] | undefined, view: Sight): T[] =>
+const ownItems = <T extends { app?: string }>(all: readonly T[] | undefined, view: TenantView): T[] =>
   (all ?? []).filter(({ app }) => view.owns(app));
 
-export const cutApps = ({ apps = [] }: AppsReply, view: Sight): AppsReply => ({
+export const filterAppsForTenant = ({ apps = [] }: AppsReply, view: TenantView): AppsReply => ({
   // The owner is omitted, because it is always the tenant.
   apps: apps.filter(({ name }) => view.owns(name)).map(({ owner: _, ...app }) => app),
 });
 
-export const cutNodes = ({ nodes = [] }: NodesReply, { apps }: Sight): NodesReply => ({
+export const filterNodesForTenant = ({ nodes = [] }: NodesReply, { apps }: TenantView): NodesReply => ({
   nodes: nodes.map(({ name, state, silent }) => ({
     name,
     state,
@@ -35,7 +35,7 @@ export const cutNodes = ({ nodes = [] }: NodesReply, { apps }: Sight): NodesRepl
   })),
 });
 
-export function cutStatus(reply: StatusReply, view: Sight): StatusReply {
+export function filterStatusForTenant(reply: StatusReply, view: TenantView): StatusReply {
   const details = ownItems(reply.details, view);
   return {
     nodes: reply.nodes?.map((node) => filterNodeStatus(node, view)),
@@ -49,13 +49,13 @@ export function cutStatus(reply: StatusReply, view: Sight): StatusReply {
 /** Returns the problems of the tenant's apps, and the same as text. */
 function ownProblems(
   all: readonly Problem[] | undefined,
-  view: Sight,
+  view: TenantView,
 ): { details: Problem[]; problems: string[] } {
   const details = ownItems(all, view);
   return { details, problems: statusTexts(details).problems };
 }
 
-const filterNodeStatus = (node: NodeStatus, view: Sight): NodeStatus => ({
+const filterNodeStatus = (node: NodeStatus, view: TenantView): NodeStatus => ({
   name: node.name,
   reachable: node.reachable,
   containers: ownItems(node.containers, view),
@@ -64,35 +64,44 @@ const filterNodeStatus = (node: NodeStatus, view: Sight): NodeStatus => ({
   lacking: ownItems(node.lacking, view),
 });
 
-export const cutReleases = (reply: ReleasesReply, view: Sight, { app }: { app: string }): ReleasesReply =>
-  app === '' ? { releases: ownItems(reply.releases, view), problem: '' } : reply;
+export const filterReleasesForTenant = (
+  reply: ReleasesReply,
+  view: TenantView,
+  { app }: { app: string },
+): ReleasesReply => (app === '' ? { releases: ownItems(reply.releases, view), problem: '' } : reply);
 
-export const cutVolumes = ({ volumes, retention }: VolumesReply, view: Sight): VolumesReply => ({
+export const filterVolumesForTenant = (
+  { volumes, retention }: VolumesReply,
+  view: TenantView,
+): VolumesReply => ({
   volumes: ownItems(volumes, view),
   retention: ownItems(retention, view),
 });
 
-export const cutOutdated = ({ images, details }: OutdatedReply, view: Sight): OutdatedReply => ({
+export const filterOutdatedForTenant = (
+  { images, details }: OutdatedReply,
+  view: TenantView,
+): OutdatedReply => ({
   images: ownItems(images, view),
   ...ownProblems(details, view),
 });
 
 /** A tenant's request is widened to this limit, so that enough items remain after filtering. */
-export const MOST = 1_000;
+export const MAX_LIST_LIMIT = 1_000;
 const DEFAULT_LIST_LIMIT = 20;
 
-export const cutHistory = (
+export const filterHistoryForTenant = (
   { operations, details }: HistoryReply,
-  view: Sight,
+  view: TenantView,
   { limit }: { limit: number },
 ): HistoryReply => ({
   operations: ownItems(operations, view).slice(-(limit || DEFAULT_LIST_LIMIT)),
   ...ownProblems(details, view),
 });
 
-export const cutEvents = (
+export const filterEventsForTenant = (
   { events = [], enabled }: EventsReply,
-  view: Sight,
+  view: TenantView,
   { limit }: { limit: number },
 ): EventsReply => ({
   events: events
@@ -102,7 +111,7 @@ export const cutEvents = (
 });
 
 /** Retains only the Caddyfile, because the HAProxy configuration contains the nodes' addresses. */
-export const cutRender = (reply: RenderReply, view: Sight): RenderReply => {
+export const filterRenderForTenant = (reply: RenderReply, view: TenantView): RenderReply => {
   const files = (reply.files ?? []).filter(({ name }) => name === 'Caddyfile');
   const refused = ownItems(reply.refused, view);
   const differs = reply.differs === true && files.length + refused.length > 0;
@@ -112,7 +121,10 @@ export const cutRender = (reply: RenderReply, view: Sight): RenderReply => {
 /** The only node events that a tenant sees are those about a node's presence. */
 const VISIBLE_NODE_EVENTS = ['node.joined', 'node.left', 'node.lost', 'node.back'];
 
-export function cutOccurrence(occurrence: Occurrence, view: Sight): Occurrence | undefined {
+export function filterClusterEventForTenant(
+  occurrence: Occurrence,
+  view: TenantView,
+): Occurrence | undefined {
   const { kind = '', at, app, node, text } = occurrence;
   if (app) return view.owns(app) ? occurrence : undefined;
   if (kind.startsWith('watch.')) return occurrence;

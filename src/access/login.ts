@@ -1,12 +1,12 @@
 import { CoveyError } from '../lib/errors.ts';
 import type { Account } from './binding.ts';
-import { foldCase, isUserName, STAFF, type StaffRole } from './people.ts';
+import { foldCase, isUserName, STAFF_ROLES, type StaffRole } from './people.ts';
 
 /** The claims that an OpenID Connect provider sends about a signed-in person. */
-export type Claims = Readonly<Record<string, unknown>>;
+export type OidcClaims = Readonly<Record<string, unknown>>;
 
 /** The settings that map claims to a user name and a role. */
-export interface Naming {
+export interface ClaimMapping {
   readonly issuer?: string | undefined;
   /** The claim that contains the user name. */
   readonly user: string;
@@ -27,7 +27,7 @@ const GOOGLE_ISSUER = /^https:\/\/accounts\.google\.com\/?$/i;
 const MAX_GROUPS_SHOWN = 20;
 
 /** @param claims validated by the OpenID Connect library, which requires `iss` and `sub` */
-export function accountIn({ iss, sub }: Claims): Account {
+export function accountFromClaims({ iss, sub }: OidcClaims): Account {
   if (typeof iss === 'string' && typeof sub === 'string' && sub !== '') return { issuer: iss, subject: sub };
   throw new CoveyError('denied', 'The provider did not identify your account: "iss" or "sub" is missing.');
 }
@@ -36,7 +36,10 @@ export function accountIn({ iss, sub }: Claims): Account {
  * Returns the person's user name in the cluster, and the highest role of their groups.
  * @throws CoveyError `denied` if the claims cannot belong to a user of the cluster
  */
-export function personIn(claims: Claims, mapping: Naming): { name: string; role: StaffRole | undefined } {
+export function userFromClaims(
+  claims: OidcClaims,
+  mapping: ClaimMapping,
+): { name: string; role: StaffRole | undefined } {
   const { user, domain, groups, roles } = mapping;
   const claimed = claims[user];
   if (typeof claimed !== 'string' || claimed === '') {
@@ -59,18 +62,22 @@ export function personIn(claims: Claims, mapping: Naming): { name: string; role:
   const granted = [ANY_GROUP, ...memberships].map((group) =>
     typeof group === 'string' && Object.hasOwn(roles, group) ? roles[group] : undefined,
   );
-  return { name, role: STAFF.find((role) => granted.includes(role)) };
+  return { name, role: STAFF_ROLES.find((role) => granted.includes(role)) };
 }
 
 /** Amazon Cognito sends the flag as a string. Entra has no such claim, but offers `xms_edov`. */
-const isEmailVerified = (claims: Claims): boolean =>
+const isEmailVerified = (claims: OidcClaims): boolean =>
   [true, 'true'].some((yes) => (claims.email_verified ?? claims.xms_edov) === yes);
 
 /**
  * Anyone who once received mail at an address can keep a private Google account under it. Only the
  * claim `hd` shows that the organization manages the account. Gmail accounts have no `hd`.
  */
-function assertGoogleDomain({ hd }: Claims, { issuer = '', domain }: Naming, address: string): void {
+function assertGoogleDomain(
+  { hd }: OidcClaims,
+  { issuer = '', domain }: ClaimMapping,
+  address: string,
+): void {
   if (!GOOGLE_ISSUER.test(issuer) || domain === undefined || foldCase(domain) === 'gmail.com') return;
   if (typeof hd === 'string' && foldCase(hd) === foldCase(domain)) return;
   throw new CoveyError(
@@ -83,7 +90,7 @@ function assertGoogleDomain({ hd }: Claims, { issuer = '', domain }: Naming, add
 }
 
 /** Returns a sentence about the groups that the provider sent, to debug `login.roles`. */
-export function describeGroups(claims: Claims, { groups: claim }: Pick<Naming, 'groups'>): string {
+export function describeGroups(claims: OidcClaims, { groups: claim }: Pick<ClaimMapping, 'groups'>): string {
   const groups = [claims[claim] ?? []].flat().map((group) => JSON.stringify(group));
   if (groups.length > 0) {
     const more = groups.length > MAX_GROUPS_SHOWN ? ` and ${groups.length - MAX_GROUPS_SHOWN} more` : '';

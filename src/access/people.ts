@@ -12,12 +12,12 @@ import { joinSentences } from '../lib/output-block.ts';
  */
 export const ROLES = ['admin', 'operator', 'viewer', 'monitor', 'tenant'] as const;
 
-export type PersonRole = (typeof ROLES)[number];
+export type UserRole = (typeof ROLES)[number];
 
 /** The roles that single sign-on can grant. `tenant` is excluded, because a tenant needs limits. */
-export const STAFF = ['admin', 'operator', 'viewer', 'monitor'] as const;
+export const STAFF_ROLES = ['admin', 'operator', 'viewer', 'monitor'] as const;
 
-export type StaffRole = (typeof STAFF)[number];
+export type StaffRole = (typeof STAFF_ROLES)[number];
 
 const amount = z.number().positive();
 
@@ -48,10 +48,10 @@ export const limitsSchema = z.looseObject({
   ports: z.tuple([z.int().min(1).max(65_535), z.int().min(1).max(65_535)]).optional(),
 });
 
-export type Limits = z.output<typeof limitsSchema>;
+export type TenantLimits = z.output<typeof limitsSchema>;
 
 /** Applies if no limits are stored: no repositories, domains or ports, and unlimited amounts. */
-export const NO_LIMITS: Limits = limitsSchema.parse({});
+export const NO_LIMITS: TenantLimits = limitsSchema.parse({});
 
 /** The value of `covey/users/NAME` in Consul. */
 const userSchema = z.looseObject({
@@ -75,7 +75,7 @@ export type User = z.output<typeof userSchema>;
 /** A tenant as the owner of apps. A tenant may see only their own apps. */
 export interface Tenant {
   readonly name: string;
-  readonly limits: Limits;
+  readonly limits: TenantLimits;
 }
 
 /** The value of `covey/tokens/ID` in Consul. */
@@ -94,7 +94,7 @@ const tokenSchema = z.looseObject({
   session: z
     .looseObject({
       /** The role of the user's groups. It applies if no user record has that name. */
-      role: z.enum(STAFF).optional(),
+      role: z.enum(STAFF_ROLES).optional(),
     })
     .optional(),
 });
@@ -156,13 +156,13 @@ export const SERVICE_DEFAULTS = { cpus: 1, memory: 512 * 1024 * 1024, pids: 512 
 export const CLUSTER_NETWORK = 'cluster_default';
 
 /** Returns the network that only a tenant's apps and the node's Caddy share. */
-export const networkOf = (tenant: string): string => `covey-tenant-${tenant}`;
+export const tenantNetworkOf = (tenant: string): string => `covey-tenant-${tenant}`;
 
-export const isTenantNetwork = (network: string): boolean => network.startsWith(networkOf(''));
+export const isTenantNetwork = (network: string): boolean => network.startsWith(tenantNetworkOf(''));
 
 /**
  * Returns the network on which the proxies reach a container. That is `common`, except for a
  * tenant's container.
  */
-export const proxiedOn = (networks: Readonly<Record<string, unknown>>, common: string): string =>
+export const proxyNetworkOf = (networks: Readonly<Record<string, unknown>>, common: string): string =>
   common in networks ? common : (Object.keys(networks).find(isTenantNetwork) ?? common);

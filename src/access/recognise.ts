@@ -3,21 +3,21 @@ import { matchUserName } from './binding.ts';
 import {
   foldCase,
   NO_LIMITS,
-  type PersonRole,
   parseToken,
   parseUser,
   type StaffRole,
   type Tenant,
   type TokenRecord,
   type User,
+  type UserRole,
 } from './people.ts';
-import { isSecretOf, readToken } from './token.ts';
+import { matchesTokenHash, readToken } from './token.ts';
 
 /** The parse error of an entry. An unreadable entry denies access. */
 type Unreadable = { readonly error: string };
 
 /** The users by name and the tokens by ID, as stored in Consul. */
-export interface People {
+export interface AccessData {
   readonly users: ReadonlyMap<string, User | Unreadable>;
   readonly tokens: ReadonlyMap<string, TokenRecord | Unreadable>;
 }
@@ -25,7 +25,7 @@ export interface People {
 type Values = Readonly<Record<string, string>>;
 
 /** @param values the values of the Consul keys, by the part of the key after its prefix */
-export function readPeople(values: { users: Values; tokens: Values }): People {
+export function parseAccessData(values: { users: Values; tokens: Values }): AccessData {
   return { users: readAll(values.users, parseUser), tokens: readAll(values.tokens, parseToken) };
 }
 
@@ -43,10 +43,10 @@ function readAll<T>(values: Values, parse: (name: string, value: string) => T): 
 }
 
 /** An authenticated caller. */
-export interface Recognised {
+export interface AuthenticatedCaller {
   /** The name for the history and logs. It includes the token ID, if a token was used. */
   name: string;
-  role: 'peer' | PersonRole;
+  role: 'peer' | UserRole;
   tenant?: Tenant;
   /** The plain user name. */
   user: string;
@@ -54,7 +54,7 @@ export interface Recognised {
   tokenId?: string;
 }
 
-export type Shown = { certificate: { name: string; role: string } } | { token: string };
+export type CallerCredentials = { certificate: { name: string; role: string } } | { token: string };
 
 /**
  * Identifies the caller who presented the credentials. A node certificate always has full access,
@@ -64,7 +64,11 @@ export type Shown = { certificate: { name: string; role: string } } | { token: s
  * @throws CoveyError `denied` for a blocked or removed user or a rejected token, `unavailable` if
  * the users have not been read, or `invalid` for a malformed token
  */
-export function recognise(people: People | undefined, credentials: Shown, now: number): Recognised {
+export function authenticateCaller(
+  people: AccessData | undefined,
+  credentials: CallerCredentials,
+  now: number,
+): AuthenticatedCaller {
   if ('certificate' in credentials && credentials.certificate.role === 'peer') {
     const { name } = credentials.certificate;
     return { name, role: 'peer', user: name };
@@ -78,10 +82,10 @@ export function recognise(people: People | undefined, credentials: Shown, now: n
   return { name, role: 'admin', user: name };
 }
 
-function authenticateToken({ users, tokens }: People, text: string, now: number): Recognised {
+function authenticateToken({ users, tokens }: AccessData, text: string, now: number): AuthenticatedCaller {
   const { id, secret } = readToken(text);
   const token = tokens.get(id);
-  if (token === undefined || 'error' in token || !isSecretOf(secret, token.hash)) {
+  if (token === undefined || 'error' in token || !matchesTokenHash(secret, token.hash)) {
     throw new CoveyError(
       'denied',
       `The token ${id} is not valid: it was revoked or belongs to another cluster.`,
@@ -107,18 +111,18 @@ function authenticateToken({ users, tokens }: People, text: string, now: number)
  * @throws CoveyError `denied` if they are blocked, removed or have no access, or `unavailable` if
  * the users have not been read
  */
-export function recogniseNamed(
-  people: People | undefined,
+export function authenticateSignedIn(
+  people: AccessData | undefined,
   { name, role }: { name: string; role?: StaffRole | undefined },
-): Recognised {
+): AuthenticatedCaller {
   if (people === undefined) throw usersNotLoadedError();
   const { users } = people;
   if (role !== undefined || spellingsOf(users, name).length > 0) return signedInAs(users, name, role);
-  throw notAUser(name);
+  throw notAUserError(name);
 }
 
 /** The error for a person who has signed in at the provider and has neither a user nor a role. */
-export const notAUser = (name: string): CoveyError =>
+export const notAUserError = (name: string): CoveyError =>
   new CoveyError('denied', `You signed in as ${name}, but this cluster has no such user.`, {
     hint: `Ask an admin to run \`covey user add ${name} --role ROLE\`.`,
   });
@@ -129,13 +133,17 @@ const usersNotLoadedError = () =>
   });
 
 /** Returns the users whose name equals `name`, ignoring case. */
-function spellingsOf(users: People['users'], name: string): [string, User | Unreadable][] {
+function spellingsOf(users: AccessData['users'], name: string): [string, User | Unreadable][] {
   const folded = foldCase(name);
   return [...users].filter(([other]) => other.length === folded.length && foldCase(other) === folded);
 }
 
 /** Providers do not agree on the case of a name, so a block applies to all of its spellings. */
-function signedInAs(users: People['users'], name: string, groupRole: StaffRole | undefined): Recognised {
+function signedInAs(
+  users: AccessData['users'],
+  name: string,
+  groupRole: StaffRole | undefined,
+): AuthenticatedCaller {
   const spellings = spellingsOf(users, name);
   if (spellings.length === 0 && groupRole !== undefined) return { name, role: groupRole, user: name };
   for (const [other, record] of spellings)
@@ -169,7 +177,7 @@ function assertActive(name: string, user: User | Unreadable | undefined): assert
   }
 }
 
-function callerOf(name: string, user: User | Unreadable | undefined): Recognised {
+function callerOf(name: string, user: User | Unreadable | undefined): AuthenticatedCaller {
   assertActive(name, user);
   const { role, limits } = user;
   const tenant = role === 'tenant' && { tenant: { name, limits: limits ?? NO_LIMITS } };
@@ -177,7 +185,7 @@ function callerOf(name: string, user: User | Unreadable | undefined): Recognised
 }
 
 /** Returns when the next token expires, in unix milliseconds, or undefined if none will. */
-export function nextEnd({ tokens }: People, now: number): number | undefined {
+export function nextTokenExpiry({ tokens }: AccessData, now: number): number | undefined {
   const expiries = [...tokens.values()].flatMap((token) =>
     'until' in token && token.until !== undefined ? [Date.parse(token.until as string)] : [],
   );

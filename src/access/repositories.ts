@@ -80,7 +80,7 @@ function patternOf(text: string): Pattern | undefined {
 }
 
 /** Removes the user names and passwords from all HTTP URLs in a text. */
-export const withoutUsers = (text: string): string => text.replace(/(https?:\/\/)[^/\s]*@/gi, '$1');
+export const withoutUrlCredentials = (text: string): string => text.replace(/(https?:\/\/)[^/\s]*@/gi, '$1');
 
 /** @throws CoveyError `invalid` if the pattern cannot match any repository */
 export function assertRepositoryPattern(text: string): void {
@@ -91,7 +91,7 @@ export function assertRepositoryPattern(text: string): void {
 }
 
 /** Returns the scheme, host and path of a repository URL, or undefined if it is ambiguous. */
-export const repositoryAt = (url: string): RepositoryLocation | undefined => parseLocation(url, HOST);
+export const parseRepositoryUrl = (url: string): RepositoryLocation | undefined => parseLocation(url, HOST);
 
 /** Whether the URL matches one of the allowed patterns. */
 export function isRepositoryAllowed(url: string, patterns: readonly string[]): boolean {

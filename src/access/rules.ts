@@ -6,21 +6,21 @@ import type { PlanRequest__Output as PlanRequest } from '../generated/covey/v1/P
 import type { PushInput__Output as PushInput } from '../generated/covey/v1/PushInput.ts';
 import { CoveyError } from '../lib/errors.ts';
 import {
-  cutApps,
-  cutEvents,
-  cutHistory,
-  cutNodes,
-  cutOccurrence,
-  cutOutdated,
-  cutReleases,
-  cutRender,
-  cutStatus,
-  cutVolumes,
-  MOST,
+  filterAppsForTenant,
+  filterClusterEventForTenant,
+  filterEventsForTenant,
+  filterHistoryForTenant,
+  filterNodesForTenant,
+  filterOutdatedForTenant,
+  filterReleasesForTenant,
+  filterRenderForTenant,
+  filterStatusForTenant,
+  filterVolumesForTenant,
+  MAX_LIST_LIMIT,
 } from './cuts.ts';
-import type { PersonRole, Tenant } from './people.ts';
+import type { Tenant, UserRole } from './people.ts';
 import { isRepositoryAllowed } from './repositories.ts';
-import type { SeenApp, Sight } from './sight.ts';
+import type { TenantView, TenantViewApp } from './sight.ts';
 
 /** The request and response types of each call of the Cluster service. */
 type Calls = {
@@ -32,45 +32,45 @@ type Calls = {
     : never;
 };
 
-export type Call = keyof Calls;
+export type ClusterCallName = keyof Calls;
 
-type Staff = Exclude<PersonRole, 'admin' | 'tenant'>;
+type Staff = Exclude<UserRole, 'admin' | 'tenant'>;
 
 /** Specifies who may make a call. Admins and nodes may make every call. */
-export interface Rule<Request, Answer> {
+export interface AccessRule<Request, Answer> {
   /** The action, as a phrase that completes "anna may not …". */
   readonly does: string;
   readonly staff: readonly Staff[];
   /** If absent, tenants may not make the call. */
-  readonly tenant?: TenantRule<Request, Answer>;
+  readonly tenant?: TenantAccessRule<Request, Answer>;
 }
 
-export interface TenantRule<Request, Answer> {
+export interface TenantAccessRule<Request, Answer> {
   /** Returns the apps that a request affects. Each must belong to the tenant. */
-  about(request: Request): readonly Meant[];
+  about(request: Request): readonly TargetApp[];
   /** @throws CoveyError `denied` if the request exceeds the tenant's limits */
-  within?(request: Request, caller: Asking): void;
+  within?(request: Request, caller: TenantCaller): void;
   /** Rewrites the request, so that enough of the response remains after filtering. */
   rewriteRequest?(request: Request): Request;
   /**
    * Returns the visible part of a response, or undefined to drop it. Without this function, the
    * tenant receives the full response.
    */
-  filterResponse?(answer: Answer, view: Sight, request: Request): Answer | undefined;
+  filterResponse?(answer: Answer, view: TenantView, request: Request): Answer | undefined;
 }
 
 /** An app, by name or by repository and branch. Omitted fields default to the preceding app's. */
-export type Meant = Pick<AppRef, 'name' | 'repo' | 'branch'> & {
+export type TargetApp = Pick<AppRef, 'name' | 'repo' | 'branch'> & {
   /** True if the app does not have to exist yet. */
   mayBeNew?: boolean;
 };
 
-export interface Asking {
+export interface TenantCaller {
   readonly tenant: Tenant;
   /** The tenant's apps. */
-  readonly apps: readonly SeenApp[];
+  readonly apps: readonly TenantViewApp[];
   /** The existing apps that the request affects. */
-  readonly found: readonly SeenApp[];
+  readonly found: readonly TenantViewApp[];
 }
 
 const WRITERS = ['operator'] as const;
@@ -78,14 +78,14 @@ const READERS = ['operator', 'viewer'] as const;
 const ADMINS_ONLY = [] as const;
 const ALL_STAFF = ['operator', 'viewer', 'monitor'] as const;
 
-const byName = ({ app }: { app: string }): Meant[] => [{ name: app, repo: '', branch: '' }];
-const byNameOrAll = (request: { app: string }): Meant[] => (request.app === '' ? [] : byName(request));
-const byRepository = ({ repo, branch }: { repo: string; branch: string }): Meant[] => [
+const byName = ({ app }: { app: string }): TargetApp[] => [{ name: app, repo: '', branch: '' }];
+const byNameOrAll = (request: { app: string }): TargetApp[] => (request.app === '' ? [] : byName(request));
+const byRepository = ({ repo, branch }: { repo: string; branch: string }): TargetApp[] => [
   { name: '', repo, branch },
 ];
-const deployTargets = (request: DeployRequest): Meant[] =>
+const deployTargets = (request: DeployRequest): TargetApp[] =>
   byRepository(request).map((app) => ({ ...app, mayBeNew: !request.fromReplica && !request.sameCommit }));
-const migrateTargets = ({ source, target }: MigrateRequest): Meant[] => {
+const migrateTargets = ({ source, target }: MigrateRequest): TargetApp[] => {
   const empty = { name: '', repo: '', branch: '' };
   return [source ?? empty, target ?? empty];
 };
@@ -95,7 +95,7 @@ const ownApp = { about: byName };
 
 const cloneRule = {
   about: byName,
-  within: ({ to }: { to: string }, { tenant, found }: Asking): void => {
+  within: ({ to }: { to: string }, { tenant, found }: TenantCaller): void => {
     const [app] = found;
     if (to === '' || app === undefined || to.startsWith(`${app.project}_`)) return;
     throw new CoveyError('denied', `${tenant.name} may not write to the volume ${to}.`, {
@@ -110,7 +110,7 @@ const cloneRule = {
  */
 function assertVolumeFiles(
   { release, fromBackup }: { release: boolean; fromBackup: boolean },
-  { tenant }: Asking,
+  { tenant }: TenantCaller,
 ): void {
   if (fromBackup)
     throw new CoveyError('denied', `${tenant.name} may not read files from backups.`, {
@@ -127,7 +127,7 @@ function assertVolumeFiles(
  */
 const restoreRule = {
   about: byName,
-  within: (request: { to: string; fromBackup: boolean }, caller: Asking): void => {
+  within: (request: { to: string; fromBackup: boolean }, caller: TenantCaller): void => {
     if (request.fromBackup)
       throw new CoveyError('denied', `${caller.tenant.name} may not restore from backups.`, {
         hint: 'Ask an operator of the cluster to do this.',
@@ -140,7 +140,10 @@ const changeHint = (name: string, flag: string) =>
   `To change this, an admin can run \`covey user set ${name} ${flag}\`.`;
 
 /** @throws CoveyError `denied` if the tenant may not deploy from the repository */
-function assertAllowedRepository({ repo }: { repo: string }, { tenant: { name, limits } }: Asking): void {
+function assertAllowedRepository(
+  { repo }: { repo: string },
+  { tenant: { name, limits } }: TenantCaller,
+): void {
   const { repositories } = limits;
   if (!isRepositoryAllowed(repo, repositories)) {
     const allowed = repositories.length === 0 ? 'none' : repositories.join(', ');
@@ -151,7 +154,10 @@ function assertAllowedRepository({ repo }: { repo: string }, { tenant: { name, l
 }
 
 /** @throws CoveyError `denied`, stating the limit that the request exceeds */
-function assertWithinLimits(request: Pick<DeployRequest, 'repo' | 'master' | 'slave'>, caller: Asking): void {
+function assertWithinLimits(
+  request: Pick<DeployRequest, 'repo' | 'master' | 'slave'>,
+  caller: TenantCaller,
+): void {
   assertAllowedRepository(request, caller);
   const { master, slave } = request;
   const { tenant, apps, found } = caller;
@@ -169,11 +175,11 @@ function assertWithinLimits(request: Pick<DeployRequest, 'repo' | 'master' | 'sl
       },
     );
   }
-  if (found.length === 0) assertRoom(tenant, apps.length);
+  if (found.length === 0) assertBelowAppLimit(tenant, apps.length);
 }
 
 /** @throws CoveyError `denied` if the tenant has reached the app limit */
-export function assertRoom({ name, limits: { apps: max } }: Tenant, apps: number): void {
+export function assertBelowAppLimit({ name, limits: { apps: max } }: Tenant, apps: number): void {
   if (max === undefined || apps < max) return;
   throw new CoveyError('denied', `${name} has reached the app limit: ${apps} of ${max} in use.`, {
     hint: `Destroy an app that you no longer need (this deletes its volumes). ${changeHint(name, '--apps NUMBER')}`,
@@ -182,9 +188,9 @@ export function assertRoom({ name, limits: { apps: max } }: Tenant, apps: number
 
 /** A push is checked like the deploy that follows it. */
 const pushRule = {
-  about: ({ start }: PushInput): Meant[] =>
+  about: ({ start }: PushInput): TargetApp[] =>
     start ? byRepository(start).map((app) => ({ ...app, mayBeNew: true })) : [],
-  within: ({ start }: PushInput, caller: Asking): void => {
+  within: ({ start }: PushInput, caller: TenantCaller): void => {
     if (start) assertWithinLimits(start, caller);
   },
 };
@@ -194,13 +200,13 @@ const pushRule = {
  * a request has both a name and a repository, both are checked.
  */
 const ownSecret = {
-  about: (request: { app: string; repo: string; branch: string }): Meant[] => [
+  about: (request: { app: string; repo: string; branch: string }): TargetApp[] => [
     ...byNameOrAll(request),
     ...(request.repo === '' && request.app !== ''
       ? []
       : byRepository(request).map((app) => ({ ...app, mayBeNew: true }))),
   ],
-  within: (request: { app: string; repo: string }, caller: Asking): void => {
+  within: (request: { app: string; repo: string }, caller: TenantCaller): void => {
     if (request.repo !== '' || request.app === '') assertAllowedRepository(request, caller);
   },
 };
@@ -209,7 +215,7 @@ const ownSecret = {
  * Checks a planned request like the request itself. If several are set, this picks the same one as
  * the handler.
  */
-function planRule(request: PlanRequest): Pick<TenantRule<void, never>, 'about' | 'within'> {
+function planRule(request: PlanRequest): Pick<TenantAccessRule<void, never>, 'about' | 'within'> {
   const { deploy, destroy, snapshot, restore, clone, migrate, rollback } = request;
   if (deploy)
     return { about: () => deployTargets(deploy), within: (_, caller) => assertWithinLimits(deploy, caller) };
@@ -223,7 +229,9 @@ function planRule(request: PlanRequest): Pick<TenantRule<void, never>, 'about' |
 }
 
 /** The only definition of who may make each call. A call without a rule does not compile. */
-export const RULES: { readonly [Name in Call]: Rule<Calls[Name]['request'], Calls[Name]['answer']> } = {
+export const ACCESS_RULES: {
+  readonly [Name in ClusterCallName]: AccessRule<Calls[Name]['request'], Calls[Name]['answer']>;
+} = {
   Deploy: {
     does: 'deploy apps',
     staff: WRITERS,
@@ -259,29 +267,42 @@ export const RULES: { readonly [Name in Call]: Rule<Calls[Name]['request'], Call
     tenant: { about: byName, within: assertVolumeFiles },
   },
 
-  Apps: { does: 'list apps', staff: READERS, tenant: { ...noApps, filterResponse: cutApps } },
+  Apps: { does: 'list apps', staff: READERS, tenant: { ...noApps, filterResponse: filterAppsForTenant } },
   App: { does: 'inspect apps', staff: READERS, tenant: ownApp },
-  Releases: { does: 'list releases', staff: READERS, tenant: { about: byNameOrAll, filterResponse: cutReleases } },
+  Releases: {
+    does: 'list releases',
+    staff: READERS,
+    tenant: { about: byNameOrAll, filterResponse: filterReleasesForTenant },
+  },
   Outdated: {
     does: 'list outdated images',
     staff: READERS,
-    tenant: { about: byNameOrAll, filterResponse: cutOutdated },
+    tenant: { about: byNameOrAll, filterResponse: filterOutdatedForTenant },
   },
   Snapshots: { does: 'list snapshots', staff: READERS, tenant: ownApp },
   Steps: { does: 'view the progress of operations', staff: READERS, tenant: ownApp },
   Logs: { does: 'read logs', staff: READERS, tenant: ownApp },
-  Volumes: { does: 'list volumes', staff: READERS, tenant: { about: byNameOrAll, filterResponse: cutVolumes } },
-  Nodes: { does: 'list nodes', staff: READERS, tenant: { ...noApps, filterResponse: cutNodes } },
+  Volumes: {
+    does: 'list volumes',
+    staff: READERS,
+    tenant: { about: byNameOrAll, filterResponse: filterVolumesForTenant },
+  },
+  Nodes: { does: 'list nodes', staff: READERS, tenant: { ...noApps, filterResponse: filterNodesForTenant } },
   Traffic: { does: 'view traffic statistics', staff: READERS, tenant: ownApp },
   Loads: { does: 'view the load of nodes', staff: READERS },
-  Watch: { does: 'watch the cluster', staff: READERS, tenant: { about: byNameOrAll, filterResponse: cutOccurrence } },
+  Watch: {
+    does: 'watch the cluster',
+    staff: READERS,
+    tenant: { about: byNameOrAll, filterResponse: filterClusterEventForTenant },
+  },
   History: {
     does: 'read the history',
     staff: READERS,
     tenant: {
       about: byNameOrAll,
-      rewriteRequest: (request) => (request.app === '' && isValidLimit(request) ? { ...request, limit: MOST } : request),
-      filterResponse: cutHistory,
+      rewriteRequest: (request) =>
+        request.app === '' && isValidLimit(request) ? { ...request, limit: MAX_LIST_LIMIT } : request,
+      filterResponse: filterHistoryForTenant,
     },
   },
   Events: {
@@ -289,11 +310,15 @@ export const RULES: { readonly [Name in Call]: Rule<Calls[Name]['request'], Call
     staff: READERS,
     tenant: {
       ...noApps,
-      rewriteRequest: (request) => (isValidLimit(request) ? { ...request, limit: MOST } : request),
-      filterResponse: cutEvents,
+      rewriteRequest: (request) => (isValidLimit(request) ? { ...request, limit: MAX_LIST_LIMIT } : request),
+      filterResponse: filterEventsForTenant,
     },
   },
-  Status: { does: 'view the status', staff: ALL_STAFF, tenant: { ...noApps, filterResponse: cutStatus } },
+  Status: {
+    does: 'view the status',
+    staff: ALL_STAFF,
+    tenant: { ...noApps, filterResponse: filterStatusForTenant },
+  },
   RootCertificate: { does: 'download the root certificate', staff: READERS, tenant: noApps },
   WhoAmI: { does: 'view their own identity', staff: ALL_STAFF, tenant: noApps },
 
@@ -316,7 +341,7 @@ export const RULES: { readonly [Name in Call]: Rule<Calls[Name]['request'], Call
   Render: {
     does: 'view the proxy configuration',
     staff: WRITERS,
-    tenant: { about: byName, filterResponse: cutRender },
+    tenant: { about: byName, filterResponse: filterRenderForTenant },
   },
   Records: { does: 'compare records', staff: READERS },
   Doctor: { does: 'run diagnostics on nodes', staff: READERS },
@@ -335,10 +360,10 @@ export const RULES: { readonly [Name in Call]: Rule<Calls[Name]['request'], Call
 };
 
 /** An invalid limit is left unchanged, so that the handler rejects it. */
-const isValidLimit = ({ limit }: { limit: number }): boolean => limit >= 0 && limit <= MOST;
+const isValidLimit = ({ limit }: { limit: number }): boolean => limit >= 0 && limit <= MAX_LIST_LIMIT;
 
 /** The rule for a node's metrics, which have their own port. They contain the names of all apps. */
-export const METRICS = { does: 'read metrics', staff: ALL_STAFF };
+export const METRICS_ACCESS_RULE = { does: 'read metrics', staff: ALL_STAFF };
 
 /**
  * Rejects a caller whose role may never perform the action.

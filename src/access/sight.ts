@@ -1,7 +1,7 @@
-import { withoutUsers } from './repositories.ts';
+import { withoutUrlCredentials } from './repositories.ts';
 
 /** The fields of an app that identify its owner, and by which it can be found in a text. */
-export interface SeenApp {
+export interface TenantViewApp {
   readonly name: string;
   /** The tenant who owns the app. */
   readonly owner: string | undefined;
@@ -13,15 +13,15 @@ export interface SeenApp {
   readonly volumes: readonly string[];
 }
 
-export interface SeenCluster {
-  readonly apps: readonly SeenApp[];
+export interface TenantViewSource {
+  readonly apps: readonly TenantViewApp[];
   readonly nodes: readonly { readonly name: string; readonly address: string }[];
 }
 
 /** One tenant's view of the cluster. */
-export interface Sight {
+export interface TenantView {
   /** The tenant's apps. */
-  readonly apps: readonly SeenApp[];
+  readonly apps: readonly TenantViewApp[];
   owns(app: string | undefined): boolean;
   /** Whether an app with this name belongs to another owner. */
   isForeign(app: string): boolean;
@@ -36,7 +36,11 @@ const OTHER_REPOSITORY = 'another repository';
  * @param requestText the text that the tenant sent. Words in it are not redacted: they reveal
  * nothing new, and redacting one would confirm that such an app exists.
  */
-export function createSight(tenant: string, { apps, nodes }: SeenCluster, requestText = ''): Sight {
+export function createTenantView(
+  tenant: string,
+  { apps, nodes }: TenantViewSource,
+  requestText = '',
+): TenantView {
   const own = apps.filter(({ owner }) => owner === tenant);
   const names = new Set(own.map(({ name }) => name));
   const others = apps.filter(({ name }) => !names.has(name));
@@ -51,7 +55,7 @@ export function createSight(tenant: string, { apps, nodes }: SeenCluster, reques
   for (const { repo } of others) register(repo, OTHER_REPOSITORY);
   for (const { name, address } of nodes) register(address, name);
   const pattern = wordPattern([...words.keys()]);
-  const sent = `${requestText}\n${withoutUsers(requestText)}`;
+  const sent = `${requestText}\n${withoutUrlCredentials(requestText)}`;
   return {
     apps: own,
     owns: (app) => app !== undefined && names.has(app),
@@ -64,7 +68,7 @@ export function createSight(tenant: string, { apps, nodes }: SeenCluster, reques
   };
 }
 
-const wordsOf = ({ name, project, volumes }: SeenApp): string[] => [name, project, ...volumes];
+const wordsOf = ({ name, project, volumes }: TenantViewApp): string[] => [name, project, ...volumes];
 
 /**
  * Returns a pattern that matches any of the words, longest first. A word matches alone, or as a
@@ -81,7 +85,7 @@ function wordPattern(words: readonly string[]): RegExp {
 }
 
 /** Returns a copy of a message with `change` applied to every string. Bytes are left unchanged. */
-export function withTexts<T>(message: T, change: (text: string) => string): T {
+export function mapMessageStrings<T>(message: T, change: (text: string) => string): T {
   const walk = (value: unknown): unknown => {
     if (typeof value === 'string') return change(value);
     if (Array.isArray(value)) return value.map(walk);

@@ -8,7 +8,7 @@ import { CoveyError } from '../lib/errors.ts';
  */
 const TOKEN_FORMAT = /^(covey_([0-9a-f]{12})_([0-9a-f]{64})_([0-9a-f]{64}))_([0-9a-f]{8})$/;
 
-export interface Token {
+export interface AccessToken {
   /** Identifies the token in lists and logs. It is not secret. */
   readonly id: string;
   /** 256 random bits. */
@@ -25,12 +25,12 @@ export interface Token {
 export function makeToken(caPem: string): { id: string; text: string; hash: string } {
   const id = randomBytes(6).toString('hex');
   const secret = randomBytes(32).toString('hex');
-  const body = `covey_${id}_${secret}_${pinOf(caPem)}`;
-  return { id, text: `${body}_${checksumOf(body)}`, hash: hashOf(secret) };
+  const body = `covey_${id}_${secret}_${caPinOf(caPem)}`;
+  return { id, text: `${body}_${checksumOf(body)}`, hash: hashTokenSecret(secret) };
 }
 
 /** @throws CoveyError `invalid` for a malformed token. The message contains no part of it. */
-export function readToken(text: string): Token {
+export function readToken(text: string): AccessToken {
   const [, body = '', id = '', secret = '', pin = '', sum] = TOKEN_FORMAT.exec(text.trim()) ?? [];
   if (sum !== undefined && sum === checksumOf(body)) return { id, secret, pin };
   throw new CoveyError('invalid', 'The token is incomplete or is not a covey token.', {
@@ -39,11 +39,11 @@ export function readToken(text: string): Token {
 }
 
 /** Returns the stored form of a secret. One hash is enough, as the secret is long and random. */
-export const hashOf = (secret: string): string => createHash('sha256').update(secret).digest('hex');
+export const hashTokenSecret = (secret: string): string => createHash('sha256').update(secret).digest('hex');
 
 /** Compares a secret with a stored hash in constant time. */
-export function isSecretOf(secret: string, hash: string): boolean {
-  const [presented, stored] = [Buffer.from(hashOf(secret)), Buffer.from(hash)];
+export function matchesTokenHash(secret: string, hash: string): boolean {
+  const [presented, stored] = [Buffer.from(hashTokenSecret(secret)), Buffer.from(hash)];
   return presented.length === stored.length && timingSafeEqual(presented, stored);
 }
 
@@ -51,7 +51,7 @@ export function isSecretOf(secret: string, hash: string): boolean {
  * Returns the SHA-256 of a CA's public key in hex, using the first certificate in the PEM file.
  * @throws CoveyError `invalid` if the PEM is not a certificate
  */
-export function pinOf(caPem: string): string {
+export function caPinOf(caPem: string): string {
   try {
     const { publicKey } = new X509Certificate(caPem);
     return createHash('sha256')

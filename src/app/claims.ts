@@ -1,6 +1,6 @@
 import type { Problem } from '../lib/problem.ts';
 import { createWarning } from '../lib/warnings.ts';
-import { furtherNodes } from './definition/balanced.ts';
+import { additionalNodes } from './definition/balanced.ts';
 import { projectOf } from './identity.ts';
 import type { AppRecord } from './record.ts';
 
@@ -9,7 +9,7 @@ interface App {
   record: AppRecord;
 }
 
-export interface Taken {
+export interface NameConflict {
   kind: 'volume' | 'container' | 'network';
   value: string;
   other: App;
@@ -22,7 +22,7 @@ export interface Taken {
  * compose generates starts with the project.
  * @param before the app's current record
  */
-export function takenNames(app: App, others: readonly App[], before?: AppRecord): Taken[] {
+export function findNameConflicts(app: App, others: readonly App[], before?: AppRecord): NameConflict[] {
   return others.flatMap((other) => [
     ...volumeConflicts(app, other, before),
     ...(shareNode(app, other) ? containerAndNetworkConflicts(app, other, before) : []),
@@ -39,16 +39,16 @@ function sharesAlready(before: AppRecord | undefined, name: string): boolean {
 }
 
 /** Returns the names that the app claims exclusively and that do not start with its project. */
-export function chosenNames(project: string, record: Pick<AppRecord, 'volumes' | 'ct' | 'outside'>) {
+export function customNames(project: string, record: Pick<AppRecord, 'volumes' | 'ct' | 'outside'>) {
   const isCustom = (name: string) => !hasProjectPrefix(project, name);
   return {
-    volumes: [...ownVolumes({ record }).filter(isCustom), ...externalOf(record, 'alone')],
+    volumes: [...ownedVolumes({ record }).filter(isCustom), ...externalOf(record, 'alone')],
     containers: Object.values(record.ct).filter(isCustom),
   };
 }
 
 /** Returns the volumes that the app owns, writes to or reads. */
-export function volumesNamed(record: AppRecord): string[] {
+export function referencedVolumes(record: AppRecord): string[] {
   return [...writtenVolumes(record), ...externalOf(record, 'read')];
 }
 
@@ -56,7 +56,7 @@ export function volumesNamed(record: AppRecord): string[] {
  * Returns the app without the volumes that another app owns or writes to. Removing the app must not
  * delete those.
  */
-export function sparingOthers<T extends App>(app: T, others: readonly App[]): T {
+export function withoutOthersVolumes<T extends App>(app: T, others: readonly App[]): T {
   // An app that only reads a volume does not prevent it from moving with its owner.
   const theirs = others.flatMap(({ record }) => writtenVolumes(record));
   const volumes = app.record.volumes.filter((volume) => !theirs.includes(volume));
@@ -67,7 +67,7 @@ export function sparingOthers<T extends App>(app: T, others: readonly App[]): T 
  * Returns the other apps as seen from a node that an app leaves. An app with a different master
  * writes to its external volumes elsewhere, so those volumes are omitted.
  */
-export function othersOn<T extends App>(node: string, others: readonly T[]): T[] {
+export function otherAppsOn<T extends App>(node: string, others: readonly T[]): T[] {
   return others.map((other) => {
     const { master, outside } = other.record;
     if (master === node || !outside) return other;
@@ -76,9 +76,9 @@ export function othersOn<T extends App>(node: string, others: readonly T[]): T[]
 }
 
 /** Maps each volume to the apps that own it, or that write to it on this node. */
-export function writersOn(node: string, apps: readonly App[]): ReadonlyMap<string, readonly string[]> {
+export function volumeWritersOn(node: string, apps: readonly App[]): ReadonlyMap<string, readonly string[]> {
   const writers = new Map<string, string[]>();
-  for (const { name, record } of othersOn(node, apps))
+  for (const { name, record } of otherAppsOn(node, apps))
     for (const volume of writtenVolumes(record)) writers.set(volume, [...(writers.get(volume) ?? []), name]);
   return writers;
 }
@@ -87,8 +87,11 @@ export function writersOn(node: string, apps: readonly App[]): ReadonlyMap<strin
  * Returns the volumes of other apps that could be mistaken for this app's, either because its
  * records name them or because Docker may attribute them to its project.
  */
-export function sparedVolumes(records: readonly (AppRecord | undefined)[], others: readonly App[]): string[] {
-  const named = records.flatMap((record) => (record ? volumesNamed(record) : []));
+export function protectedVolumes(
+  records: readonly (AppRecord | undefined)[],
+  others: readonly App[],
+): string[] {
+  const named = records.flatMap((record) => (record ? referencedVolumes(record) : []));
   const theirs = others.flatMap((other) =>
     writtenVolumes(other.record).filter((volume) => named.includes(volume) || !isGeneratedFor(other, volume)),
   );
@@ -97,7 +100,7 @@ export function sparedVolumes(records: readonly (AppRecord | undefined)[], other
 
 /** Returns the volumes that the app owns or writes to. */
 export function writtenVolumes(record: AppRecord): string[] {
-  return [...ownVolumes({ record }), ...externalOf(record, 'alone', 'shared')];
+  return [...ownedVolumes({ record }), ...externalOf(record, 'alone', 'shared')];
 }
 
 type Use = NonNullable<AppRecord['outside']>['external'][number]['use'];
@@ -119,7 +122,7 @@ export function externalVolumes(...records: (AppRecord | undefined)[]): string[]
  * Warns about host directories that another app also writes to. This may be intended, and covey
  * does not manage those directories.
  */
-export function sharedFolders(app: App, others: readonly App[]): Problem[] {
+export function sharedDirectoryWarnings(app: App, others: readonly App[]): Problem[] {
   const directories = app.record.outside?.folders ?? [];
   return others
     .filter((other) => shareNode(app, other))
@@ -136,8 +139,8 @@ export function sharedFolders(app: App, others: readonly App[]): Problem[] {
     );
 }
 
-function volumeConflicts(app: App, other: App, before: AppRecord | undefined): Taken[] {
-  const [mine, theirs] = [ownVolumes(app), ownVolumes(other)];
+function volumeConflicts(app: App, other: App, before: AppRecord | undefined): NameConflict[] {
+  const [mine, theirs] = [ownedVolumes(app), ownedVolumes(other)];
   const isTheirs = (name: string) => theirs.includes(name) || isGeneratedFor(other, name);
   const written = externalOf(other.record, 'alone', 'shared');
   const alone = externalOf(other.record, 'alone').filter((name) => !sharesAlready(before, name));
@@ -152,15 +155,15 @@ function volumeConflicts(app: App, other: App, before: AppRecord | undefined): T
   return clashing.map((value) => ({ kind: 'volume', value, other }));
 }
 
-function containerAndNetworkConflicts(app: App, other: App, before: AppRecord | undefined): Taken[] {
+function containerAndNetworkConflicts(app: App, other: App, before: AppRecord | undefined): NameConflict[] {
   const theirs = new Set(Object.values(other.record.ct));
   const networks = other.record.outside?.networks ?? [];
   const requested = (app.record.outside?.networks ?? []).filter((name) => !sharesAlready(before, name));
   const conflicts = (
-    kind: Taken['kind'],
+    kind: NameConflict['kind'],
     names: readonly string[],
     has: (name: string) => boolean,
-  ): Taken[] =>
+  ): NameConflict[] =>
     names.filter((name) => has(name) || isGeneratedFor(other, name)).map((value) => ({ kind, value, other }));
   return [
     ...conflicts('container', Object.values(app.record.ct), (name) => theirs.has(name)),
@@ -169,7 +172,7 @@ function containerAndNetworkConflicts(app: App, other: App, before: AppRecord | 
 }
 
 /** Returns the volumes that the app owns, including those that are not replicated. */
-export function ownVolumes({ record }: { record: Pick<AppRecord, 'volumes' | 'outside'> }): string[] {
+export function ownedVolumes({ record }: { record: Pick<AppRecord, 'volumes' | 'outside'> }): string[] {
   return [...record.volumes, ...(record.outside?.volumes ?? [])];
 }
 
@@ -183,14 +186,14 @@ function hasProjectPrefix(project: string, value: string): boolean {
 }
 
 function nodesOf({ record }: App): string[] {
-  return [record.master, ...furtherNodes(record)];
+  return [record.master, ...additionalNodes(record)];
 }
 
 function shareNode(app: App, other: App): boolean {
   return nodesOf(app).some((node) => nodesOf(other).includes(node));
 }
 
-export interface Course {
+export interface OperationCourse {
   before: AppRecord | undefined;
   /** True if the app starts from its replicas because its master is lost. */
   isTakeover: boolean;
@@ -198,7 +201,7 @@ export interface Course {
 }
 
 /** Why an operation cannot proceed for two apps that have the same volume, and how to fix it. */
-export interface Apart {
+export interface MoveObstacle {
   what: string;
   cure: string;
 }
@@ -208,7 +211,11 @@ export interface Apart {
  * The app may turn its own volume into an external one, which resolves the conflict. Only a
  * rollback may turn it back. Old records list only replicated volumes.
  */
-export function hasAlready({ record }: App, { before, isRollback }: Course, volume: string): boolean {
+export function isExistingClaim(
+  { record }: App,
+  { before, isRollback }: OperationCourse,
+  volume: string,
+): boolean {
   if (before === undefined) return false;
   if (record.volumes.includes(volume))
     return (isRollback ? writtenVolumes(before) : before.volumes).includes(volume);
@@ -221,7 +228,7 @@ export function hasAlready({ record }: App, { before, isRollback }: Course, volu
  * their data.
  * @param observed the owners according to Docker, because old records do not list external volumes
  */
-export function volumesOfBoth(
+export function jointlyWrittenVolumes(
   { old, record }: { old: AppRecord | undefined; record: AppRecord },
   others: readonly App[],
   observed: readonly { kind: string; value: string; project: string }[] = [],
@@ -229,14 +236,14 @@ export function volumesOfBoth(
   const here = others.filter((other) => other.record.master === record.master);
   const isApp = (project: string) => others.some(({ name }) => projectOf(name) === project);
   const found = observed.filter(({ kind, project }) => kind === 'volume' && isApp(project));
-  return [...new Set([...sparedVolumes([old, record], here), ...found.map(({ value }) => value)])];
+  return [...new Set([...protectedVolumes([old, record], here), ...found.map(({ value }) => value)])];
 }
 
 /**
  * Returns the other apps that replicate a volume of this app. A failover of each would replace that
  * volume.
  */
-export function ownersToo(app: string, all: readonly App[]): string[] {
+export function volumeCoOwners(app: string, all: readonly App[]): string[] {
   const volumes = all.find(({ name }) => name === app)?.record.volumes ?? [];
   return all
     .filter(({ name, record }) => name !== app && record.volumes.some((volume) => volumes.includes(volume)))
@@ -247,12 +254,12 @@ export function ownersToo(app: string, all: readonly App[]): string[] {
  * Returns why a move would separate the two apps or give one the other's data. Returns undefined if
  * the move is safe.
  */
-export function whyApart(
+export function findMoveObstacle(
   app: App,
   other: App,
   volume: string,
-  { before, isTakeover }: Course,
-): Apart | undefined {
+  { before, isTakeover }: OperationCourse,
+): MoveObstacle | undefined {
   const { master } = app.record;
   if (before === undefined || before.master === master) return undefined;
   const theirs = `volume ${volume} also belongs to ${other.name}`;
@@ -263,7 +270,7 @@ export function whyApart(
     };
   }
   const isOnSameNode = other.record.master === master;
-  if (!ownVolumes(app).includes(volume)) {
+  if (!ownedVolumes(app).includes(volume)) {
     if (isOnSameNode) return undefined;
     return {
       what: `${theirs} and is not on ${master}`,
@@ -284,12 +291,16 @@ export function whyApart(
   };
 }
 
-export function pairWarning(app: App, { value, other }: Taken, { before }: Course): Problem[] {
+export function sharedVolumeWarning(
+  app: App,
+  { value, other }: NameConflict,
+  { before }: OperationCourse,
+): Problem[] {
   const isShared = [app, other].some(({ record }) =>
     record.outside?.external.some(({ name, use }) => name === value && use === 'shared'),
   );
   if (isShared) return [];
-  const owners = [app, other].filter((each) => ownVolumes(each).includes(value));
+  const owners = [app, other].filter((each) => ownedVolumes(each).includes(value));
   const user = [app, other].find((each) => !owners.includes(each));
   const appToChange = user?.name ?? `either ${app.name} or ${other.name}`;
   // The other app would find the volume already in use on the new master.

@@ -1,9 +1,9 @@
 import { z } from 'zod';
 import { ROLES } from '../access/people.ts';
-import { repositoryAt } from '../access/repositories.ts';
+import { parseRepositoryUrl } from '../access/repositories.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { hoursSchema } from './hours.ts';
-import { FOLLOW_PREFIX, readKey } from './keys.ts';
+import { FOLLOW_PREFIX, parseKeyValue } from './keys.ts';
 import { mergeRequestSchema } from './merge-requests.ts';
 
 const waitingSchema = z.looseObject({
@@ -17,7 +17,7 @@ const waitingSchema = z.looseObject({
 });
 
 /** The newest commit, if it is not deployed, and the reason. */
-export type Waiting = z.output<typeof waitingSchema>;
+export type WaitingCommit = z.output<typeof waitingSchema>;
 
 const openStatusSchema = z.looseObject({
   /** The followed app, or a preview that it creates. */
@@ -71,11 +71,11 @@ const followSchema = z.looseObject({
 export type Follow = z.output<typeof followSchema>;
 
 /** The value stored if a user disabled following although the compose file enables it. */
-export const OFF = '{"off":true}';
+export const FOLLOW_DISABLED = '{"off":true}';
 
 /** @throws CoveyError `invalid`, naming the Consul key */
 export function parseFollow(app: string, value: string): Follow {
-  return readKey(
+  return parseKeyValue(
     `${FOLLOW_PREFIX}${app}`,
     value,
     followSchema,
@@ -90,9 +90,9 @@ export const formatFollow = (follow: Follow): string => JSON.stringify(follow, n
  * `anyHost` is set: nodes send a token there, from inside the cluster's network.
  * @throws CoveyError `invalid`
  */
-export function parseApi(text: string, repo: string, { anyHost = false } = {}): string {
+export function parseGitApiUrl(text: string, repo: string, { anyHost = false } = {}): string {
   const url = URL.parse(text);
-  const repository = repositoryAt(repo);
+  const repository = parseRepositoryUrl(repo);
   const host = repository?.host.replace(/:\d+$/, '');
   // GitHub and GitLab serve SSH over port 443 at ssh.github.com and altssh.gitlab.com.
   const webHost = repository?.scheme === 'ssh' ? host?.replace(/^(alt)?ssh\./, '') : host;
@@ -111,7 +111,7 @@ export function parseApi(text: string, repo: string, { anyHost = false } = {}): 
 /** Several skipped commits are stored, because a branch can be reset to any of them. */
 const MAX_SKIPPED_COMMITS = 20;
 
-export const passingOver = (follow: Follow, commit: string): Follow => ({
+export const withSkippedCommit = (follow: Follow, commit: string): Follow => ({
   ...follow,
   passed: [...follow.passed.filter((each) => each !== commit), commit].slice(-MAX_SKIPPED_COMMITS),
 });

@@ -129,7 +129,7 @@ export const cronOperation = (name: string): string => `cron ${name}`;
 const isCron = (operation: string): boolean => operation.startsWith('cron ');
 
 /** The result of a recovery, in which another node undid or finished an interrupted operation. */
-export interface Settled {
+export interface RecoveredOperation {
   id: string;
   coordinator: string;
   committed: boolean;
@@ -145,7 +145,10 @@ export interface Settled {
 }
 
 /** Returns the history after a recovery. An entry written by the coordinator is only updated. */
-export function withSettled(history: readonly PastOperation[], recovered: Settled): PastOperation[] {
+export function withRecoveredOperation(
+  history: readonly PastOperation[],
+  recovered: RecoveredOperation,
+): PastOperation[] {
   const { id, coordinator, committed, endedBy, at, remarks = [] } = recovered;
   const withRemarks = (message: string) =>
     remarks.length === 0 ? message : joinSentences([message, ...remarks]);

@@ -33,7 +33,7 @@ export type Hold = z.output<typeof holdSchema>;
 export type HoldState = Hold['state'];
 
 /** Whether requests are no longer held, because the operation was committed or undone. */
-export const hasEnded = ({ state }: Hold): boolean => state === 'open' || state === 'returned';
+export const isHoldFinished = ({ state }: Hold): boolean => state === 'open' || state === 'returned';
 
 export const holdKey = (app: string): string => `${HOLD_PREFIX}${app}`;
 

@@ -14,7 +14,7 @@ const HOURS = /^([01]\d|2[0-3]):[0-5]\d-([01]\d|2[0-3]):[0-5]\d$/;
  * string, which leaves them unchanged.
  * @throws CoveyError `invalid`
  */
-export function askedHours(text: string, zone: string): Hours | null | undefined {
+export function parseHoursChange(text: string, zone: string): Hours | null | undefined {
   if (text === '') return undefined;
   return text === 'none' ? null : parseHours(text, zone);
 }
@@ -31,7 +31,7 @@ export function parseHours(text: string, zone: string): Hours {
     });
   const hours = { from, to, zone: zone || 'UTC' };
   try {
-    isWithin(hours, 0);
+    isWithinHours(hours, 0);
   } catch (cause) {
     throw new CoveyError('invalid', `${JSON.stringify(zone.slice(0, 100))} is not a valid time zone.`, {
       cause,
@@ -44,21 +44,21 @@ export function parseHours(text: string, zone: string): Hours {
 export const formatHours = ({ from, to, zone }: Hours): string => `${from}-${to} ${zone}`;
 
 /** @param now unix milliseconds */
-export function isWithin({ from, to, zone }: Hours, now: number): boolean {
+export function isWithinHours({ from, to, zone }: Hours, now: number): boolean {
   const clock = { timeZone: zone, hour: '2-digit', minute: '2-digit', hourCycle: 'h23' } as const;
   const time = new Intl.DateTimeFormat('en-GB', clock).format(now);
   return from < to ? from <= time && time < to : from <= time || time < to;
 }
 
 /** Returns the first time within the hours at or after `at`. Both are unix milliseconds. */
-export function firstWithin(hours: Hours, at: number): number {
-  if (isWithin(hours, at)) return at;
+export function nextTimeWithinHours(hours: Hours, at: number): number {
+  if (isWithinHours(hours, at)) return at;
   const [hour, minute] = hours.from.split(':').map(Number);
   return nextRun({ schedule: `${minute} ${hour} * * *`, timezone: hours.zone }, at);
 }
 
 /** Returns how many milliseconds of a day are outside the hours. */
-export function outsideOf({ from, to }: Hours): number {
+export function msOutsideHours({ from, to }: Hours): number {
   const [start = 0, end = 0] = [from, to].map((time) => Date.parse(`1970-01-01T${time}Z`));
   const DAY_MS = 86_400_000;
   return (start - end + DAY_MS) % DAY_MS;

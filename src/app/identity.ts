@@ -38,7 +38,7 @@ export function identify(repo: string, branch: string): Identity {
   return createIdentity(repoUrl, trimmed, `${last}_${slug}.${hash}`);
 }
 
-export interface Known {
+export interface ExistingApp {
   name: string;
   repoUrl: string;
   branch: string;
@@ -49,7 +49,7 @@ export interface Known {
  * if the current naming rule would give it another.
  * @throws CoveyError `conflict` if another app has the same name or compose project
  */
-export function findIdentity(repo: string, branch: string, existing: readonly Known[]): Identity {
+export function findIdentity(repo: string, branch: string, existing: readonly ExistingApp[]): Identity {
   const derived = identify(repo, branch);
   const same = existing.find(
     (app) => normaliseRepo(app.repoUrl) === derived.repoUrl && app.branch === derived.branch,
@@ -100,7 +100,7 @@ function createIdentity(repoUrl: string, branch: string, name: string): Identity
 }
 
 /** The `ssh://` and `https://` URLs of one host refer to the same app. */
-function sameApp(app: Known, derived: Identity): boolean {
+function sameApp(app: ExistingApp, derived: Identity): boolean {
   return app.branch === derived.branch && hostOf(app.repoUrl) === hostOf(derived.repoUrl);
 }
 

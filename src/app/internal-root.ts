@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { INTERNAL_ROOT_KEY, readKey } from './keys.ts';
+import { INTERNAL_ROOT_KEY, parseKeyValue } from './keys.ts';
 
 /** The cluster's agreed root CA, to which the internal certificates of all nodes chain. */
 const internalRoot = z.object({
@@ -18,7 +18,7 @@ export type InternalRoot = z.output<typeof internalRoot>;
 /** @throws CoveyError `invalid` */
 export function parseInternalRoot(value: string): InternalRoot {
   const hint = `Run \`consul kv delete ${INTERNAL_ROOT_KEY}\`. A node then writes the key again.`;
-  return readKey(INTERNAL_ROOT_KEY, value, internalRoot, hint);
+  return parseKeyValue(INTERNAL_ROOT_KEY, value, internalRoot, hint);
 }
 
 export function formatInternalRoot(root: InternalRoot): string {

@@ -38,7 +38,7 @@ export const LEASE_PREFIX = 'covey/lease/';
 export const HOLD_PREFIX = 'covey/hold/';
 
 /** An app's last known record or destroyed marker, by app name. See `KnownAppState`. */
-export const KNOWN_PREFIX = 'covey/known/';
+export const LAST_KNOWN_PREFIX = 'covey/known/';
 
 /** Users by name, and tokens by ID. See `src/access`. */
 export const USER_PREFIX = 'covey/users/';
@@ -51,7 +51,7 @@ export const LOGIN_PREFIX = 'covey/logins/';
 export const LOGIN_REVISION_KEY = 'covey/login-revision';
 
 /** The owner of a destroyed app. The key is the compose project, which identifies its leftovers. */
-export const LEFT_PREFIX = 'covey/left/';
+export const FORMER_OWNER_PREFIX = 'covey/left/';
 
 /** The latest new release among a tenant's apps, by tenant name. Each new release changes it. */
 export const TENANT_PREFIX = 'covey/tenants/';
@@ -78,7 +78,7 @@ export const BACKUP_STORE_KEY = 'covey/backup-store';
 export const BACKUP_PREFIX = 'covey/backups/';
 
 /** The results of verifying each app's backups, by app name. */
-export const PROOF_PREFIX = 'covey/backup-proofs/';
+export const BACKUP_VERIFICATION_PREFIX = 'covey/backup-proofs/';
 
 /** Results of the periodic tasks on the backup repository; the task's name follows. */
 export const BACKUP_UPKEEP_PREFIX = 'covey/backup-upkeep/';
@@ -90,7 +90,7 @@ export const BACKUP_UPKEEP_LOCK = 'lock/backup-upkeep';
  * Held by the node that verifies a backup. The restored copy needs disk space, so only one
  * verification runs in the cluster at a time.
  */
-export const PROOF_LOCK = 'lock/backup-proof';
+export const BACKUP_VERIFICATION_LOCK = 'lock/backup-proof';
 
 export const lockKey = (app: string): string => `lock/app/${app}`;
 
@@ -98,7 +98,7 @@ export const lockKey = (app: string): string => `lock/app/${app}`;
  * Parses the JSON value of a key that only covey writes.
  * @throws CoveyError `invalid`, with the given hint
  */
-export function readKey<T>(key: string, value: string, schema: z.ZodType<T>, hint: string): T {
+export function parseKeyValue<T>(key: string, value: string, schema: z.ZodType<T>, hint: string): T {
   try {
     return schema.parse(JSON.parse(value));
   } catch (cause) {

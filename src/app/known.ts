@@ -13,10 +13,10 @@ const knownAppStateSchema = z.union([
 ]);
 
 /** The value of `covey/known/APP`. It informs all nodes, including those that were offline. */
-export type Known = z.output<typeof knownAppStateSchema>;
+export type KnownAppState = z.output<typeof knownAppStateSchema>;
 
 /** Returns undefined for an unreadable value. The record then applies as if the key were absent. */
-export function parseKnown(value: string): Known | undefined {
+export function parseLastKnown(value: string): KnownAppState | undefined {
   try {
     return knownAppStateSchema.parse(JSON.parse(value));
   } catch {
@@ -24,7 +24,7 @@ export function parseKnown(value: string): Known | undefined {
   }
 }
 
-export const formatKnown = (known: Known): string => JSON.stringify(known);
+export const formatLastKnown = (known: KnownAppState): string => JSON.stringify(known);
 
 type Versioned = Pick<AppRecord, 'revision' | 'deploy_id' | 'previous_deploy_id' | 'deploy_date'>;
 
@@ -46,7 +46,7 @@ export function nextRevision(now: number, before: Versioned | undefined, destroy
 export const lastRevision = (record: Versioned): number => revisionOf(record);
 
 /** Whether covey wrote `one` after `other`. A manual edit does not make a record newer or older. */
-export function isNewer(one: Versioned, other: Versioned): boolean {
+export function isNewerRecord(one: Versioned, other: Versioned): boolean {
   // A manually rewritten record may lack the revision. That does not make it older.
   if (other.revision === undefined && other.deploy_id && one.deploy_id === other.deploy_id) return false;
   if (one.revision !== other.revision) return revisionOf(one) > revisionOf(other);
@@ -61,9 +61,9 @@ export function isNewer(one: Versioned, other: Versioned): boolean {
  * The sources of an app's record. Each is undefined if it has no value. `said` is the record in
  * Consul, and `known` is the value of `covey/known/APP`.
  */
-export interface Sayings {
+export interface RecordSources {
   said: string | undefined;
-  known: Known | undefined;
+  known: KnownAppState | undefined;
   /** The record that this node has used until now. */
   remembered: string | undefined;
 }
@@ -72,10 +72,10 @@ export interface Sayings {
  * Returns the source whose record is authoritative: Consul, unless covey wrote a later record.
  * Returns undefined if the app does not exist.
  */
-export function judge(
+export function chooseRecordSource(
   name: string,
-  { said: inConsul, known, remembered }: Sayings,
-): keyof Sayings | undefined {
+  { said: inConsul, known, remembered }: RecordSources,
+): keyof RecordSources | undefined {
   const others = [
     ...(known && 'record' in known
       ? [{ by: 'known' as const, record: tryParseRecord(name, known.record) }]
@@ -84,7 +84,7 @@ export function judge(
       ? []
       : [{ by: 'remembered' as const, record: tryParseRecord(name, remembered) }]),
   ];
-  let best: { by: keyof Sayings; record: AppRecord | undefined } | undefined;
+  let best: { by: keyof RecordSources; record: AppRecord | undefined } | undefined;
   if (inConsul !== undefined) {
     if (others.length === 0) return 'said';
     best = { by: 'said', record: tryParseRecord(name, inConsul) };
@@ -94,7 +94,8 @@ export function judge(
   }
   const destroyed = known && 'destroyed' in known ? known.destroyed : undefined;
   for (const other of others) {
-    const isLater = best?.record && other.record ? isNewer(other.record, best.record) : best === undefined;
+    const isLater =
+      best?.record && other.record ? isNewerRecord(other.record, best.record) : best === undefined;
     const isDestroyed =
       destroyed !== undefined && (other.record === undefined || revisionOf(other.record) <= destroyed);
     if (isLater && !isDestroyed) best = other;

@@ -9,7 +9,7 @@ interface Entry {
 }
 
 /** The keys that put apps into maintenance, and the marker of covey's last change to them. */
-export interface Maintained {
+export interface MaintenanceState {
   maintenance: readonly string[];
   /** The entry of `MAINTENANCE_MARK`. Absent if covey has not changed any key yet. */
   mark?: Entry | undefined;
@@ -25,12 +25,13 @@ const markSchema = z.object({
 });
 
 /** An unreadable marker is treated as missing, so it is written again. */
-const parseMark = ({ mark }: Pick<Maintained, 'mark'>) =>
+const parseMark = ({ mark }: Pick<MaintenanceState, 'mark'>) =>
   (mark && readJson(mark.value, markSchema)) ?? { at: 0, kept: [] };
 
-export const keptIn = (state: Pick<Maintained, 'mark'>): readonly string[] => parseMark(state).kept;
+export const restoredMaintenanceApps = (state: Pick<MaintenanceState, 'mark'>): readonly string[] =>
+  parseMark(state).kept;
 
-export const maintainedOf = (entries: readonly Entry[]): Maintained => ({
+export const maintenanceStateOf = (entries: readonly Entry[]): MaintenanceState => ({
   maintenance: entries.flatMap(({ key }) => (key === MAINTENANCE_MARK ? [] : [key])),
   mark: entries.find(({ key }) => key === MAINTENANCE_MARK),
 });
@@ -39,11 +40,13 @@ export const maintainedOf = (entries: readonly Entry[]): Maintained => ({
  * Whether Consul has lost a change that this node has seen. Manual edits do not update the marker,
  * so they are not detected.
  */
-export const isForgotten = (inConsul: Maintained, cached: Maintained | undefined): cached is Maintained =>
-  cached !== undefined && parseMark(inConsul).at < parseMark(cached).at;
+export const hasLostMaintenanceChange = (
+  inConsul: MaintenanceState,
+  cached: MaintenanceState | undefined,
+): cached is MaintenanceState => cached !== undefined && parseMark(inConsul).at < parseMark(cached).at;
 
 /** Returns the marker's value after an app has entered or left maintenance. */
-export function markOfChange(mark: Entry | undefined, app: string, now: number): string {
+export function maintenanceMarkAfterChange(mark: Entry | undefined, app: string, now: number): string {
   const { at, kept } = parseMark({ mark });
   return JSON.stringify({ at: Math.max(now, at + 1), kept: kept.filter((each) => each !== app) });
 }
@@ -52,7 +55,7 @@ export function markOfChange(mark: Entry | undefined, app: string, now: number):
  * Returns the marker's value after the state of these apps has been written back to Consul.
  * @param base this node's state if everything was written back, otherwise Consul's previous state
  */
-export function markOfReturn(base: Maintained, apps: readonly string[]): string {
+export function maintenanceMarkAfterRestore(base: MaintenanceState, apps: readonly string[]): string {
   const { at, kept } = parseMark(base);
   return JSON.stringify({ at, kept: [...new Set([...kept, ...apps])] });
 }

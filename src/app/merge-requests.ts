@@ -24,10 +24,10 @@ export const mergeRequestSchema = z.looseObject({
 export type MergeRequest = z.output<typeof mergeRequestSchema>;
 
 /** The fields of a merge request that a webhook reports. */
-export type ToldRequest = Pick<MergeRequest, 'number' | 'branch' | 'isOpen' | 'commit' | 'changed'>;
+export type MergeRequestReport = Pick<MergeRequest, 'number' | 'branch' | 'isOpen' | 'commit' | 'changed'>;
 
 /** How many automatic previews an app can have at a time. */
-export const MOST_TRIALS = 10;
+export const MAX_AUTOMATIC_PREVIEWS = 10;
 
 /**
  * How many merge requests without a preview are stored, so that a late webhook cannot reopen them.
@@ -35,19 +35,20 @@ export const MOST_TRIALS = 10;
 const MAX_INACTIVE_REQUESTS = 50;
 
 /** Whether the preview still has to be created or updated for the newest commit. */
-export const isPending = ({ isOpen, commit, seen }: MergeRequest): boolean => isOpen && seen !== commit;
+export const needsPreviewUpdate = ({ isOpen, commit, seen }: MergeRequest): boolean =>
+  isOpen && seen !== commit;
 
 /** Whether the merge request has a preview or is about to get one. */
 const usesPreviewSlot = (request: MergeRequest, now: number): boolean =>
-  isPending(request) || (request.isOpen && (request.until ?? 0) > now);
+  needsPreviewUpdate(request) || (request.isOpen && (request.until ?? 0) > now);
 
 /**
  * Returns the merge requests after a webhook has reported one. Returns the same list if the report
  * is not new, and undefined if the app has reached its limit of previews.
  */
-export function heard(
+export function applyMergeRequestReport(
   all: readonly MergeRequest[],
-  report: ToldRequest,
+  report: MergeRequestReport,
   now: number,
 ): readonly MergeRequest[] | undefined {
   const stored = all.find(({ number }) => number === report.number);
@@ -57,7 +58,7 @@ export function heard(
   const next: MergeRequest = { ...stored, ...report, seen };
   const others = all.filter((each) => each !== stored);
   const active = others.filter((each) => usesPreviewSlot(each, now));
-  if (usesPreviewSlot(next, now) && active.length >= MOST_TRIALS) return undefined;
+  if (usesPreviewSlot(next, now) && active.length >= MAX_AUTOMATIC_PREVIEWS) return undefined;
   const inactive = others
     .filter((each) => !usesPreviewSlot(each, now))
     .toSorted((a, b) => a.changed - b.changed);
@@ -65,7 +66,10 @@ export function heard(
 }
 
 /** Git servers send some webhooks twice, and not always in order. */
-function isStaleOrDuplicate(stored: MergeRequest, { branch, isOpen, commit, changed }: ToldRequest): boolean {
+function isStaleOrDuplicate(
+  stored: MergeRequest,
+  { branch, isOpen, commit, changed }: MergeRequestReport,
+): boolean {
   if (changed < stored.changed) return true;
   if (changed === stored.changed && isOpen && !stored.isOpen) return true;
   return isOpen === stored.isOpen && commit === stored.commit && branch === stored.branch;
@@ -75,7 +79,7 @@ function isStaleOrDuplicate(stored: MergeRequest, { branch, isOpen, commit, chan
  * Whether a preview was created for merge requests of its branch that are now all closed or merged.
  * If its expiry differs from the stored one, a user has set it with `covey preview`, and it stays.
  */
-export function isDone(
+export function isPreviewObsolete(
   all: readonly MergeRequest[],
   { branch, until }: { branch: string; until: number },
 ): boolean {
@@ -88,7 +92,7 @@ export function isDone(
  * undefined if nothing was specified.
  * @throws CoveyError `invalid`
  */
-export function askedTrials(text: string): string | null | undefined {
+export function parsePreviewLifetimeChange(text: string): string | null | undefined {
   if (text === '') return undefined;
   if (text === 'none') return null;
   if (parseInterval(text) > 0) return text;

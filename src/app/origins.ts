@@ -7,4 +7,4 @@ import { z } from 'zod';
  */
 export const originsSchema = z.record(z.string(), z.record(z.string(), z.string()));
 
-export type Origins = z.output<typeof originsSchema>;
+export type ImageOrigins = z.output<typeof originsSchema>;

@@ -2,7 +2,7 @@ import { relative } from 'node:path';
 import { z } from 'zod';
 import type { Problem } from '../lib/problem.ts';
 import { createWarning } from '../lib/warnings.ts';
-import { type ComposeConfig, composeSchema, replicas } from './definition/compose.ts';
+import { type ComposeConfig, composeSchema, serviceReplicas } from './definition/compose.ts';
 
 const names = z.array(z.string()).default([]);
 
@@ -22,16 +22,16 @@ export const outsideSchema = z.looseObject({
   folders: names,
 });
 
-export type Outside = z.output<typeof outsideSchema>;
+export type OutsideResources = z.output<typeof outsideSchema>;
 
 /** Returns the volumes and directories whose data stays on the node if the app moves. */
-export function stayingPlaces({ volumes, external, folders }: Outside): string[] {
+export function unreplicatedLocations({ volumes, external, folders }: OutsideResources): string[] {
   return [...volumes, ...external.filter(({ use }) => use !== 'read').map(({ name }) => name), ...folders];
 }
 
 /** Returns a warning for each of those locations. `driver` is the driver of replicated volumes. */
-export function stayingWarnings(outside: Outside, driver: string): Problem[] {
-  return stayingPlaces(outside).map((location) =>
+export function unreplicatedDataWarnings(outside: OutsideResources, driver: string): Problem[] {
+  return unreplicatedLocations(outside).map((location) =>
     outside.folders.includes(location)
       ? notReplicated(`Directory ${location}`, { subject: location }, driver)
       : notReplicated(`Volume ${location}`, { volume: location }, driver),
@@ -39,7 +39,10 @@ export function stayingWarnings(outside: Outside, driver: string): Problem[] {
 }
 
 /** The same for anonymous volumes, each given as `service:/path`. */
-export function unnamedWarnings(mounts: readonly string[], driver = 'anybox/buttervolume:latest'): Problem[] {
+export function anonymousVolumeWarnings(
+  mounts: readonly string[],
+  driver = 'anybox/buttervolume:latest',
+): Problem[] {
   return mounts.map((subject) => notReplicated(`The anonymous volume at ${subject}`, { subject }, driver));
 }
 
@@ -61,7 +64,7 @@ const SYSTEM_PATH = /^\/(dev|proc|sys|run|var\/run|tmp)(\/|$)/;
  * @param options.files the mounted paths that are regular files
  * @param options.common the network that all apps share
  */
-export function outsideOf(
+export function findOutsideResources(
   config: ComposeConfig,
   options: {
     volumes: readonly { full: string; replicated: boolean }[];
@@ -70,7 +73,7 @@ export function outsideOf(
     files: ReadonlySet<string>;
     common: string;
   },
-): { outside: Outside; problems: string[] } {
+): { outside: OutsideResources; problems: string[] } {
   const { volumes, shared, folder, files, common } = options;
   const external = Object.entries(config.volumes ?? {}).filter(([, volume]) => volume?.external);
   const mounts = Object.values(config.services).flatMap((service) => service.volumes ?? []);
@@ -108,13 +111,13 @@ export function outsideOf(
  * directory.
  * @param files the mounted paths that are regular files, such as settings, which are rarely written
  */
-export function ownFolderWarnings(
+export function writableReleaseWarnings(
   { services }: ComposeConfig,
   { folder, files }: { folder: string | undefined; files: ReadonlySet<string> },
 ): Problem[] {
   if (folder === undefined) return [];
   return Object.entries(services).flatMap(([name, service]) =>
-    replicas(service) === 0
+    serviceReplicas(service) === 0
       ? []
       : (service.volumes ?? []).flatMap(({ type, source, target, read_only: readOnly }) => {
           const isInRelease =

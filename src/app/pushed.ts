@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { normaliseRepo } from './identity.ts';
-import { PUSHED_PREFIX, readKey } from './keys.ts';
+import { PUSHED_PREFIX, parseKeyValue } from './keys.ts';
 import type { AppRecord } from './record.ts';
 
 /**
@@ -9,7 +9,7 @@ import type { AppRecord } from './record.ts';
  */
 const ADDRESS = /^covey:[a-z0-9][a-z0-9._-]{0,99}$/;
 
-export const isPushed = (repo: string): boolean => ADDRESS.test(normaliseRepo(repo));
+export const isPushedRepo = (repo: string): boolean => ADDRESS.test(normaliseRepo(repo));
 
 /** The value of `covey/pushed/APP`: a branch that was pushed to the cluster. */
 const schema = z.object({
@@ -24,15 +24,15 @@ const schema = z.object({
   wanted: z.array(z.string()),
 });
 
-export type Pushed = z.output<typeof schema>;
+export type PushedBranch = z.output<typeof schema>;
 
 /** @throws CoveyError `invalid` */
-export function parsePushed(app: string, value: string): Pushed {
+export function parsePushed(app: string, value: string): PushedBranch {
   const hint = `Run \`consul kv delete ${PUSHED_PREFIX}${app}\`, and then push again.`;
-  return readKey(`${PUSHED_PREFIX}${app}`, value, schema, hint);
+  return parseKeyValue(`${PUSHED_PREFIX}${app}`, value, schema, hint);
 }
 
-export const formatPushed = (pushed: Pushed): string => JSON.stringify(pushed);
+export const formatPushed = (pushed: PushedBranch): string => JSON.stringify(pushed);
 
 /** How long a node retains a pushed branch that none of its apps needs. */
 const SPARE_COPY_RETENTION_MS = 24 * 3_600_000;
@@ -47,8 +47,8 @@ type CopyTask = { what: 'take' | 'drop'; due: number } | undefined;
  * copy, or the intended ones if the app does not exist yet. Once they do, other nodes may delete
  * theirs a day after the push.
  */
-export function dueOf(
-  pushed: Pushed,
+export function nextPushedCopyTask(
+  pushed: PushedBranch,
   record: Pick<AppRecord, 'master' | 'slave'> | undefined,
   node: string,
   now: number,

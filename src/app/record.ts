@@ -7,7 +7,7 @@ import { followingSchema } from './definition/following.ts';
 import { scheduleSchema } from './definition/schedules.ts';
 import { takeoverSchema } from './definition/takeover.ts';
 import { outsideSchema } from './outside.ts';
-import { trialSchema } from './trial.ts';
+import { previewSchema } from './trial.ts';
 
 /** Keys in a record must be plain identifiers (`-` is allowed), for the sake of older readers. */
 const text = z.string();
@@ -91,7 +91,7 @@ export const recordSchema = z.looseObject({
   /** For a tenant's app, the maximum CPUs and memory (in bytes) that its services may use. */
   takes: z.looseObject({ cpus: z.number(), memory: z.number() }).nullish(),
   /** Set if the app is a preview of another app. */
-  trial: trialSchema.nullish(),
+  trial: previewSchema.nullish(),
   /** The last migration into the app: the request ID, the source app and the time (UTC). */
   migrated: z.looseObject({ id: text, source: text, date: text }).nullish(),
 });
@@ -137,7 +137,7 @@ export function formatRecord(record: AppRecord): string {
   return JSON.stringify(record, null, 2);
 }
 
-export function deployFolder(
+export function deployDirectory(
   root: string,
   name: string,
   record: Pick<AppRecord, 'deploy_id' | 'deploy_date'>,
@@ -155,7 +155,7 @@ export function hasUnderscores(project: string, { ct }: Pick<AppRecord, 'ct'>): 
 
 export function deploymentOf(root: string, name: string, project: string, record: AppRecord) {
   const underscores = hasUnderscores(project, record);
-  return { folder: deployFolder(root, name, record), project, ...(underscores && { underscores }) };
+  return { folder: deployDirectory(root, name, record), project, ...(underscores && { underscores }) };
 }
 
 /** Escapes raw control characters inside strings, which Python wrote and JSON does not allow. */

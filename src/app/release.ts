@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { warningDetailsSchema } from '../lib/warning-schema.ts';
 import { backupSchema } from './definition/backup.ts';
-import { askedBalance } from './definition/balanced.ts';
+import { balanceSpecSchema } from './definition/balanced.ts';
 import { cronSchema, updateSchema } from './definition/cron.ts';
 import { followingSchema } from './definition/following.ts';
 import { hostNeedsSchema } from './definition/host-needs.ts';
@@ -73,7 +73,7 @@ export const releaseSchema = z.object({
   backup: backupSchema.nullish(),
   /** The services that can be replaced without stopping the app. */
   swap: swap.nullish(),
-  balanced: askedBalance.nullish(),
+  balanced: balanceSpecSchema.nullish(),
   /** The services whose images are built, and those that are the same as in the running release. */
   built: z.array(z.string()),
   unchanged: z.array(z.string()),
@@ -99,5 +99,5 @@ export const releaseSchema = z.object({
 });
 
 export type Release = z.output<typeof releaseSchema>;
-export type Swap = z.output<typeof swap>;
-export type Volume = z.output<typeof volume>;
+export type StartFirstSwap = z.output<typeof swap>;
+export type ReleaseVolume = z.output<typeof volume>;

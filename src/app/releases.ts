@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
-import { type Origins, originsSchema } from './origins.ts';
+import { type ImageOrigins, originsSchema } from './origins.ts';
 import { type AppRecord, recordSchema } from './record.ts';
 
 const pastRelease = z.object({
@@ -76,7 +76,7 @@ export function withRelease(all: readonly PastRelease[], { leaving, arriving }: 
     leaving?.record.deploy_id !== undefined &&
     leaving.record.deploy_id !== arriving.record.deploy_id &&
     leaving.record.commit !== undefined;
-  let past = keptAfter([
+  let past = retainedReleases([
     ...others,
     ...(retainsLeaving ? [{ ...leaving, images: listed?.images ?? leaving.images }] : []),
   ]);
@@ -89,20 +89,20 @@ export function withRelease(all: readonly PastRelease[], { leaving, arriving }: 
 }
 
 /** Returns the past releases that are retained when one more is added. */
-export function keptAfter(all: readonly PastRelease[]): readonly PastRelease[] {
-  return all.length < MAX_RELEASES ? all : keptAfter(withoutLeastUseful(all));
+export function retainedReleases(all: readonly PastRelease[]): readonly PastRelease[] {
+  return all.length < MAX_RELEASES ? all : retainedReleases(withoutLeastUseful(all));
 }
 
 /** Drops the least useful release: the oldest one that only moved, or else the oldest one. */
 function withoutLeastUseful(all: readonly PastRelease[]): PastRelease[] {
   const at = Math.max(
-    all.findIndex((_, index) => movedTo(all, index) !== undefined),
+    all.findIndex((_, index) => releaseMovedTo(all, index) !== undefined),
     0,
   );
   const remaining = all.toSpliced(at, 1);
   // The preceding release did not move, even if its new successor makes it look that way.
   const before = remaining[at - 1];
-  return before && movedTo(remaining, at - 1) !== undefined
+  return before && releaseMovedTo(remaining, at - 1) !== undefined
     ? remaining.with(at - 1, { ...before, replaced: true })
     : remaining;
 }
@@ -111,7 +111,7 @@ function withoutLeastUseful(all: readonly PastRelease[]): PastRelease[] {
  * Returns the node that the release at index `at` moved to, if the next release has the same commit
  * and another master.
  */
-export function movedTo(all: readonly PastRelease[], at: number): string | undefined {
+export function releaseMovedTo(all: readonly PastRelease[], at: number): string | undefined {
   const [release, next] = [all[at], all[at + 1]];
   if (release === undefined || next === undefined || release.replaced) return undefined;
   const { commit, master } = next.record;
@@ -132,7 +132,7 @@ export function findRelease(
   if (to === '') {
     const present = all.findIndex(({ record }) => record.deploy_id === current);
     let before = (present === -1 ? all.length : present) - 1;
-    while (movedTo(all, before) !== undefined) before -= 1;
+    while (releaseMovedTo(all, before) !== undefined) before -= 1;
     const last = all[before];
     if (last) return last;
     throw new CoveyError('not-found', `${app} has no previous release.`, {
@@ -156,14 +156,18 @@ export function findRelease(
 }
 
 /** Returns all image IDs of a release. After a start-first deploy, one name may have several. */
-export function idsOf({ ids, services = {} }: PastRelease['images']): string[] {
+export function releaseImageIds({ ids, services = {} }: PastRelease['images']): string[] {
   return [...new Set([...Object.values(ids), ...Object.values(services)])];
 }
 
 /**
  * Returns the origins of the given images. An image reused from a past release retains its origins.
  */
-export function originsOf(ids: readonly string[], fresh: Origins, releases: readonly PastRelease[]): Origins {
+export function mergeImageOrigins(
+  ids: readonly string[],
+  fresh: ImageOrigins,
+  releases: readonly PastRelease[],
+): ImageOrigins {
   const origins = Object.assign({}, ...releases.map(({ images }) => images.origins ?? {}), fresh);
   return Object.fromEntries(ids.flatMap((id) => (origins[id] ? [[id, origins[id]]] : [])));
 }

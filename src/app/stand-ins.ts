@@ -2,7 +2,7 @@ import { readCaddyfile } from '../render/caddyfile/app.ts';
 import { type Directive, directive, type Word } from '../render/caddyfile/ast.ts';
 import { printCaddyfile } from '../render/caddyfile/printer.ts';
 import { withoutSnippets } from '../render/caddyfile/snippets.ts';
-import { PROXIES, upstreamsOf } from './definition/sites.ts';
+import { PROXY_DIRECTIVES, upstreamsOf } from './definition/sites.ts';
 
 /**
  * Returns a container's short ID, which Docker resolves even after the container is renamed. An
@@ -24,7 +24,11 @@ type Replacements = Readonly<Record<string, readonly string[]>>;
  * @param directiveNames the directives in which upstreams are replaced
  * @throws CoveyError `invalid`
  */
-export function withStandIns(caddyfile: string, names: Replacements, directiveNames = PROXIES): string {
+export function withReplacedUpstreams(
+  caddyfile: string,
+  names: Replacements,
+  directiveNames = PROXY_DIRECTIVES,
+): string {
   const file = withoutSnippets(readCaddyfile(caddyfile));
   // A file with only the header comment would be rejected for having no sites.
   if (file.sites.length === 0) return '';
@@ -48,20 +52,26 @@ export function withOwnContainers(caddyfile: string, containers: Readonly<Record
     service.toLowerCase(),
     [container],
   ]);
-  const directiveNames = [...PROXIES, 'forward_auth'];
-  const text = withStandIns(caddyfile, Object.fromEntries(names), directiveNames);
-  return text === withStandIns(caddyfile, {}, directiveNames) ? caddyfile : text;
+  const directiveNames = [...PROXY_DIRECTIVES, 'forward_auth'];
+  const text = withReplacedUpstreams(caddyfile, Object.fromEntries(names), directiveNames);
+  return text === withReplacedUpstreams(caddyfile, {}, directiveNames) ? caddyfile : text;
 }
 
 /**
  * Whether the upstreams can be replaced without any visible effect. They must use plain HTTP, which
  * ignores the upstream's host name, and the CADDYFILE must not name the containers elsewhere.
  */
-export function canStandIn(served: { caddyfile: string; ct: Readonly<Record<string, string>> }): boolean {
+export function canReplaceUpstreams(served: {
+  caddyfile: string;
+  ct: Readonly<Record<string, string>>;
+}): boolean {
   if (!upstreamsOf(served).every(({ http }) => http)) return false;
   const names = Object.values(served.ct).map((name) => name.toLowerCase());
   try {
-    const rewritten = withStandIns(served.caddyfile, Object.fromEntries(names.map((name) => [name, ['x']])));
+    const rewritten = withReplacedUpstreams(
+      served.caddyfile,
+      Object.fromEntries(names.map((name) => [name, ['x']])),
+    );
     return !names.some((name) => rewritten.toLowerCase().includes(name));
   } catch {
     return false; // rendering reports the error

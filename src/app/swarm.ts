@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
-import { readHaproxy, refusedIn } from '../render/haproxy/definition.ts';
-import { hostsOf } from '../render/haproxy/domains.ts';
+import { haproxyViolations, readHaproxy } from '../render/haproxy/definition.ts';
+import { hostsOfDomains } from '../render/haproxy/domains.ts';
 import type { HaproxyDefinition } from '../render/haproxy/sections.ts';
 import { SWARM_PREFIX } from './keys.ts';
 
@@ -55,10 +55,10 @@ export function parseSwarm(key: string, value: string): SwarmKey {
     throw new CoveyError('invalid', `The Consul key ${name} is invalid: ${problems.join('; ')}.`, { hint });
   }
   const { domains } = parsed.data;
-  hostsOf(name, domains);
+  hostsOfDomains(name, domains);
   try {
     const haproxy = readHaproxy(parsed.data.haproxy, 'swarm');
-    const refused = refusedIn(haproxy, 'swarm');
+    const refused = haproxyViolations(haproxy, 'swarm');
     // The error lists each forbidden HAProxy setting with its path.
     if (refused.length > 0) throw new CoveyError('invalid', refused.join('\n'));
     return { key, domains, haproxy };

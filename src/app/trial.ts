@@ -4,7 +4,7 @@ import { CoveyError } from '../lib/errors.ts';
 import { normaliseRepo } from './identity.ts';
 
 /** The record field of a preview, which is a copy of another app that runs a different branch. */
-export const trialSchema = z.looseObject({
+export const previewSchema = z.looseObject({
   /** The name of the original app. */
   of: z.string(),
   /** The prefix of the preview's hosts. */
@@ -15,7 +15,7 @@ export const trialSchema = z.looseObject({
   until: z.number(),
 });
 
-export type Trial = z.output<typeof trialSchema>;
+export type PreviewSettings = z.output<typeof previewSchema>;
 
 /** The fields of a record that this module reads. */
 interface RecordFields {
@@ -23,7 +23,7 @@ interface RecordFields {
   branch: string;
   domains: readonly string[];
   balanced?: { quorum?: readonly string[] | undefined } | null | undefined;
-  trial?: Trial | null | undefined;
+  trial?: PreviewSettings | null | undefined;
 }
 
 /** A valid host prefix: letters, digits and hyphens. */
@@ -36,12 +36,12 @@ const LABEL = /^[a-z0-9]([a-z0-9-]{0,38}[a-z0-9])?$/;
  * @throws CoveyError `invalid`, or `refused` if the branch already has an app that is not a
  * preview, or if the copy would be mistaken for more members of the app's quorum
  */
-export function trialOf(
+export function describePreview(
   source: { name: string; record: RecordFields; labels?: readonly string[] },
   target: { name: string; repoUrl: string; branch: string; record: RecordFields | undefined },
   options: { label: string; until: number },
   now: number,
-): Trial {
+): PreviewSettings {
   const { repo_url: repo, branch, domains, trial, balanced } = source.record;
   const fail = (message: string, hint: string) => new CoveyError('invalid', message, { hint });
   if (trial)

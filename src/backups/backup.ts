@@ -2,10 +2,10 @@ import { parseMoment } from '../app/moment.ts';
 import { parseRetention } from '../lib/durations.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
-import { surplus } from '../volumes/retention.ts';
-import { FROM_BACKUP, formatSnapshotName } from '../volumes/snapshot-name.ts';
-import type { Kept } from './restic.ts';
-import { clusterTag, type StoreSettings } from './store.ts';
+import { selectExpiredSnapshots } from '../volumes/retention.ts';
+import { FROM_BACKUP_LABEL, formatSnapshotName } from '../volumes/snapshot-name.ts';
+import type { ResticSnapshot } from './restic.ts';
+import { type BackupStoreSettings, clusterTag } from './store.ts';
 
 /** A backup of one app, derived from a restic snapshot. */
 export interface AppBackup {
@@ -21,14 +21,17 @@ export interface AppBackup {
 }
 
 /** Starts each tag that names an image which an app's backup needs. */
-export const IMAGE = 'image:';
+export const IMAGE_TAG_PREFIX = 'image:';
 
 /** Selects this cluster's app backups from a list of restic snapshots. */
-export function backupsOf(snapshots: readonly Kept[], settings: Pick<StoreSettings, 'cluster'>): AppBackup[] {
+export function appBackupsOf(
+  snapshots: readonly ResticSnapshot[],
+  settings: Pick<BackupStoreSettings, 'cluster'>,
+): AppBackup[] {
   const ownTag = clusterTag(settings);
   return snapshots.flatMap(({ id, at, host: node, tags, paths, bytes }) => {
     // Peers of older versions treat the first tag as the app's name, whatever follows it.
-    const app = tags.find((tag) => tag !== ownTag && !tag.startsWith(IMAGE));
+    const app = tags.find((tag) => tag !== ownTag && !tag.startsWith(IMAGE_TAG_PREFIX));
     if (app === undefined || !tags.includes(ownTag)) return [];
     const volumes = paths.flatMap((path) => /\/volumes\/([^/]+)$/.exec(path)?.[1] ?? []);
     return [{ app, id, at, node, bytes, volumes }];
@@ -49,7 +52,7 @@ export function backupsUntil<T extends Pick<AppBackup, 'at'>>(backups: readonly 
  * Returns why this node's clock cannot be trusted to determine the age of these volumes' backups,
  * or null if it can be trusted.
  */
-export type Doubt = (volumes: readonly string[]) => string | null;
+export type BackupClockCheck = (volumes: readonly string[]) => string | null;
 
 /**
  * Returns the IDs of the backups that the retention pattern `keep` does not cover. They never
@@ -57,14 +60,18 @@ export type Doubt = (volumes: readonly string[]) => string | null;
  * @throws CoveyError `refused` if there are expired backups and `doubt` gives a reason to distrust
  * the clock
  */
-export function tooOld(
+export function expiredBackupIds(
   backups: readonly Pick<AppBackup, 'id' | 'at'>[],
   { keep, proven, doubt }: { keep: string; proven?: number | undefined; doubt: string | null },
 ): string[] {
   const defaults = { volume: '', kind: 'plain', mark: null, subvolume: { readonly: true } } as const;
   const candidates = backups.map(({ id, at }) => ({ ...defaults, name: id, at: at * 1_000 }));
   const isProtected = (id: string) => backups.some((each) => each.id === id && each.at === proven);
-  const ids = surplus(candidates, { ages: parseRetention(keep), now: Date.now(), isProtected });
+  const ids = selectExpiredSnapshots(candidates, {
+    ages: parseRetention(keep),
+    now: Date.now(),
+    isProtected,
+  });
   if (ids.length === 0 || doubt === null) return ids;
   throw new CoveyError(
     'refused',
@@ -78,5 +85,5 @@ export function tooOld(
 /**
  * Returns the names of the snapshots that a node creates when it downloads the backup's volumes.
  */
-export const snapshotsOf = ({ volumes, at }: Pick<AppBackup, 'volumes' | 'at'>): string[] =>
-  volumes.map((volume) => formatSnapshotName(volume, at * 1_000, FROM_BACKUP));
+export const backupSnapshotNames = ({ volumes, at }: Pick<AppBackup, 'volumes' | 'at'>): string[] =>
+  volumes.map((volume) => formatSnapshotName(volume, at * 1_000, FROM_BACKUP_LABEL));

@@ -6,7 +6,7 @@ import {
   APP_PREFIX,
   BACKUP_STORE_KEY,
   FOLLOW_PREFIX,
-  LEFT_PREFIX,
+  FORMER_OWNER_PREFIX,
   LOGIN_PREFIX,
   MAINTENANCE_MARK,
   MAINTENANCE_PREFIX,
@@ -19,22 +19,22 @@ import type { Kv, KvEntry } from '../consul/kv.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { readJson } from '../lib/json.ts';
 import { problemText } from '../lib/problem.ts';
-import { type Place, pathOf } from '../secrets/cipher.ts';
-import { placeOf } from '../secrets/kept.ts';
+import { type SecretId, secretPathOf } from '../secrets/cipher.ts';
+import { secretIdOf } from '../secrets/kept.ts';
 import type { Vault } from '../secrets/vault.ts';
-import { keyedLock } from '../volumes/keyed-lock.ts';
-import type { Doubt } from './backup.ts';
-import { inMemory } from './in-memory.ts';
+import { createKeyedLock } from '../volumes/keyed-lock.ts';
+import type { BackupClockCheck } from './backup.ts';
+import { withMemoryDirectory } from './in-memory.ts';
 import type { Restic } from './restic.ts';
-import { createRetention } from './retention.ts';
-import { type BackupStore, consulDataTag, OWN } from './store.ts';
+import { createBackupRetention } from './retention.ts';
+import { type BackupStore, CLUSTER_APP_NAME, consulDataTag } from './store.ts';
 
 /**
  * The keys and prefixes that exist only in Consul and are backed up verbatim. Secrets are separate.
  */
 const BACKED_UP_PREFIXES = [
   ...[APP_PREFIX, MAINTENANCE_PREFIX, SWARM_PREFIX, FOLLOW_PREFIX],
-  ...[LOGIN_PREFIX, USER_PREFIX, TOKEN_PREFIX, LEFT_PREFIX, BACKUP_STORE_KEY],
+  ...[LOGIN_PREFIX, USER_PREFIX, TOKEN_PREFIX, FORMER_OWNER_PREFIX, BACKUP_STORE_KEY],
 ];
 
 /** The file `cluster.json` in a backup of Consul's data. */
@@ -48,7 +48,7 @@ const sessionSchema = z.looseObject({ session: z.looseObject({}) });
 export interface ClusterData {
   /** Consul keys with their values. */
   entries: readonly { key: string; value: string }[];
-  secrets: readonly { place: Place; value: Buffer }[];
+  secrets: readonly { place: SecretId; value: Buffer }[];
 }
 
 /** A backup of Consul's data. */
@@ -87,16 +87,16 @@ export function createClusterBackups(deps: {
   backupStore: Pick<BackupStore, 'open'>;
   /** A directory on an in-memory file system, because secrets are written to it. */
   memory: string;
-  doubt: Doubt;
+  doubt: BackupClockCheck;
 }): ClusterBackups {
   const { node, kv, vault, restic, backupStore, memory } = deps;
-  const locked = keyedLock();
-  const retention = createRetention(deps);
+  const locked = createKeyedLock();
+  const retention = createBackupRetention(deps);
 
   async function read(signal: AbortSignal): Promise<{ entries: KvEntry[]; sealed: KvEntry[] }> {
     const list = async (prefix: string) => kv.list(prefix, { signal, consistent: true });
     const listed = (await Promise.all(BACKED_UP_PREFIXES.map(list))).flat();
-    const sealed = (await list(SECRET_PREFIX)).filter(({ key }) => placeOf(key).app !== OWN);
+    const sealed = (await list(SECRET_PREFIX)).filter(({ key }) => secretIdOf(key).app !== CLUSTER_APP_NAME);
     return { entries: listed.filter((entry) => entry.key !== MAINTENANCE_MARK && !isSession(entry)), sealed };
   }
 
@@ -112,11 +112,11 @@ export function createClusterBackups(deps: {
   async function writeSecrets(directory: string, sealed: readonly KvEntry[], signal: AbortSignal) {
     const warnings: string[] = [];
     for (const { key } of sealed) {
-      const secretId = placeOf(key);
+      const secretId = secretIdOf(key);
       try {
         const stored = await vault.find(secretId, signal);
         if (stored === undefined) continue; // removed concurrently
-        const file = join(directory, 'secrets', pathOf(secretId));
+        const file = join(directory, 'secrets', secretPathOf(secretId));
         await mkdir(dirname(file), { recursive: true });
         await writeFile(file, await vault.open(secretId, stored, signal), { mode: 0o600 });
       } catch (thrown) {
@@ -135,7 +135,7 @@ export function createClusterBackups(deps: {
   };
 
   const save: ClusterBackups['save'] = (signal) =>
-    inMemory({ node, memory, name: OWN }, async (directory) => {
+    withMemoryDirectory({ node, memory, name: CLUSTER_APP_NAME }, async (directory) => {
       const { settings, repository } = await backupStore.open(signal);
       const { entries, sealed } = await read(signal);
       const pairs = entries.map(({ key, value }) => ({ key, value }));
@@ -156,12 +156,12 @@ export function createClusterBackups(deps: {
         { ...source, tags: [consulDataTag(settings)] },
         { signal },
       );
-      warnings.push(...(await retention.afterBackup(OWN, signal)).map(problemText));
+      warnings.push(...(await retention.afterBackup(CLUSTER_APP_NAME, signal)).map(problemText));
       return { id, at, node, digest: digestOf({ entries, sealed }), warnings };
     });
 
   const load: ClusterBackups['load'] = (id, signal) =>
-    inMemory({ node, memory, name: OWN }, async (directory) => {
+    withMemoryDirectory({ node, memory, name: CLUSTER_APP_NAME }, async (directory) => {
       const { repository } = await backupStore.open(signal);
       const include = ['/cluster.json', '/secrets'];
       await restic.load(repository, { id, include, into: directory }, { signal });
@@ -172,7 +172,7 @@ export function createClusterBackups(deps: {
       const files = await readdir(root, { recursive: true, withFileTypes: true });
       const paths = files.flatMap((file) => (file.isFile() ? [join(file.parentPath, file.name)] : []));
       const secrets = paths.map(async (path) => ({
-        place: placeOf(`${SECRET_PREFIX}${path.slice(root.length + 1)}`),
+        place: secretIdOf(`${SECRET_PREFIX}${path.slice(root.length + 1)}`),
         value: await readFile(path),
       }));
       return { entries, secrets: await Promise.all(secrets) };
@@ -180,7 +180,8 @@ export function createClusterBackups(deps: {
 
   return {
     digest: async (signal) => digestOf(await read(signal)),
-    save: (signal) => locked('', () => retention.retryIfFull(OWN, () => save(signal), { signal }), signal),
+    save: (signal) =>
+      locked('', () => retention.retryIfFull(CLUSTER_APP_NAME, () => save(signal), { signal }), signal),
     list,
     load: (id, signal) => locked('', () => load(id, signal), signal),
   };

@@ -1,30 +1,30 @@
 import { mkdir, readdir, readFile, realpath, rm, symlink, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { z } from 'zod';
-import { pathsLeftOut } from '../app/definition/backup.ts';
-import { siteHosts } from '../app/definition/sites.ts';
+import { excludedBackupPaths } from '../app/definition/backup.ts';
+import { validSiteHosts } from '../app/definition/sites.ts';
 import { APP_PREFIX, RELEASES_PREFIX } from '../app/keys.ts';
-import { type AppRecord, deployFolder, parseRecord, recordSchema } from '../app/record.ts';
+import { type AppRecord, deployDirectory, parseRecord, recordSchema } from '../app/record.ts';
 import { parseReleases } from '../app/releases.ts';
 import type { Kv } from '../consul/kv.ts';
-import type { Registry } from '../docker/images/registry.ts';
-import { putAway } from '../git/put-away.ts';
+import type { ImageRegistry } from '../docker/images/registry.ts';
+import { archiveGitDir } from '../git/put-away.ts';
 import { CoveyError } from '../lib/errors.ts';
-import { exists } from '../lib/files.ts';
+import { pathExists } from '../lib/files.ts';
 import { warningDetailsSchema } from '../lib/warning-schema.ts';
 import { createWarning, warningFields } from '../lib/warnings.ts';
 import type { CaddyStorage } from '../proxy/certificates/storage.ts';
 import type { Vault } from '../secrets/vault.ts';
 import { createSubvolume, deleteSubvolume, isSubvolume, snapshotSubvolume } from '../volumes/btrfs.ts';
-import { keyedLock } from '../volumes/keyed-lock.ts';
+import { createKeyedLock } from '../volumes/keyed-lock.ts';
 import { assertSnapshotName } from '../volumes/snapshot-name.ts';
-import type { Store } from '../volumes/store.ts';
-import { type AppBackup, backupsOf, type Doubt, snapshotsOf } from './backup.ts';
+import type { VolumeStore } from '../volumes/store.ts';
+import { type AppBackup, appBackupsOf, type BackupClockCheck, backupSnapshotNames } from './backup.ts';
 import { createBackupImages, releaseImagesSchema } from './images.ts';
-import { inMemory } from './in-memory.ts';
+import { withMemoryDirectory } from './in-memory.ts';
 import type { Repository, Restic, ResticOptions } from './restic.ts';
-import { createRetention } from './retention.ts';
-import { type BackupStore, clusterTag, type StoreSettings } from './store.ts';
+import { createBackupRetention } from './retention.ts';
+import { type BackupStore, type BackupStoreSettings, clusterTag } from './store.ts';
 
 const MEGABYTE = 1_000_000;
 
@@ -52,11 +52,11 @@ const certificateSchema = z.object({
   metadata: z.string(),
 });
 
-export interface ContentsDeps {
+export interface BackupContentsDeps {
   node: string;
   kv: Pick<Kv, 'get'>;
   vault: Pick<Vault, 'list' | 'find' | 'open' | 'set'>;
-  store: Pick<Store, 'root' | 'snapshotPath' | 'snapshots'>;
+  store: Pick<VolumeStore, 'root' | 'snapshotPath' | 'snapshots'>;
   /** The directory that contains all release directories. */
   deployRoot: string;
   certificates: Pick<CaddyStorage, 'certificates' | 'store'>;
@@ -65,12 +65,12 @@ export interface ContentsDeps {
   /** A directory on an in-memory file system, because secrets are written to it. */
   memory: string;
   engine: Parameters<typeof createBackupImages>[0]['engine'];
-  registry: Pick<Registry, 'has' | 'pull'>;
-  doubt: Doubt;
+  registry: Pick<ImageRegistry, 'has' | 'pull'>;
+  doubt: BackupClockCheck;
 }
 
 /** The result of uploading a backup. */
-export const savedSchema = z.object({
+export const savedBackupSchema = z.object({
   app: z.string(),
   id: z.string(),
   at: z.number(),
@@ -82,10 +82,10 @@ export const savedSchema = z.object({
   warningDetails: warningDetailsSchema,
 });
 
-export type Saved = z.output<typeof savedSchema>;
+export type SavedBackup = z.output<typeof savedBackupSchema>;
 
 /** The result of downloading a backup: everything other than volumes, if it was requested. */
-export const loadedSchema = z.object({
+export const loadedBackupSchema = z.object({
   record: recordSchema.optional(),
   /** The names of the secrets that were missing and have been restored. */
   secrets: z.array(z.string()),
@@ -95,7 +95,7 @@ export const loadedSchema = z.object({
   warningDetails: warningDetailsSchema,
 });
 
-export type Loaded = z.output<typeof loadedSchema>;
+export type LoadedBackup = z.output<typeof loadedBackupSchema>;
 
 /**
  * Uploads and downloads app backups from this node's disk. The restic snapshot has this layout:
@@ -108,7 +108,7 @@ export type Loaded = z.output<typeof loadedSchema>;
  *
  * Images that no registry has are stored separately: see `BackupImages`.
  */
-export interface Contents {
+export interface BackupContents {
   /** Uploads a backup. The uploads of a node run one at a time. Errors: those of `Restic`. */
   save(
     input: {
@@ -119,7 +119,7 @@ export interface Contents {
       pulled?: Readonly<Record<string, string>>;
     },
     options: Required<ResticOptions>,
-  ): Promise<Saved>;
+  ): Promise<SavedBackup>;
   /**
    * Downloads the given volumes as safety snapshots, unless these already exist. With `whole`, it
    * also restores everything else that the app needs and the cluster no longer has. That includes
@@ -128,25 +128,25 @@ export interface Contents {
   load(
     input: { app: string; id: string; volumes: readonly string[]; whole: boolean; images?: boolean },
     options: Required<ResticOptions>,
-  ): Promise<Loaded>;
+  ): Promise<LoadedBackup>;
 }
 
-export function createContents(deps: ContentsDeps): Contents {
+export function createBackupContents(deps: BackupContentsDeps): BackupContents {
   const { node, kv, vault, store, deployRoot, certificates, restic, backupStore, memory } = deps;
   const workRoot = join(store.root, 'backups');
-  const locked = keyedLock();
-  const retention = createRetention(deps);
+  const locked = createKeyedLock();
+  const retention = createBackupRetention(deps);
 
   async function clear(name: string): Promise<void> {
     const directory = join(workRoot, name);
-    for (const volume of (await exists(directory)) ? await readdir(directory) : [])
+    for (const volume of (await pathExists(directory)) ? await readdir(directory) : [])
       if (await isSubvolume(join(directory, volume))) await deleteSubvolume(join(directory, volume));
     await rm(directory, { recursive: true, force: true });
   }
 
   /** Deletes the working directories that a crashed peer left behind, to free their space. */
   async function sweep(): Promise<void> {
-    const names = (await exists(workRoot)) ? await readdir(workRoot) : [];
+    const names = (await pathExists(workRoot)) ? await readdir(workRoot) : [];
     for (const name of names)
       if (name === DOWNLOAD_DIR || name.startsWith(UPLOAD_DIR_PREFIX)) await clear(name);
   }
@@ -198,21 +198,21 @@ export function createContents(deps: ContentsDeps): Contents {
 
   async function ownBackups(
     repository: Repository,
-    settings: StoreSettings,
+    settings: BackupStoreSettings,
     app: string,
     signal: AbortSignal,
   ) {
-    return backupsOf(await restic.list(repository, signal, `${app},${clusterTag(settings)}`), settings);
+    return appBackupsOf(await restic.list(repository, signal, `${app},${clusterTag(settings)}`), settings);
   }
 
-  const save: Contents['save'] = async ({ app, snapshots, at, pulled = {} }, { signal, report }) => {
+  const save: BackupContents['save'] = async ({ app, snapshots, at, pulled = {} }, { signal, report }) => {
     const entry = await kv.get(`${APP_PREFIX}${app}`, { signal, consistent: true });
     if (entry === undefined)
       throw new CoveyError('not-found', `There is no app ${app}.`, {
         hint: 'Run `covey apps` to list the apps.',
       });
     const record = parseRecord(app, entry.value);
-    const release = deployFolder(deployRoot, app, record);
+    const release = deployDirectory(deployRoot, app, record);
     return onDisk(`${UPLOAD_DIR_PREFIX}${app}`, async (volumes) => {
       // The copies have the same paths in every backup, and no purge deletes them during the
       // upload.
@@ -224,7 +224,7 @@ export function createContents(deps: ContentsDeps): Contents {
         });
       report(-1, 'waiting for other backups on this node');
       const work = () =>
-        inMemory({ node, memory, name: app }, async (directory) => {
+        withMemoryDirectory({ node, memory, name: app }, async (directory) => {
           const { settings, repository } = await backupStore.open(signal);
           const imagesRequest = {
             app,
@@ -235,14 +235,14 @@ export function createContents(deps: ContentsDeps): Contents {
           const savedImages = await images.save({ settings, repository }, imagesRequest, { signal, report });
           const appFile = { version: 1, app, record, images: savedImages.images };
           await writeFile(join(directory, 'app.json'), `${JSON.stringify(appFile, null, 2)}\n`);
-          const certificateList = await certificates.certificates(siteHosts(app, record));
+          const certificateList = await certificates.certificates(validSiteHosts(app, record));
           await writeFile(join(directory, 'certificates.json'), JSON.stringify(certificateList), {
             mode: 0o600,
           });
           await writeSecrets(directory, app, record, signal);
           await symlink(volumes, join(directory, 'volumes'));
           await symlink(deployRoot, join(directory, 'release'));
-          const hasRelease = await exists(release);
+          const hasRelease = await pathExists(release);
           const paths = [
             ...['app.json', 'certificates.json', 'secrets'],
             ...names.map((volume) => join('volumes', volume)),
@@ -252,7 +252,7 @@ export function createContents(deps: ContentsDeps): Contents {
           const parent = previous.findLast((backup) => backup.node === node)?.id;
           const tags = [app, clusterTag(settings), ...savedImages.tags];
           const root = join(await realpath(directory), 'volumes');
-          const exclude = pathsLeftOut(record).map((path) => join(root, path));
+          const exclude = excludedBackupPaths(record).map((path) => join(root, path));
           const { limit } = settings;
           const input = { folder: directory, paths, exclude, host: node, tags, at, parent, limit };
           const { id, bytes, sent } = await restic.save(repository, input, { signal, report });
@@ -279,7 +279,7 @@ export function createContents(deps: ContentsDeps): Contents {
     options: Required<ResticOptions>,
   ): Promise<void> {
     const { signal, report } = options;
-    const names = snapshotsOf(backup);
+    const names = backupSnapshotNames(backup);
     const existing = new Set((await store.snapshots()).map(({ name }) => name));
     const missing = names.filter((name) => !existing.has(name)).map((name) => assertSnapshotName(name));
     if (missing.length === 0) return;
@@ -301,12 +301,12 @@ export function createContents(deps: ContentsDeps): Contents {
    * Restores everything that the app needs other than its data. Existing items are not overwritten.
    */
   async function loadRest(
-    { repository, settings }: { repository: Repository; settings: StoreSettings },
+    { repository, settings }: { repository: Repository; settings: BackupStoreSettings },
     { app, id, withImages }: AppBackup & { withImages: boolean },
     options: Required<ResticOptions>,
-  ): Promise<Loaded> {
+  ): Promise<LoadedBackup> {
     const { signal } = options;
-    return inMemory({ node, memory, name: app }, async (directory) => {
+    return withMemoryDirectory({ node, memory, name: app }, async (directory) => {
       const include = ['/app.json', '/certificates.json', '/secrets'];
       await restic.load(repository, { id, include, into: directory }, options);
       const appFile = appFileSchema.parse(JSON.parse(await readFile(join(directory, 'app.json'), 'utf8')));
@@ -323,7 +323,7 @@ export function createContents(deps: ContentsDeps): Contents {
         await certificates.store(each);
       await loadRelease(
         repository,
-        { id, release: basename(deployFolder(deployRoot, app, record)) },
+        { id, release: basename(deployDirectory(deployRoot, app, record)) },
         options,
       );
       const imageFields = appFile.images && { images: appFile.images };
@@ -345,7 +345,7 @@ export function createContents(deps: ContentsDeps): Contents {
     try {
       await restic.load(repository, { id, include: [`/release/${release}/.git`], into }, options);
       const git = join(into, 'release', release, '.git');
-      if (await exists(git)) await putAway(deployRoot, git);
+      if (await pathExists(git)) await archiveGitDir(deployRoot, git);
     } finally {
       await rm(into, { recursive: true, force: true });
     }

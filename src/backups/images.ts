@@ -8,19 +8,23 @@ import { isDeepStrictEqual } from 'node:util';
 import { createGunzip, createZstdDecompress } from 'node:zlib';
 import { z } from 'zod';
 import { projectOf } from '../app/identity.ts';
-import { idsOf, type PastRelease } from '../app/releases.ts';
+import { type PastRelease, releaseImageIds } from '../app/releases.ts';
 import type { Engine } from '../docker/engine.ts';
-import { startLoading } from '../docker/images/image-archive.ts';
-import { keptName } from '../docker/images/image-name.ts';
-import type { Registry } from '../docker/images/registry.ts';
-import { PLAIN_LAYER, readStoredImage, type StoredImage } from '../docker/images/stored-images.ts';
+import { startImageLoad } from '../docker/images/image-archive.ts';
+import { retainedImageName } from '../docker/images/image-name.ts';
+import type { ImageRegistry } from '../docker/images/registry.ts';
+import {
+  readStoredImage,
+  type StoredImage,
+  UNCOMPRESSED_LAYER_TYPE,
+} from '../docker/images/stored-images.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
 import type { Problem } from '../lib/problem.ts';
 import { createWarning } from '../lib/warnings.ts';
-import { IMAGE } from './backup.ts';
-import type { Kept, Repository, Restic, ResticOptions } from './restic.ts';
-import { clusterTag, type StoreSettings } from './store.ts';
+import { IMAGE_TAG_PREFIX } from './backup.ts';
+import type { Repository, Restic, ResticOptions, ResticSnapshot } from './restic.ts';
+import { type BackupStoreSettings, clusterTag } from './store.ts';
 
 /** The images of an app's release, as stored in the `app.json` of a backup. */
 export const releaseImagesSchema = z.object({
@@ -48,14 +52,14 @@ const UNUSED_IMAGE_GRACE_MS = 8 * 24 * 3_600_000;
 const hexOf = (digest: string): string => digest.replace('sha256:', '');
 
 /** The tag of an image's backup, and of every app backup that needs the image. */
-const imageTag = (id: string): string => `${IMAGE}${hexOf(id)}`;
+const imageTag = (id: string): string => `${IMAGE_TAG_PREFIX}${hexOf(id)}`;
 
 /** Tags all image backups of a cluster. Not `clusterTag`, which identifies the backups of apps. */
-const allImagesTag = ({ cluster }: Pick<StoreSettings, 'cluster'>): string => `images:${cluster}`;
+const allImagesTag = ({ cluster }: Pick<BackupStoreSettings, 'cluster'>): string => `images:${cluster}`;
 
 interface OpenStore {
   repository: Repository;
-  settings: StoreSettings;
+  settings: BackupStoreSettings;
 }
 
 /**
@@ -88,7 +92,10 @@ export interface BackupImages {
 }
 
 /** Returns the IDs of the image snapshots that none of the backups among `snapshots` needs. */
-export function unusedImages(snapshots: readonly Kept[], settings: Pick<StoreSettings, 'cluster'>): string[] {
+export function unusedImageBackups(
+  snapshots: readonly ResticSnapshot[],
+  settings: Pick<BackupStoreSettings, 'cluster'>,
+): string[] {
   const tagged = (tag: string) => snapshots.filter(({ tags }) => tags.includes(tag));
   const needed = new Set(tagged(clusterTag(settings)).flatMap(({ tags }) => tags));
   return tagged(allImagesTag(settings))
@@ -100,7 +107,7 @@ export function createBackupImages(deps: {
   node: string;
   engine: Pick<Engine, 'image' | 'loadImages' | 'storage' | 'tagImage' | 'untagImage'>;
   restic: Restic;
-  registry: Pick<Registry, 'has' | 'pull'>;
+  registry: Pick<ImageRegistry, 'has' | 'pull'>;
   /** Runs `work` with a directory on a disk that has free space, and deletes it afterwards. */
   onDisk<T>(name: string, work: (directory: string) => Promise<T>): Promise<T>;
 }): BackupImages {
@@ -138,7 +145,7 @@ export function createBackupImages(deps: {
     const inRegistry: Record<string, string> = {};
     const tags: string[] = [];
     const warnings: Problem[] = [];
-    for (const id of idsOf(images)) {
+    for (const id of releaseImageIds(images)) {
       const name = pulled[id];
       if (name !== undefined && (await registry.has(name, owner, signal))) {
         inRegistry[id] = name;
@@ -147,7 +154,7 @@ export function createBackupImages(deps: {
       try {
         if (!storedTags.has(imageTag(id))) {
           const image =
-            (await engine.image(keptName(projectOf(app), id), { signal })) ??
+            (await engine.image(retainedImageName(projectOf(app), id), { signal })) ??
             (await engine.image(id, { signal }));
           if (image === undefined)
             throw new CoveyError('not-found', `${node} does not have the image ${id}.`);
@@ -199,13 +206,14 @@ export function createBackupImages(deps: {
       const files = await Promise.all(
         [...new Set(layers)].map(async (digest) => {
           const { size: bytes } = await stat(fileOf(digest));
-          return { digest, type: PLAIN_LAYER, bytes };
+          return { digest, type: UNCOMPRESSED_LAYER_TYPE, bytes };
         }),
       );
       const allLayers = layers.map(
-        (digest) => files.find((file) => file.digest === digest) ?? { digest, type: PLAIN_LAYER, bytes: 0 },
+        (digest) =>
+          files.find((file) => file.digest === digest) ?? { digest, type: UNCOMPRESSED_LAYER_TYPE, bytes: 0 },
       );
-      const loading = startLoading(
+      const loading = startImageLoad(
         [{ name, config: Buffer.from(config), layers: allLayers }],
         files,
         (archive, stop) => engine.loadImages(archive, { signal: AbortSignal.any([signal, stop]) }),
@@ -231,8 +239,8 @@ export function createBackupImages(deps: {
     const { signal, report } = options;
     const snapshots = await list(store, signal);
     const warnings: Problem[] = [];
-    for (const id of idsOf({ ...images, node })) {
-      const name = keptName(projectOf(app), id);
+    for (const id of releaseImageIds({ ...images, node })) {
+      const name = retainedImageName(projectOf(app), id);
       if ((await engine.image(name, { signal })) !== undefined) continue;
       report(-1, `image ${hexOf(id).slice(0, 12)}`);
       const from = images.pulled[id];

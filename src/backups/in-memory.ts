@@ -9,7 +9,7 @@ const IN_MEMORY_FS_TYPES = [0x01021994, 0x858458f6];
  * Runs `work` with an in-memory directory for secret data, and deletes the directory afterwards.
  * Errors: `refused` if `memory` is on a disk.
  */
-export async function inMemory<T>(
+export async function withMemoryDirectory<T>(
   { node, memory, name }: { node: string; memory: string; name: string },
   work: (directory: string) => Promise<T>,
 ): Promise<T> {

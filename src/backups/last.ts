@@ -1,12 +1,12 @@
 import { z } from 'zod';
 import type { Hours } from '../app/hours.ts';
-import { BACKUP_PREFIX, BACKUP_STORE_KEY, PROOF_PREFIX, readKey } from '../app/keys.ts';
+import { BACKUP_PREFIX, BACKUP_STORE_KEY, BACKUP_VERIFICATION_PREFIX, parseKeyValue } from '../app/keys.ts';
 import type { Kv, KvEntry } from '../consul/kv.ts';
 import { parseInterval } from '../lib/durations.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { singleLine } from '../lib/output-block.ts';
-import { type Proofs, parseProofs } from './proofs.ts';
-import { parseSettings } from './store.ts';
+import { parseVerificationState, type VerificationState } from './proofs.ts';
+import { parseBackupStoreSettings } from './store.ts';
 import { parseUpkeepTask, UPKEEP_TASKS, type UpkeepState, upkeepKey } from './upkeep-state.ts';
 
 /** The value of `covey/backups/APP`: the outcome of the app's most recent backups. */
@@ -29,7 +29,7 @@ const lastSchema = z.looseObject({
 export type LastBackups = z.output<typeof lastSchema>;
 
 /** The state of all backups according to Consul, available without contacting the backup store. */
-export interface KnownBackups {
+export interface BackupState {
   /** The interval between two backups of an app, in milliseconds, or 0 for manual backups only. */
   every: number;
   /** The hours in which scheduled backups may start. If undefined, they start at any time. */
@@ -44,37 +44,37 @@ export interface KnownBackups {
   keepChanged?: number | undefined;
   /** The most recent backups, by app. */
   last: ReadonlyMap<string, LastBackups>;
-  proofs: ReadonlyMap<string, Proofs>;
+  proofs: ReadonlyMap<string, VerificationState>;
   /** Results of the repository's check and prune; undefined if none ran, or no store is set. */
   upkeep?: UpkeepState | undefined;
 }
 
 /** The common prefix of all Consul keys that concern backups. */
-export const BACKUPS = 'covey/backup';
+export const BACKUP_KEYS_PREFIX = 'covey/backup';
 
 /** Parses the entries under `BACKUP_KEYS_PREFIX`. An unreadable key is treated as missing. */
-export function knownBackups(entries: readonly KvEntry[]): KnownBackups {
+export function parseBackupState(entries: readonly KvEntry[]): BackupState {
   let [intervalMs, verifyIntervalMs, since] = [0, 0, 0];
   let hours: Hours | undefined;
   let keepChanged: number | undefined;
   let upkeep: UpkeepState | undefined;
   const last = new Map<string, LastBackups>();
-  const verifications = new Map<string, Proofs>();
+  const verifications = new Map<string, VerificationState>();
   for (const { key, value } of entries) {
     const task = UPKEEP_TASKS.find((each) => key === upkeepKey(each));
     if (task) upkeep = { ...upkeep, [task]: parseUpkeepTask(value) };
     try {
       if (key === BACKUP_STORE_KEY) {
-        const settings = parseSettings(value);
+        const settings = parseBackupStoreSettings(value);
         [intervalMs, since] = [parseInterval(settings.every), settings.changed];
         hours = settings.hours ?? undefined;
         keepChanged = settings.keepChanged;
         verifyIntervalMs = parseInterval(settings.prove);
       } else if (key.startsWith(BACKUP_PREFIX))
         last.set(key.slice(BACKUP_PREFIX.length), parseLast(key, value));
-      else if (key.startsWith(PROOF_PREFIX)) {
-        const app = key.slice(PROOF_PREFIX.length);
-        verifications.set(app, parseProofs(app, value));
+      else if (key.startsWith(BACKUP_VERIFICATION_PREFIX)) {
+        const app = key.slice(BACKUP_VERIFICATION_PREFIX.length);
+        verifications.set(app, parseVerificationState(app, value));
       }
     } catch {} // the next backup or verification rewrites its key; `covey backup-store` reports bad settings
   }
@@ -91,10 +91,15 @@ export function knownBackups(entries: readonly KvEntry[]): KnownBackups {
 }
 
 const parseLast = (key: string, value: string): LastBackups =>
-  readKey(key, value, lastSchema, `Run \`consul kv delete ${key}\`. The next backup recreates the key.`);
+  parseKeyValue(
+    key,
+    value,
+    lastSchema,
+    `Run \`consul kv delete ${key}\`. The next backup recreates the key.`,
+  );
 
 /** Records the outcome of a backup. For Consul's data, `app` is `CLUSTER_APP_NAME`. */
-export async function noteBackup(
+export async function recordBackupOutcome(
   kv: Pick<Kv, 'get' | 'put'>,
   app: string,
   outcome: { at: number; node: string; digest?: string } | { error: string },

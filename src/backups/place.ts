@@ -1,7 +1,7 @@
 import { CoveyError } from '../lib/errors.ts';
 
 /** A restic repository, with the secrets that open it. */
-export interface Repository {
+export interface ResticRepository {
   /** The URL in restic's format, without a password. */
   url: string;
   password: string;
@@ -15,7 +15,7 @@ export interface Repository {
  * Returns the URL with the user and password of a REST server, because older restic versions read
  * them only from the URL.
  */
-export function withAccount({
+export function urlWithRestAccount({
   url,
   credentials,
 }: {
@@ -33,7 +33,7 @@ const SFTP_URL = new RegExp(String.raw`^sftp://(${HOST})(?::(\d{1,5}))?/[^\s]+$`
 const SFTP_PATH = new RegExp(String.raw`^sftp:(${HOST}):[^\s]+$`);
 
 /** Returns the ssh arguments for the host and port of an `sftp:` URL. */
-export function hostOf(url: string): string {
+export function sshHostArguments(url: string): string {
   const { host, port } = sftpTarget(url);
   return port === undefined ? host : `-p ${port} ${host}`;
 }
@@ -54,7 +54,7 @@ const URL_PATTERNS = [
 ];
 
 /** @throws CoveyError `invalid` if `url` is not a supported backup store URL */
-export function assertUrl(url: string): void {
+export function assertBackupStoreUrl(url: string): void {
   if (URL_PATTERNS.some((pattern) => pattern.test(url)) && !url.split('/').includes('..')) return;
   throw new CoveyError(
     'invalid',

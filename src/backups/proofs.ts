@@ -1,11 +1,11 @@
 import { z } from 'zod';
-import { PROOF_PREFIX, readKey } from '../app/keys.ts';
+import { BACKUP_VERIFICATION_PREFIX, parseKeyValue } from '../app/keys.ts';
 import type { Kv } from '../consul/kv.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { warningDetailsSchema } from '../lib/warning-schema.ts';
 
 /** The result of a successful verification, as reported by the node that ran the copy. */
-export const answeredSchema = z.object({
+export const verificationResultSchema = z.object({
   node: z.string(),
   /** The time from the start of the download until the copy responded, in milliseconds. */
   took: z.number(),
@@ -16,19 +16,19 @@ export const answeredSchema = z.object({
   warningDetails: warningDetailsSchema,
 });
 
-export type Answered = z.output<typeof answeredSchema>;
+export type VerificationResult = z.output<typeof verificationResultSchema>;
 
 /**
  * The phases of a verification, in order. The last one is reported only if the others succeeded.
  */
-export const PARTS = {
+export const VERIFICATION_PHASES = {
   load: 'restore the backup into a copy',
   start: 'start the copy in isolation',
   ask: 'wait until the copy responds',
   clear: 'remove the copy',
 } as const;
 
-export type Part = keyof typeof PARTS;
+export type VerificationPhase = keyof typeof VERIFICATION_PHASES;
 
 /**
  * Verifies a backup on this node: restores it into a copy that is isolated from the network, waits
@@ -36,10 +36,10 @@ export type Part = keyof typeof PARTS;
  * Errors: those of `Restic`; `refused` if the node has too little free space, `not-found` if an
  * image is unavailable, `failed` if the copy does not become ready.
  */
-export type TryBackup = (
+export type VerifyBackupCopy = (
   backup: { app: string; id: string },
-  options: { signal: AbortSignal; report: (phase: Part, detail: string) => void },
-) => Promise<Answered>;
+  options: { signal: AbortSignal; report: (phase: VerificationPhase, detail: string) => void },
+) => Promise<VerificationResult>;
 
 /**
  * The value of `covey/backup-proofs/APP`: the outcome of the app's most recent verifications. Times
@@ -63,37 +63,37 @@ const verificationStateSchema = z.looseObject({
   failed: z.looseObject({ tries: z.number(), when: z.number(), error: z.string() }).nullish(),
 });
 
-export type Proofs = z.output<typeof verificationStateSchema>;
+export type VerificationState = z.output<typeof verificationStateSchema>;
 
 /** @throws CoveyError `invalid` */
-export const parseProofs = (app: string, value: string): Proofs =>
-  readKey(
-    `${PROOF_PREFIX}${app}`,
+export const parseVerificationState = (app: string, value: string): VerificationState =>
+  parseKeyValue(
+    `${BACKUP_VERIFICATION_PREFIX}${app}`,
     value,
     verificationStateSchema,
-    `Run \`consul kv delete ${PROOF_PREFIX}${app}\`, then \`covey verify ${app}\`.`,
+    `Run \`consul kv delete ${BACKUP_VERIFICATION_PREFIX}${app}\`, then \`covey verify ${app}\`.`,
   );
 
 /**
  * Returns the time of the data in the app's last verified backup, in unix milliseconds, or
  * undefined if none is verified. Errors: `invalid` if the key is unreadable.
  */
-export async function provenAt(
+export async function readVerifiedBackupTime(
   kv: Pick<Kv, 'get'>,
   app: string,
   signal: AbortSignal,
 ): Promise<number | undefined> {
-  const entry = await kv.get(`${PROOF_PREFIX}${app}`, { signal, consistent: true });
-  return entry && parseProofs(app, entry.value).good?.at;
+  const entry = await kv.get(`${BACKUP_VERIFICATION_PREFIX}${app}`, { signal, consistent: true });
+  return entry && parseVerificationState(app, entry.value).good?.at;
 }
 
 /** Records the outcome of verifying a backup of the app. */
-export async function noteProof(
+export async function recordVerificationOutcome(
   kv: Pick<Kv, 'get' | 'put'>,
   app: string,
-  outcome: (Answered & { at: number }) | { error: string },
+  outcome: (VerificationResult & { at: number }) | { error: string },
 ): Promise<void> {
-  const key = `${PROOF_PREFIX}${app}`;
+  const key = `${BACKUP_VERIFICATION_PREFIX}${app}`;
   const when = Date.now();
   if ('at' in outcome) {
     const { at, took, node, found } = outcome;
@@ -106,9 +106,9 @@ export async function noteProof(
   await kv.put(key, JSON.stringify({ ...previous, failed }));
 }
 
-function tryParseState(app: string, value: string): Proofs | undefined {
+function tryParseState(app: string, value: string): VerificationState | undefined {
   try {
-    return parseProofs(app, value);
+    return parseVerificationState(app, value);
   } catch (thrown) {
     if (asCoveyError(thrown).code === 'invalid') return undefined; // the caller overwrites it
     throw thrown;

@@ -2,7 +2,7 @@ import { CoveyError } from '../lib/errors.ts';
 import { SINGLE_LINE_OUTPUT, withOutput } from '../lib/output-block.ts';
 
 /** Why a restic command failed. */
-export type FailureKind =
+export type ResticFailureKind =
   | 'no-repository'
   | 'locked'
   | 'wrong-password'
@@ -15,21 +15,21 @@ export type FailureKind =
   | 'other';
 
 export interface ResticFailure {
-  kind: FailureKind;
+  kind: ResticFailureKind;
   /** The relevant lines of stderr, without secrets. */
   detail: string;
   /** True if restic could not acquire or refresh its lock, for any reason. */
   isAboutLock: boolean;
 }
 
-const EXIT_CODES: Readonly<Record<number, FailureKind>> = {
+const EXIT_CODES: Readonly<Record<number, ResticFailureKind>> = {
   10: 'no-repository',
   11: 'locked',
   12: 'wrong-password',
 };
 
 /** Backend errors. Restic exits with 1 for all of them, so only the text identifies them. */
-const PATTERNS: readonly (readonly [FailureKind, RegExp])[] = [
+const PATTERNS: readonly (readonly [ResticFailureKind, RegExp])[] = [
   ['full', /no space left|quota exceeded|quota is exceeded|cap exceeded|disk full|\(507\)/i],
   ['full', /insufficient storage|StorageFull|minimum free (drive|disk) threshold/i],
   ['untrusted', /x509: /],
@@ -41,25 +41,25 @@ const PATTERNS: readonly (readonly [FailureKind, RegExp])[] = [
 ];
 
 /** Restic retries these for 15 minutes, although only an operator can fix them. */
-const PERMANENT: readonly FailureKind[] = ['full', 'untrusted', 'denied', 'no-repository'];
+const PERMANENT: readonly ResticFailureKind[] = ['full', 'untrusted', 'denied', 'no-repository'];
 
 const LOCK_FAILURE = /Save\(<lock\/|unable to create lock|invalid lock file|failed to refresh (stale )?lock/;
 
 const MAX_DETAIL_LINES = 4;
 
-function kindOfLine(line: string, url: string): FailureKind | undefined {
+function kindOfLine(line: string, url: string): ResticFailureKind | undefined {
   // The path of the repository may contain any word.
   const text = line.replaceAll(url, '');
   return PATTERNS.find(([, pattern]) => pattern.test(text))?.[0];
 }
 
-export const isPermanent = (line: string, url: string): boolean =>
+export const isPermanentResticError = (line: string, url: string): boolean =>
   PERMANENT.includes(kindOfLine(line, url) ?? 'other');
 
-export const isLockFailure = (line: string): boolean => LOCK_FAILURE.test(line);
+export const isResticLockFailure = (line: string): boolean => LOCK_FAILURE.test(line);
 
 /** Classifies a failed command by its exit code, or else by the last error that it printed. */
-export function classifyFailure(run: {
+export function classifyResticFailure(run: {
   url: string;
   /** The directory of restic's cache and temporary files on this node. */
   scratch: string;
@@ -74,7 +74,7 @@ export function classifyFailure(run: {
   const isLocal = byText === 'full' && cause?.includes(`${scratch}/`);
   const kind = EXIT_CODES[exitCode] ?? (isLocal ? 'local-full' : byText) ?? (timedOut ? 'timeout' : 'other');
   const shown = cause === undefined ? shorten(lines) : [cause];
-  const isAboutLock = kind === 'locked' || lines.some(isLockFailure);
+  const isAboutLock = kind === 'locked' || lines.some(isResticLockFailure);
   return { kind, detail: redact(shown.join('\n')), isAboutLock };
 }
 
@@ -93,7 +93,7 @@ const failures = new WeakMap<Error, ResticFailure>();
 export const resticFailureOf = (thrown: unknown): ResticFailure | undefined =>
   thrown instanceof Error ? failures.get(thrown) : undefined;
 
-export const isStoreFull = (thrown: unknown): boolean => resticFailureOf(thrown)?.kind === 'full';
+export const isBackupStoreFull = (thrown: unknown): boolean => resticFailureOf(thrown)?.kind === 'full';
 
 /** Returns the error for users. `resticFailureOf` maps it back to the failure. */
 export function resticError(failure: ResticFailure, url: string): CoveyError {

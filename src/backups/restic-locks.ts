@@ -1,8 +1,8 @@
-import type { Repository } from './place.ts';
+import type { ResticRepository } from './place.ts';
 import { resticFailureOf } from './restic-errors.ts';
 import type { ResticProcess } from './restic-process.ts';
 
-export interface LockOptions {
+export interface ResticLockOptions {
   signal: AbortSignal;
   report?: (percent: number, detail: string) => void;
   /** How long to wait for the lock of another process. */
@@ -21,10 +21,10 @@ const READ_ATTEMPTS = 3;
  * Returns a function that runs a command which needs a lock. If the repository is locked, it
  * removes stale locks and calls `command` again, with the flags that make restic wait.
  */
-export function createLockWaiter(restic: ResticProcess, isClockWrong: () => boolean) {
+export function createResticLockWaiter(restic: ResticProcess, isClockWrong: () => boolean) {
   return async function withLock<T>(
-    repository: Repository,
-    { signal, report, lockWaitMs = 0 }: LockOptions,
+    repository: ResticRepository,
+    { signal, report, lockWaitMs = 0 }: ResticLockOptions,
     command: (flags: readonly string[]) => Promise<T>,
   ): Promise<T> {
     const deadline = performance.now() + lockWaitMs;
@@ -46,19 +46,19 @@ export function createLockWaiter(restic: ResticProcess, isClockWrong: () => bool
 }
 
 /** Whether a read without a lock that failed like this may have collided with a prune. */
-export const mayRetryRead = (thrown: unknown, attempt: number): boolean =>
+export const mayRetryResticRead = (thrown: unknown, attempt: number): boolean =>
   attempt < READ_ATTEMPTS && resticFailureOf(thrown)?.kind === 'other';
 
 /**
  * Runs a command that has `--no-lock`. A concurrent prune can make it fail, but cannot make it
  * return wrong data. The next attempt loads the new index.
  */
-export async function retryRead<T>(command: () => Promise<T>): Promise<T> {
+export async function retryResticRead<T>(command: () => Promise<T>): Promise<T> {
   for (let attempt = 1; ; attempt += 1) {
     try {
       return await command();
     } catch (thrown) {
-      if (!mayRetryRead(thrown, attempt)) throw thrown;
+      if (!mayRetryResticRead(thrown, attempt)) throw thrown;
     }
   }
 }

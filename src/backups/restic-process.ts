@@ -10,8 +10,13 @@ import { execa } from 'execa';
 import { z } from 'zod';
 import { abortError, streamSettings } from '../lib/command.ts';
 import { readJson } from '../lib/json.ts';
-import { hostOf, type Repository, withAccount } from './place.ts';
-import { classifyFailure, isLockFailure, isPermanent, resticError } from './restic-errors.ts';
+import { type ResticRepository, sshHostArguments, urlWithRestAccount } from './place.ts';
+import {
+  classifyResticFailure,
+  isPermanentResticError,
+  isResticLockFailure,
+  resticError,
+} from './restic-errors.ts';
 
 interface ProcessOptions {
   signal: AbortSignal;
@@ -28,12 +33,16 @@ interface ProcessOptions {
 /** Runs restic commands. Errors: those of `resticError`, and `cancelled`. */
 export interface ResticProcess {
   /** Yields stdout, which is complete only if the iteration ends without an error. */
-  stream(repository: Repository, args: readonly string[], options: ProcessOptions): AsyncIterable<Buffer>;
+  stream(
+    repository: ResticRepository,
+    args: readonly string[],
+    options: ProcessOptions,
+  ): AsyncIterable<Buffer>;
   /** Returns stdout. */
-  run(repository: Repository, args: readonly string[], options: ProcessOptions): Promise<string>;
+  run(repository: ResticRepository, args: readonly string[], options: ProcessOptions): Promise<string>;
   /** Passes each line of stdout to `onLine`, and returns the exit code. */
   follow(
-    repository: Repository,
+    repository: ResticRepository,
     args: readonly string[],
     options: ProcessOptions & { onLine: (line: string) => void },
   ): Promise<number>;
@@ -80,7 +89,10 @@ function messagesIn(line: string): string[] {
 }
 
 /** Replaces the password and the credentials of a repository in a text. */
-export function redactSecrets({ password, credentials }: Repository, message: string): string {
+export function redactRepositorySecrets(
+  { password, credentials }: ResticRepository,
+  message: string,
+): string {
   const values = Object.entries(credentials).flatMap(([name, value]) =>
     NOT_SECRET.includes(name) ? [] : [value, encodeURIComponent(value)],
   );
@@ -102,7 +114,7 @@ export function createResticProcess(deps: { workDir: string; ssh: () => Promise<
   const launcher = ['--uts', 'sh', '-c', 'hostname "$0" && exec restic "$@"', lockHost];
 
   async function start(
-    repository: Repository,
+    repository: ResticRepository,
     [verb = '', ...args]: readonly string[],
     options: ProcessOptions,
   ) {
@@ -110,7 +122,9 @@ export function createResticProcess(deps: { workDir: string; ssh: () => Promise<
     const { url, password, credentials } = repository;
     const [cache, temporary] = [join(workDir, 'cache'), join(workDir, 'tmp')];
     for (const directory of [cache, temporary]) await mkdir(directory, { recursive: true, mode: 0o700 });
-    const sftp = url.startsWith('sftp:') ? ['-o', `sftp.command=${await ssh()} ${hostOf(url)} -s sftp`] : [];
+    const sftp = url.startsWith('sftp:')
+      ? ['-o', `sftp.command=${await ssh()} ${sshHostArguments(url)} -s sftp`]
+      : [];
     if (signal.aborted) throw abortError(signal, `restic ${verb}`);
     // Only restic gets the signal: it needs its ssh process to remove its lock.
     const child = execa('unshare', [...launcher, verb, ...sftp, ...args], {
@@ -119,7 +133,7 @@ export function createResticProcess(deps: { workDir: string; ssh: () => Promise<
         ...streamSettings.env,
         ...ENVIRONMENT,
         ...credentials,
-        RESTIC_REPOSITORY: withAccount(repository),
+        RESTIC_REPOSITORY: urlWithRestAccount(repository),
         RESTIC_PASSWORD: password,
         RESTIC_CACHE_DIR: cache,
         TMPDIR: temporary,
@@ -147,7 +161,9 @@ export function createResticProcess(deps: { workDir: string; ssh: () => Promise<
       if (!RETRY.test(line)) return;
       retries += 1;
       isStopped =
-        retries === maxRetries || isPermanent(line, url) || (failOnLockError === true && isLockFailure(line));
+        retries === maxRetries ||
+        isPermanentResticError(line, url) ||
+        (failOnLockError === true && isResticLockFailure(line));
       if (isStopped) child.kill();
     });
 
@@ -160,9 +176,9 @@ export function createResticProcess(deps: { workDir: string; ssh: () => Promise<
       if (timedOut) messages.add(`restic ${verb} timed out after ${timeoutMs / 1000} s`);
       else if (code === undefined || messages.size === 0)
         messages.add(`restic ${verb} exited with ${code ?? result.signal ?? result.code}`);
-      const redact = (message: string) => redactSecrets(repository, message);
+      const redact = (message: string) => redactRepositorySecrets(repository, message);
       const outcome = { url, scratch: workDir, exitCode: code, timedOut, lines: [...messages], redact };
-      throw resticError(classifyFailure(outcome), url);
+      throw resticError(classifyResticFailure(outcome), url);
     }
 
     return { stdout: child.stdout, exitCode, kill: () => child.kill() };

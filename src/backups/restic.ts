@@ -3,19 +3,24 @@ import path from 'node:path';
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
 import { readJson } from '../lib/json.ts';
-import { type Entry, orNone } from '../volumes/look.ts';
-import type { Repository } from './place.ts';
-import { isStoreFull, resticFailureOf } from './restic-errors.ts';
-import { createLockWaiter, type LockOptions, mayRetryRead, retryRead } from './restic-locks.ts';
+import { type VolumeEntry, withAtLeastOneChunk } from '../volumes/look.ts';
+import type { ResticRepository } from './place.ts';
+import { isBackupStoreFull, resticFailureOf } from './restic-errors.ts';
+import {
+  createResticLockWaiter,
+  mayRetryResticRead,
+  type ResticLockOptions,
+  retryResticRead,
+} from './restic-locks.ts';
 import { createResticProcess } from './restic-process.ts';
-import { createStoreFiles } from './store-files.ts';
+import { createRepositoryFiles } from './store-files.ts';
 
-export type { Repository };
+export type { ResticRepository as Repository };
 
 /**
  * The environment variables that storage backends need in addition to the repository's password.
  */
-export const CREDENTIALS = [
+export const BACKUP_STORE_CREDENTIALS = [
   'AWS_ACCESS_KEY_ID',
   'AWS_SECRET_ACCESS_KEY',
   'AWS_SESSION_TOKEN',
@@ -26,7 +31,7 @@ export const CREDENTIALS = [
 ] as const;
 
 /** A snapshot in a restic repository. */
-export interface Kept {
+export interface ResticSnapshot {
   id: string;
   /** The time of its data, in unix milliseconds, with a precision of one second. */
   at: number;
@@ -44,17 +49,17 @@ export interface ResticOptions {
 
 export interface Restic {
   /** Whether a repository exists that the password opens. Errors: those of `resticError`. */
-  exists(repository: Repository, signal: AbortSignal): Promise<boolean>;
-  create(repository: Repository, signal: AbortSignal): Promise<void>;
+  exists(repository: ResticRepository, signal: AbortSignal): Promise<boolean>;
+  create(repository: ResticRepository, signal: AbortSignal): Promise<void>;
   /** Returns the snapshots that have `tag`, or all snapshots, oldest first. */
-  list(repository: Repository, signal: AbortSignal, tag?: string): Promise<Kept[]>;
+  list(repository: ResticRepository, signal: AbortSignal, tag?: string): Promise<ResticSnapshot[]>;
   /**
    * Uploads the `paths` in the directory `folder`. Data from an earlier attempt is not uploaded
    * again. Waits up to two hours for a prune, unless `lockWaitMs` is set.
    * Errors: also `failed` if a file could not be read. The snapshot is then discarded.
    */
   save(
-    repository: Repository,
+    repository: ResticRepository,
     input: {
       folder: string;
       paths: readonly string[];
@@ -69,19 +74,19 @@ export interface Restic {
       /** The maximum upload rate in KiB per second, or 0 for no limit. */
       limit: number;
     },
-    options: LockOptions & {
+    options: ResticLockOptions & {
       /** Set if a user is waiting: backend errors are then retried for only a few seconds. */
       isProbe?: boolean;
     },
   ): Promise<{ id: string; bytes: number; sent: number }>;
   /** Returns the size of all files in the snapshot once they are restored, in bytes. */
-  size(repository: Repository, id: string, signal: AbortSignal): Promise<number>;
+  size(repository: ResticRepository, id: string, signal: AbortSignal): Promise<number>;
   /**
    * Restores the `include` paths of a snapshot to the same paths under `into`. Also works if the
    * store is full, read-only or locked.
    */
   load(
-    repository: Repository,
+    repository: ResticRepository,
     input: { id: string; include: readonly string[]; into: string },
     options: ResticOptions,
   ): Promise<void>;
@@ -90,16 +95,16 @@ export interface Restic {
    * and `refused` for any other file type.
    */
   readPath(
-    repository: Repository,
+    repository: ResticRepository,
     input: { id: string; path: string },
     signal: AbortSignal,
-  ): AsyncIterable<Entry | Buffer>;
+  ): AsyncIterable<VolumeEntry | Buffer>;
   /**
    * Removes snapshots, also from a full store. Their data stays until `prune`. Errors: also
    * `locked`, and `denied` for an append-only store.
    */
   forget(
-    repository: Repository,
+    repository: ResticRepository,
     ids: readonly string[],
     signal: AbortSignal,
     lockWaitMs?: number,
@@ -108,12 +113,12 @@ export interface Restic {
    * Deletes the data that no snapshot uses, including that of interrupted backups. `limit` is the
    * upload rate for repacked data, as in `save`. Errors: also `locked`.
    */
-  prune(repository: Repository, input: { limit: number }, options: LockOptions): Promise<void>;
+  prune(repository: ResticRepository, input: { limit: number }, options: ResticLockOptions): Promise<void>;
   /**
    * Verifies the structure of the repository and a random sample of its data. It takes no lock, so
    * backups continue. Errors: also `failed` if the repository is damaged.
    */
-  check(repository: Repository, signal: AbortSignal): Promise<void>;
+  check(repository: ResticRepository, signal: AbortSignal): Promise<void>;
 }
 
 const QUERY_TIMEOUT_MS = 60_000;
@@ -147,7 +152,11 @@ const snapshotsSchema = z.array(
 
 const statsSchema = z.object({ total_size: z.number() });
 
-const ENTRY_KINDS: Readonly<Record<string, Entry['kind']>> = { file: 'file', dir: 'folder', symlink: 'link' };
+const ENTRY_KINDS: Readonly<Record<string, VolumeEntry['kind']>> = {
+  file: 'file',
+  dir: 'folder',
+  symlink: 'link',
+};
 
 const nodeSchema = z.object({
   name: z.string(),
@@ -187,15 +196,19 @@ export function createRestic({
   isClockWrong?: () => boolean;
 }): Restic {
   const restic = createResticProcess({ workDir, ssh });
-  const files = createStoreFiles({ workDir, ssh });
-  const withLock = createLockWaiter(restic, isClockWrong);
+  const files = createRepositoryFiles({ workDir, ssh });
+  const withLock = createResticLockWaiter(restic, isClockWrong);
 
-  const read = (repository: Repository, args: readonly string[], signal: AbortSignal, timeoutMs: number) =>
-    retryRead(() => restic.run(repository, [...args, '--no-lock'], { signal, timeoutMs }));
+  const read = (
+    repository: ResticRepository,
+    args: readonly string[],
+    signal: AbortSignal,
+    timeoutMs: number,
+  ) => retryResticRead(() => restic.run(repository, [...args, '--no-lock'], { signal, timeoutMs }));
 
   /** Streams the bytes of a file. A retry skips those that were already yielded. */
   async function* dump(
-    repository: Repository,
+    repository: ResticRepository,
     { id, path: file }: { id: string; path: string },
     signal: AbortSignal,
   ): AsyncGenerator<Buffer> {
@@ -212,7 +225,7 @@ export function createRestic({
         }
         return;
       } catch (thrown) {
-        if (!mayRetryRead(thrown, attempt)) throw thrown;
+        if (!mayRetryResticRead(thrown, attempt)) throw thrown;
       }
     }
   }
@@ -224,7 +237,7 @@ export function createRestic({
         restic.run(repository, ['forget', ...flags, ...ids], { signal, timeoutMs: SCAN_TIMEOUT_MS }),
       );
     } catch (thrown) {
-      if (!isStoreFull(thrown) || !(await files.removeSnapshots(repository, ids, signal))) throw thrown;
+      if (!isBackupStoreFull(thrown) || !(await files.removeSnapshots(repository, ids, signal))) throw thrown;
     }
     // Restic exits with 0 even if the store rejected every deletion.
     const remaining = await read(repository, ['list', 'snapshots'], signal, 4 * QUERY_TIMEOUT_MS);
@@ -246,7 +259,7 @@ export function createRestic({
     const fits = (...args: string[]) =>
       run(...args).then(
         () => true,
-        (thrown) => (isStoreFull(thrown) ? false : Promise.reject(thrown)),
+        (thrown) => (isBackupStoreFull(thrown) ? false : Promise.reject(thrown)),
       );
     if (!(await fits())) {
       await files.release(repository, signal);
@@ -261,7 +274,7 @@ export function createRestic({
   };
 
   /** Restores with a lock, which prevents a concurrent prune, or without one if locking fails. */
-  async function restore(repository: Repository, args: readonly string[], signal: AbortSignal) {
+  async function restore(repository: ResticRepository, args: readonly string[], signal: AbortSignal) {
     try {
       await restic.run(repository, args, { signal, timeoutMs: TRANSFER_TIMEOUT_MS, failOnLockError: true });
     } catch (thrown) {
@@ -370,7 +383,7 @@ export function createRestic({
         throw new CoveyError('not-found', `The backup does not contain ${input.path}.`, {
           hint: 'List the parent directory to check the name.',
         });
-      if (target.type === 'file') return yield* orNone(dump(repository, input, signal));
+      if (target.type === 'file') return yield* withAtLeastOneChunk(dump(repository, input, signal));
       if (target.type !== 'dir')
         throw new CoveyError('refused', `${input.path} is neither a file nor a directory.`, {
           hint: 'Symbolic links are not followed. Use the path of the target instead.',

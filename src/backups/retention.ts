@@ -6,19 +6,19 @@ import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
 import type { Problem } from '../lib/problem.ts';
 import { createWarning } from '../lib/warnings.ts';
-import { backupsOf, type Doubt, tooOld } from './backup.ts';
-import { unusedImages } from './images.ts';
-import { provenAt } from './proofs.ts';
-import type { Kept, Restic, ResticOptions } from './restic.ts';
-import { isStoreFull } from './restic-errors.ts';
-import { type BackupStore, consulDataTag, OWN, type StoreSettings } from './store.ts';
+import { appBackupsOf, type BackupClockCheck, expiredBackupIds } from './backup.ts';
+import { unusedImageBackups } from './images.ts';
+import { readVerifiedBackupTime } from './proofs.ts';
+import type { Restic, ResticOptions, ResticSnapshot } from './restic.ts';
+import { isBackupStoreFull } from './restic-errors.ts';
+import { type BackupStore, type BackupStoreSettings, CLUSTER_APP_NAME, consulDataTag } from './store.ts';
 
 /**
  * Applies the retention patterns. It never removes the newest backup of an app, the last verified
  * one, or any backup of an app that no longer exists. In a list of apps, `CLUSTER_APP_NAME` stands
  * for Consul's data.
  */
-export interface Retention {
+export interface BackupRetention {
   /** Forgets the expired backups of an app after its backup. Returns a failure as a warning. */
   afterBackup(app: string, signal: AbortSignal): Promise<Problem[]>;
   /**
@@ -42,34 +42,34 @@ interface Expired {
   hasPattern: boolean;
 }
 
-export function createRetention(deps: {
+export function createBackupRetention(deps: {
   kv: Pick<Kv, 'get'>;
   restic: Pick<Restic, 'list' | 'forget' | 'prune'>;
   backupStore: Pick<BackupStore, 'open'>;
-  doubt: Doubt;
-}): Retention {
+  doubt: BackupClockCheck;
+}): BackupRetention {
   const { kv, restic, backupStore, doubt } = deps;
   /** By app, when a full store was last pruned for it, on the monotonic clock. */
   const prunedFor = new Map<string, number>();
 
   async function expiredOf(
     app: string,
-    { snapshots, settings }: { snapshots: readonly Kept[]; settings: StoreSettings },
+    { snapshots, settings }: { snapshots: readonly ResticSnapshot[]; settings: BackupStoreSettings },
     signal: AbortSignal,
   ): Promise<Expired> {
     const toExpired = (keep: string, ids: string[]) => ({ ids, hasPattern: parseRetention(keep).length > 0 });
-    if (app === OWN) {
+    if (app === CLUSTER_APP_NAME) {
       const backups = snapshots.filter(({ tags }) => tags.includes(consulDataTag(settings)));
-      return toExpired(settings.keep, tooOld(backups, { keep: settings.keep, doubt: doubt([]) }));
+      return toExpired(settings.keep, expiredBackupIds(backups, { keep: settings.keep, doubt: doubt([]) }));
     }
     const entry = await kv.get(`${APP_PREFIX}${app}`, { signal, consistent: true });
     if (entry === undefined) return { ids: [], hasPattern: false };
     const keep = parseRecord(app, entry.value).backup?.keep ?? settings.keep;
-    const backups = backupsOf(snapshots, settings).filter((backup) => backup.app === app);
-    const verifiedAt = await provenAt(kv, app, signal);
+    const backups = appBackupsOf(snapshots, settings).filter((backup) => backup.app === app);
+    const verifiedAt = await readVerifiedBackupTime(kv, app, signal);
     return toExpired(
       keep,
-      tooOld(backups, { keep, proven: verifiedAt, doubt: doubt(backups.at(-1)?.volumes ?? []) }),
+      expiredBackupIds(backups, { keep, proven: verifiedAt, doubt: doubt(backups.at(-1)?.volumes ?? []) }),
     );
   }
 
@@ -77,7 +77,8 @@ export function createRetention(deps: {
   async function forget(apps: readonly string[] | 'all', lockWaitMs: number, signal: AbortSignal) {
     const { settings, repository } = await backupStore.open(signal);
     const snapshots = await restic.list(repository, signal);
-    const names = apps === 'all' ? [OWN, ...backupsOf(snapshots, settings).map(({ app }) => app)] : apps;
+    const names =
+      apps === 'all' ? [CLUSTER_APP_NAME, ...appBackupsOf(snapshots, settings).map(({ app }) => app)] : apps;
     const expired: Expired[] = [];
     const skipped: unknown[] = [];
     for (const app of new Set(names)) {
@@ -91,7 +92,7 @@ export function createRetention(deps: {
     const hasPattern = expired.some((each) => each.hasPattern);
     const backups = new Set(expired.flatMap(({ ids }) => ids));
     const remaining = snapshots.filter(({ id }) => !backups.has(id));
-    const images = hasPattern && doubt([]) === null ? unusedImages(remaining, settings) : [];
+    const images = hasPattern && doubt([]) === null ? unusedImageBackups(remaining, settings) : [];
     const ids = [...backups, ...images];
     await restic.forget(repository, ids, signal, lockWaitMs);
     const prune = () => restic.prune(repository, settings, { signal, lockWaitMs });
@@ -132,7 +133,7 @@ export function createRetention(deps: {
       try {
         return await backUp();
       } catch (full) {
-        if (!isStoreFull(full)) throw full;
+        if (!isBackupStoreFull(full)) throw full;
         report?.(-1, 'the backup store is full: removing expired backups');
         const isFreed = await freeSpace(app, signal).catch((thrown: unknown) => {
           signal.throwIfAborted();

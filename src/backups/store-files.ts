@@ -1,26 +1,30 @@
 import { randomBytes } from 'node:crypto';
 import { glob, mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { run } from '../lib/command.ts';
+import { runCommand } from '../lib/command.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
-import { ifThere } from '../lib/files.ts';
-import { type Repository, sftpTarget } from './place.ts';
-import { redactSecrets } from './restic-process.ts';
+import { ifExists } from '../lib/files.ts';
+import { type ResticRepository, sftpTarget } from './place.ts';
+import { redactRepositorySecrets } from './restic-process.ts';
 
 /**
  * Direct access to the files of a repository, for a store that is completely full. Restic deletes
  * nothing before it has written a lock, and no data before it has written a new index.
  */
-export interface StoreFiles {
+export interface RepositoryFiles {
   /**
    * Deletes the files of snapshots, which is all that `restic forget` does. Returns false for S3,
    * which is not supported.
    */
-  removeSnapshots(repository: Repository, ids: readonly string[], signal: AbortSignal): Promise<boolean>;
+  removeSnapshots(
+    repository: ResticRepository,
+    ids: readonly string[],
+    signal: AbortSignal,
+  ): Promise<boolean>;
   /** Reserves the space that a prune needs, in a directory or over SFTP. Errors: `unavailable`. */
-  reserve(repository: Repository, signal: AbortSignal): Promise<void>;
+  reserve(repository: ResticRepository, signal: AbortSignal): Promise<void>;
   /** Frees that space. */
-  release(repository: Repository, signal: AbortSignal): Promise<void>;
+  release(repository: ResticRepository, signal: AbortSignal): Promise<void>;
 }
 
 /** Restic ignores other files in the root of a repository. */
@@ -38,23 +42,24 @@ function* randomMebibytes(bytes: number): Generator<Buffer> {
   for (let written = 0; written < bytes; written += MIB) yield randomBytes(MIB);
 }
 
-export function createStoreFiles({
+export function createRepositoryFiles({
   workDir,
   ssh,
 }: {
   workDir: string;
   ssh: () => Promise<string>;
-}): StoreFiles {
+}): RepositoryFiles {
   /** Runs sftp commands in the repository. A command that starts with `-` may fail. */
-  async function sftp({ url }: Repository, commands: readonly string[], signal: AbortSignal) {
+  async function sftp({ url }: ResticRepository, commands: readonly string[], signal: AbortSignal) {
     const { host, port, path } = sftpTarget(url);
     const [, ...options] = (await ssh()).split(' ');
     const args = [...options, ...(port === undefined ? [] : ['-P', port]), '-b', '-', host];
     const input = `${[`cd ${quote(path)}`, ...commands].join('\n')}\n`;
-    return (await run('sftp', args, { input, signal, label: 'sftp', timeoutMs: UPLOAD_TIMEOUT_MS })).stdout;
+    return (await runCommand('sftp', args, { input, signal, label: 'sftp', timeoutMs: UPLOAD_TIMEOUT_MS }))
+      .stdout;
   }
 
-  async function removeByRest(repository: Repository, names: readonly string[], signal: AbortSignal) {
+  async function removeByRest(repository: ResticRepository, names: readonly string[], signal: AbortSignal) {
     const { RESTIC_REST_USERNAME: user, RESTIC_REST_PASSWORD: password = '' } = repository.credentials;
     const { RESTIC_CACERT: ca } = repository.credentials;
     const base = repository.url.slice('rest:'.length).replace(/\/$/, '');
@@ -64,12 +69,12 @@ export function createStoreFiles({
       ...names.map((name) => `url = ${quote(`${base}/${name}`)}`),
     ];
     const args = ['--silent', '--show-error', '--globoff', '--request', 'DELETE', '--config', '-'];
-    const redact = (message: string) => redactSecrets(repository, message);
-    await run('curl', args, { input: config.join('\n'), signal, label: 'curl', redact });
+    const redact = (message: string) => redactRepositorySecrets(repository, message);
+    await runCommand('curl', args, { input: config.join('\n'), signal, label: 'curl', redact });
   }
 
   /** Returns false if the backend is not supported. The caller verifies that the files are gone. */
-  async function remove(repository: Repository, names: readonly string[], signal: AbortSignal) {
+  async function remove(repository: ResticRepository, names: readonly string[], signal: AbortSignal) {
     const { url } = repository;
     const commands = names.map((name) => `-rm ${name}`);
     if (url.startsWith('/')) for (const name of names) await rm(join(url, name), { force: true });
@@ -83,12 +88,12 @@ export function createStoreFiles({
   async function reserveBytes(): Promise<number> {
     let indexBytes = 0;
     for await (const file of glob('cache/*/index/*/*', { cwd: workDir }))
-      indexBytes += (await ifThere(stat(join(workDir, file))))?.size ?? 0;
+      indexBytes += (await ifExists(stat(join(workDir, file))))?.size ?? 0;
     // A power of two, so that a growing index rarely causes another upload.
     return MIB * 2 ** Math.ceil(Math.log2(Math.max(1, (2 * indexBytes) / MIB)));
   }
 
-  async function reserveBySftp(repository: Repository, bytes: number, signal: AbortSignal) {
+  async function reserveBySftp(repository: ResticRepository, bytes: number, signal: AbortSignal) {
     const listing = await sftp(repository, [`-ls -ln ${RESERVE_FILE}`], signal);
     const [, present = 0] = /^-\S+\s+\S+\s+\S+\s+\S+\s+(\d+)\s/m.exec(listing) ?? [];
     if (Number(present) >= bytes) return;
@@ -102,13 +107,13 @@ export function createStoreFiles({
     }
   }
 
-  async function reserveInDirectory({ url }: Repository, bytes: number, signal: AbortSignal) {
+  async function reserveInDirectory({ url }: ResticRepository, bytes: number, signal: AbortSignal) {
     const file = join(url, RESERVE_FILE);
-    if (((await ifThere(stat(file)))?.size ?? 0) >= bytes) return;
+    if (((await ifExists(stat(file)))?.size ?? 0) >= bytes) return;
     await writeFile(file, randomMebibytes(bytes), { signal, flush: true });
   }
 
-  const hasReserve = ({ url }: Repository) => url.startsWith('/') || url.startsWith('sftp:');
+  const hasReserve = ({ url }: ResticRepository) => url.startsWith('/') || url.startsWith('sftp:');
 
   return {
     removeSnapshots: (repository, ids, signal) => {

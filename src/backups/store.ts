@@ -3,13 +3,13 @@ import { mkdir, mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { type Hours, hoursSchema } from '../app/hours.ts';
-import { BACKUP_STORE_KEY, readKey } from '../app/keys.ts';
+import { BACKUP_STORE_KEY, parseKeyValue } from '../app/keys.ts';
 import type { Kv } from '../consul/kv.ts';
 import { parseInterval, parseRetention } from '../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Vault } from '../secrets/vault.ts';
-import { assertUrl } from './place.ts';
-import { CREDENTIALS, type Repository, type Restic } from './restic.ts';
+import { assertBackupStoreUrl } from './place.ts';
+import { BACKUP_STORE_CREDENTIALS, type Repository, type Restic } from './restic.ts';
 import { resticFailureOf } from './restic-errors.ts';
 
 /** The value of `covey/backup-store`: the settings of the backup store, without its secrets. */
@@ -36,7 +36,7 @@ const settingsSchema = z.looseObject({
   by: z.string(),
 });
 
-export type StoreSettings = z.output<typeof settingsSchema>;
+export type BackupStoreSettings = z.output<typeof settingsSchema>;
 
 const secretSchema = z.object({ password: z.string(), credentials: z.record(z.string(), z.string()) });
 
@@ -47,18 +47,19 @@ const DEFAULT_SETTINGS = { every: 'off', prove: 'off', keep: '1d:1w:4w:1y', limi
  * The app name under which the cluster stores its own secrets and backups. It cannot collide with
  * an app, because every app name contains a dot.
  */
-export const OWN = 'covey';
+export const CLUSTER_APP_NAME = 'covey';
 
 /** Starts the tag that distinguishes a cluster's backups from those of other clusters. */
 const CLUSTER_TAG_PREFIX = 'cluster:';
 
-export const clusterTag = ({ cluster }: Pick<StoreSettings, 'cluster'>): string =>
+export const clusterTag = ({ cluster }: Pick<BackupStoreSettings, 'cluster'>): string =>
   `${CLUSTER_TAG_PREFIX}${cluster}`;
 
 /** Tags the backups of Consul's data. Not `clusterTag`, which identifies the backups of apps. */
-export const consulDataTag = ({ cluster }: Pick<StoreSettings, 'cluster'>): string => `settings:${cluster}`;
+export const consulDataTag = ({ cluster }: Pick<BackupStoreSettings, 'cluster'>): string =>
+  `settings:${cluster}`;
 
-export interface StoreChange {
+export interface BackupStoreChange {
   /** If empty, the URL, the password and the credentials are unchanged. */
   url: string;
   password: string;
@@ -77,11 +78,11 @@ export interface StoreChange {
 
 /** Reads and changes the configuration of the cluster's backup store. */
 export interface BackupStore {
-  find(signal: AbortSignal): Promise<StoreSettings | undefined>;
+  find(signal: AbortSignal): Promise<BackupStoreSettings | undefined>;
   /**
    * Returns the settings and the repository with its secrets. Errors: `refused` if no store is set.
    */
-  open(signal: AbortSignal): Promise<{ settings: StoreSettings; repository: Repository }>;
+  open(signal: AbortSignal): Promise<{ settings: BackupStoreSettings; repository: Repository }>;
   /**
    * Changes the settings. A new URL takes effect only after a test write, and its repository is
    * created if necessary. A store that has this cluster's backups is accepted with a warning if it
@@ -89,12 +90,16 @@ export interface BackupStore {
    * Errors: those of `Restic`; `refused` for the repository of another cluster, `conflict` if the
    * settings were changed concurrently.
    */
-  set(change: StoreChange, by: string, signal: AbortSignal): Promise<StoreSettings & { warnings: string[] }>;
+  set(
+    change: BackupStoreChange,
+    by: string,
+    signal: AbortSignal,
+  ): Promise<BackupStoreSettings & { warnings: string[] }>;
 }
 
 /** @throws CoveyError `invalid` */
-export const parseSettings = (value: string): StoreSettings =>
-  readKey(
+export const parseBackupStoreSettings = (value: string): BackupStoreSettings =>
+  parseKeyValue(
     BACKUP_STORE_KEY,
     value,
     settingsSchema,
@@ -118,11 +123,11 @@ export function createBackupStore(deps: {
 
   async function read(signal: AbortSignal) {
     const entry = await kv.get(BACKUP_STORE_KEY, { signal, consistent: true });
-    return { index: entry?.modifyIndex ?? 0, settings: entry && parseSettings(entry.value) };
+    return { index: entry?.modifyIndex ?? 0, settings: entry && parseBackupStoreSettings(entry.value) };
   }
 
-  async function repositoryFor(settings: StoreSettings, signal: AbortSignal): Promise<Repository> {
-    const secretId = { app: OWN, name: settings.secret };
+  async function repositoryFor(settings: BackupStoreSettings, signal: AbortSignal): Promise<Repository> {
+    const secretId = { app: CLUSTER_APP_NAME, name: settings.secret };
     try {
       const stored = await vault.find(secretId, signal);
       if (stored === undefined) throw new CoveyError('not-found', 'The secret is missing.');
@@ -214,7 +219,7 @@ export function createBackupStore(deps: {
       const warnings: string[] = [];
       let location = old && { url: old.url, cluster: old.cluster, secret: old.secret };
       if (url !== '') {
-        assertUrl(url);
+        assertBackupStoreUrl(url);
         assertCredentials(password, credentials);
         const prepared = await prepareRepository(
           { url, password, credentials },
@@ -226,7 +231,7 @@ export function createBackupStore(deps: {
         // this one.
         const secret = `backups-${randomUUID()}`;
         const value = Buffer.from(JSON.stringify({ password, credentials }));
-        await vault.set({ app: OWN, name: secret }, value, by, signal);
+        await vault.set({ app: CLUSTER_APP_NAME, name: secret }, value, by, signal);
         location = { url, cluster: prepared.cluster, secret };
       }
       const next = settingsSchema.parse({
@@ -244,7 +249,8 @@ export function createBackupStore(deps: {
       });
       const isSet = await kv.cas(BACKUP_STORE_KEY, JSON.stringify(next, null, 2), index, signal);
       const unused = isSet === undefined ? next.secret : old?.secret;
-      if (unused !== undefined && url !== '') await vault.remove({ app: OWN, name: unused }, signal);
+      if (unused !== undefined && url !== '')
+        await vault.remove({ app: CLUSTER_APP_NAME, name: unused }, signal);
       if (isSet !== undefined) return { ...next, warnings };
       throw new CoveyError('conflict', 'The settings of the backup store were changed concurrently.', {
         hint: 'Run `covey backup-store` to see the current settings, then try again.',
@@ -270,7 +276,7 @@ function assertCredentials(password: string, credentials: Readonly<Record<string
     throw new CoveyError('invalid', '`RESTIC_CACERT` must be the absolute path of one file.', {
       hint: 'Copy the PEM file to /etc/covey on every node, and use that path.',
     });
-  const names: readonly string[] = CREDENTIALS;
+  const names: readonly string[] = BACKUP_STORE_CREDENTIALS;
   const unknown = Object.keys(credentials).find((name) => !names.includes(name));
   if (unknown === undefined) return;
   throw new CoveyError(

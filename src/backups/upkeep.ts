@@ -5,9 +5,9 @@ import type { AcquireLock } from '../consul/lock.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { singleLine } from '../lib/output-block.ts';
 import { backoffDelay } from '../lib/retry.ts';
-import { BACKUPS, type KnownBackups, knownBackups } from './last.ts';
+import { BACKUP_KEYS_PREFIX, type BackupState, parseBackupState } from './last.ts';
 import type { Restic } from './restic.ts';
-import type { Retention } from './retention.ts';
+import type { BackupRetention } from './retention.ts';
 import type { BackupStore } from './store.ts';
 import { recordUpkeep, type UpkeepTask, type UpkeepTaskState } from './upkeep-state.ts';
 
@@ -25,7 +25,7 @@ const NEVER = Number.POSITIVE_INFINITY;
 const plausible = (at: number, now: number): number => (at > now + DAY_MS ? 0 : at);
 
 /** Whether the retention pattern was changed and has not been applied to all apps yet. */
-export const isRetentionPending = ({ keepChanged, upkeep }: KnownBackups): boolean =>
+export const isRetentionPending = ({ keepChanged, upkeep }: BackupState): boolean =>
   keepChanged !== undefined && keepChanged !== upkeep?.prune?.good?.keepChanged;
 
 /** After one hour at first and one day at most, or at once after a change of the settings. */
@@ -35,13 +35,13 @@ function retryAt({ tries, at }: NonNullable<UpkeepTaskState['failed']>, changed:
 }
 
 /** The apps that were backed up since the last prune, looking back a week at most. */
-function recentlyBackedUp({ last, upkeep }: KnownBackups, now: number): string[] {
+function recentlyBackedUp({ last, upkeep }: BackupState, now: number): string[] {
   const since = Math.max(plausible(upkeep?.prune?.good?.at ?? 0, now), now - 7 * DAY_MS);
   return [...last].flatMap(([app, { good }]) => (good && good.at > since ? [app] : []));
 }
 
 /** Returns when a task is due, in unix milliseconds, or infinity if it has nothing to do. */
-export function upkeepDue(task: UpkeepTask, state: KnownBackups, now: number): number {
+export function upkeepDue(task: UpkeepTask, state: BackupState, now: number): number {
   const { good, failed } = state.upkeep?.[task] ?? {};
   const backups = [...state.last.values()];
   const retry = failed ? retryAt(failed, state.since, now) : undefined;
@@ -66,14 +66,14 @@ export function createUpkeep(deps: {
   node: string;
   kv: Pick<Kv, 'get' | 'put' | 'list'>;
   restic: Pick<Restic, 'check'>;
-  retention: Pick<Retention, 'prune'>;
+  retention: Pick<BackupRetention, 'prune'>;
   backupStore: Pick<BackupStore, 'open'>;
 }): RunUpkeep {
   const { node, kv, restic, retention, backupStore } = deps;
 
   async function runIfDue(task: UpkeepTask, signal: AbortSignal): Promise<boolean> {
     // Another node may have finished the task a moment ago.
-    const state = knownBackups(await kv.list(BACKUPS, { signal, consistent: true }));
+    const state = parseBackupState(await kv.list(BACKUP_KEYS_PREFIX, { signal, consistent: true }));
     const at = Date.now();
     if (upkeepDue(task, state, at) > at) return false;
     try {

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
-import { clusterMethods, type Method } from '../rpc/proto.ts';
-import { problems } from './exit.ts';
+import { clusterMethods, type RpcMethod } from '../rpc/proto.ts';
+import { EXIT_PROBLEMS } from './exit.ts';
 import { type AppLookup, resolveAppName } from './names/resolve.ts';
 import { print, printJson } from './output.ts';
-import { type Session, withPeer } from './session.ts';
+import { type CliSession, withPeer } from './session.ts';
 
 /** The calls about one app that change nothing. They accept any unique prefix of its name. */
 const READ_ONLY = [
@@ -18,9 +18,9 @@ const READ_ONLY = [
 ] as const;
 
 /** Calls a peer and prints the reply. The request's `app` may be a short name. */
-export async function ask<Request extends object, Reply>(
+export async function callAndPrint<Request extends object, Reply>(
   command: Command,
-  method: Method<Request, Reply>,
+  method: RpcMethod<Request, Reply>,
   request: NoInfer<Request>,
   format: (reply: Reply) => string,
   options: {
@@ -34,24 +34,19 @@ export async function ask<Request extends object, Reply>(
     isMessage?: boolean;
   } = {},
 ): Promise<void> {
-  const {
-    hasProblems = listsProblem,
-    deadline,
-    localPeerOnly = false,
-    isMessage = false,
-  } = options;
+  const { hasProblems = listsProblem, deadline, localPeerOnly = false, isMessage = false } = options;
   const isReadOnly = READ_ONLY.some((name) => clusterMethods[name].path === method.path);
   const lookup: AppLookup = { prefix: isReadOnly ? 'any' : 'word', ...options.lookup };
-  const work = async (session: Session) => {
+  const work = async (session: CliSession) => {
     const { connection, signal, json } = session;
-    const reply = await connection.call(method, await withApp(request, session, lookup), {
+    const reply = await connection.call(method, await withFullAppName(request, session, lookup), {
       signal,
       deadline,
     });
     const text = json ? '' : format(reply);
     if (json) printJson(reply);
     else if (text !== '') print(isMessage ? await session.shorten(text) : text);
-    if (hasProblems(reply)) process.exitCode = problems;
+    if (hasProblems(reply)) process.exitCode = EXIT_PROBLEMS;
   };
   await withPeer(command, work, { localPeerOnly });
 }
@@ -65,9 +60,9 @@ function listsProblem(reply: unknown): boolean {
 }
 
 /** Returns the request with the full name in its `app` field, if it has that field. */
-export async function withApp<Request extends object>(
+export async function withFullAppName<Request extends object>(
   request: Request,
-  session: Session,
+  session: CliSession,
   lookup: AppLookup = {},
 ): Promise<Request> {
   if (!('app' in request) || typeof request.app !== 'string') return request;

@@ -1,8 +1,8 @@
-import { pinOf, readToken } from '../access/token.ts';
+import { caPinOf, readToken } from '../access/token.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
-import { authorityOf } from '../rpc/authority.ts';
-import type { Target } from '../rpc/dial.ts';
-import type { Keys } from '../rpc/tls.ts';
+import { fetchPinnedCa } from '../rpc/authority.ts';
+import type { PeerTarget } from '../rpc/dial.ts';
+import type { TlsKeys } from '../rpc/tls.ts';
 
 /**
  * Returns the connection keys for a token. If `ca` is not given, fetches the CA certificate from a
@@ -10,12 +10,12 @@ import type { Keys } from '../rpc/tls.ts';
  * @throws CoveyError `invalid` if the token is malformed or belongs to another CA, and
  * `unavailable` if no peer of the token's cluster responds
  */
-export async function keysByToken(
+export async function loadKeysForToken(
   text: string,
-  { ca, peers }: { ca: string | undefined; peers: () => Promise<readonly Target[]> },
-): Promise<Keys> {
+  { ca, peers }: { ca: string | undefined; peers: () => Promise<readonly PeerTarget[]> },
+): Promise<TlsKeys> {
   const { pin } = readToken(text);
-  if (ca !== undefined && pinOf(ca) !== pin) {
+  if (ca !== undefined && caPinOf(ca) !== pin) {
     throw new CoveyError('invalid', 'The token and the CA certificate belong to different clusters.', {
       hint: "Select the token's cluster with `--cluster`, or log in to it with `covey login`.",
     });
@@ -23,11 +23,11 @@ export async function keysByToken(
   return { ca: ca ?? (await fetchCaCertificate(await peers(), pin)), cert: '', key: '', token: text.trim() };
 }
 
-async function fetchCaCertificate(peers: readonly Target[], pin: string): Promise<string> {
+async function fetchCaCertificate(peers: readonly PeerTarget[], pin: string): Promise<string> {
   const failures: string[] = [];
   for (const peer of peers) {
     try {
-      return await authorityOf(peer, pin);
+      return await fetchPinnedCa(peer, pin);
     } catch (thrown) {
       failures.push(asCoveyError(thrown).message);
     }

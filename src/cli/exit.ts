@@ -1,11 +1,11 @@
 import type { ErrorCode } from '../lib/errors.ts';
 
-export const usage = 64;
+export const EXIT_USAGE = 64;
 
 /** The exit status of read-only commands that find problems or differences. */
-export const problems = 1;
+export const EXIT_PROBLEMS = 1;
 
-export const unchecked = 2;
+export const EXIT_CHECK_NOT_RUN = 2;
 
 /** The exit status and meaning of each error code. The status is from sysexits.h if it has one. */
 const errors: Record<ErrorCode, readonly [status: number, meaning: string]> = {
@@ -38,28 +38,30 @@ interface ExitStatus {
 export const exitTable: readonly ExitStatus[] = [
   { status: 0, meaning: 'success' },
   {
-    status: problems,
+    status: EXIT_PROBLEMS,
     meaning: 'the command ran, and found problems or differences',
   },
-  { status: usage, meaning: 'the command line is invalid' },
+  { status: EXIT_USAGE, meaning: 'the command line is invalid' },
   ...codes.map((code) => ({ status: exitCodes[code], code, meaning: errors[code][1] })),
 ].toSorted((a, b) => a.status - b.status);
 
 /**
  * The exit statuses of each command, apart from errors. 0 is listed if it means more than success.
  */
-export const exitsOfVerbs: Readonly<Record<string, readonly ExitStatus[]>> = {
-  app: [{ status: problems, meaning: 'the app has problems, or part of its state is unknown' }],
+export const exitStatusesByCommand: Readonly<Record<string, readonly ExitStatus[]>> = {
+  app: [{ status: EXIT_PROBLEMS, meaning: 'the app has problems, or part of its state is unknown' }],
   check: [
     { status: 0, meaning: 'no problems were found' },
-    { status: problems, meaning: 'problems were found' },
-    { status: unchecked, meaning: 'the check could not run' },
+    { status: EXIT_PROBLEMS, meaning: 'problems were found' },
+    { status: EXIT_CHECK_NOT_RUN, meaning: 'the check could not run' },
   ],
-  doctor: [{ status: problems, meaning: 'a check reported an error; warnings do not affect the status' }],
-  drain: [{ status: problems, meaning: 'an app failed to move, or its record is unreadable' }],
-  drill: [{ status: problems, meaning: 'at least one request failed' }],
+  doctor: [
+    { status: EXIT_PROBLEMS, meaning: 'a check reported an error; warnings do not affect the status' },
+  ],
+  drain: [{ status: EXIT_PROBLEMS, meaning: 'an app failed to move, or its record is unreadable' }],
+  drill: [{ status: EXIT_PROBLEMS, meaning: 'at least one request failed' }],
   event: [{ status: 0, meaning: 'the event was fired; with `--wait`, its operation succeeded' }],
-  history: [{ status: problems, meaning: 'the history of an app is unreadable' }],
+  history: [{ status: EXIT_PROBLEMS, meaning: 'the history of an app is unreadable' }],
   exec: [
     { status: 0, meaning: "the command succeeded; otherwise covey exits with the command's status" },
     { status: 126, meaning: 'the command could not be started' },
@@ -68,14 +70,14 @@ export const exitsOfVerbs: Readonly<Record<string, readonly ExitStatus[]>> = {
   logs: [
     { status: exitCodes.cancelled, meaning: 'stopped with Ctrl-C; with `--follow`, no error is printed' },
   ],
-  outdated: [{ status: problems, meaning: "an app's master could not report its images" }],
-  records: [{ status: problems, meaning: 'conflicts exist (only without `restore` or `accept`)' }],
-  releases: [{ status: problems, meaning: "the app's master is unreachable" }],
-  render: [{ status: problems, meaning: 'with `--diff`, the configurations differ' }],
-  restore: [{ status: problems, meaning: 'with `--all`, at least one app failed to restore' }],
-  secret: [{ status: problems, meaning: '`secret list`: a secret that a service uses is not set' }],
-  snapshots: [{ status: problems, meaning: 'a node is unreachable' }],
-  status: [{ status: problems, meaning: 'the cluster has problems' }],
+  outdated: [{ status: EXIT_PROBLEMS, meaning: "an app's master could not report its images" }],
+  records: [{ status: EXIT_PROBLEMS, meaning: 'conflicts exist (only without `restore` or `accept`)' }],
+  releases: [{ status: EXIT_PROBLEMS, meaning: "the app's master is unreachable" }],
+  render: [{ status: EXIT_PROBLEMS, meaning: 'with `--diff`, the configurations differ' }],
+  restore: [{ status: EXIT_PROBLEMS, meaning: 'with `--all`, at least one app failed to restore' }],
+  secret: [{ status: EXIT_PROBLEMS, meaning: '`secret list`: a secret that a service uses is not set' }],
+  snapshots: [{ status: EXIT_PROBLEMS, meaning: 'a node is unreachable' }],
+  status: [{ status: EXIT_PROBLEMS, meaning: 'the cluster has problems' }],
   watch: [{ status: exitCodes.cancelled, meaning: 'stopped with Ctrl-C; no error is printed' }],
 };
 

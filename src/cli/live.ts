@@ -3,7 +3,7 @@ import { styleText } from 'node:util';
 import { createLogUpdate } from 'log-update';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import type { StepProgress__Output as StepProgress } from '../generated/covey/v1/StepProgress.ts';
-import { clock, isGoingOn, progressText, stepText } from './progress-text.ts';
+import { formatElapsedPrefix, isStepInProgress, progressText, stepText } from './progress-text.ts';
 import type { WarningPrinter } from './warning-text.ts';
 
 /**
@@ -23,7 +23,7 @@ const FRAME_INTERVAL_MS = 120;
 /**
  * Shows an operation on a terminal: finished steps stay, and running steps are redrawn below them.
  */
-export function liveView(
+export function createLiveView(
   terminal: WriteStream,
   elapsed: () => number,
   warnings: WarningPrinter,
@@ -34,7 +34,7 @@ export function liveView(
   let total = 0;
 
   const draw = () => {
-    const lines = frame([...running.values()], done.size, total, elapsed(), terminal.columns);
+    const lines = renderLiveFrame([...running.values()], done.size, total, elapsed(), terminal.columns);
     if (lines.length === 0) update.clear();
     else update(lines.join('\n'));
   };
@@ -53,7 +53,7 @@ export function liveView(
         total = plan.steps.length;
         done.clear(); // steps that ran to compute the plan are not part of it
       }
-      if (step && isGoingOn(step)) {
+      if (step && isStepInProgress(step)) {
         running.set(step.id, { step, since: running.get(step.id)?.since ?? elapsed() });
       } else {
         if (step) {
@@ -77,7 +77,7 @@ export function liveView(
 /**
  * Returns a line for each running step and one for the overall progress, cut to the given width.
  */
-export function frame(
+export function renderLiveFrame(
   running: readonly RunningStep[],
   done: number,
   total: number,
@@ -87,7 +87,7 @@ export function frame(
   if (running.length === 0) return [];
   const spinnerChar = spinner[Math.floor(elapsed / FRAME_INTERVAL_MS) % spinner.length] ?? '';
   const lines = running.map(
-    ({ step, since }) => `${clock(elapsed - since)} ${spinnerChar} ${stepText(step)}`,
+    ({ step, since }) => `${formatElapsedPrefix(elapsed - since)} ${spinnerChar} ${stepText(step)}`,
   );
   const count = total === 0 ? [] : [`${done} of ${total} steps done`];
   return [...lines, ...count].map((line) => line.slice(0, Math.max(1, width - 1)));

@@ -1,15 +1,15 @@
 import { text } from 'node:stream/consumers';
 import { Command } from 'commander';
-import { loadCaller } from '../config/caller.ts';
+import { loadCliEnvironment } from '../config/caller.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
-import { formatTarget, parseTarget } from '../rpc/dial.ts';
+import { formatPeerTarget, parsePeerTarget } from '../rpc/dial.ts';
 import { clusterMethods } from '../rpc/proto.ts';
-import { keysByToken } from './by-token.ts';
-import { assertFree, chosenCluster, forgetCluster, saveCluster } from './clusters.ts';
+import { loadKeysForToken } from './by-token.ts';
+import { assertCanSaveToken, forgetCluster, saveCluster, selectedClusterName } from './clusters.ts';
 import { isJson } from './options.ts';
-import { plain, print, printJson } from './output.ts';
-import { firstServing, interruptible } from './session.ts';
-import { readUnseen } from './unseen.ts';
+import { print, printJson, sanitizeLine } from './output.ts';
+import { connectToServingPeer, interruptible } from './session.ts';
+import { readHiddenInput } from './unseen.ts';
 
 const help = `
 Reads the token from \`COVEY_TOKEN\`, from standard input or from a prompt. The
@@ -26,21 +26,21 @@ export function loginCommand(): Command {
     .option('--name <name>', 'save the cluster under this name (default: the first host)')
     .addHelpText('after', help)
     .action(async (nodes: string, { name }: { name?: string }, command: Command) => {
-      const peers = nodes.split(',').map(parseTarget);
+      const peers = nodes.split(',').map(parsePeerTarget);
       const cluster = name ?? clusterNameOf(peers[0]?.host ?? '');
-      await assertFree(cluster);
+      await assertCanSaveToken(cluster);
       const { name: user, role } = await interruptible(async (signal) => {
         const token =
-          loadCaller().token ||
-          (await (process.stdin.isTTY ? readUnseen('Token: ', signal) : text(process.stdin)));
+          loadCliEnvironment().token ||
+          (await (process.stdin.isTTY ? readHiddenInput('Token: ', signal) : text(process.stdin)));
         if (token.trim() === '') {
           throw new CoveyError('invalid', 'No token was provided.', {
             hint: 'Paste it at the prompt, write it to standard input, or set `COVEY_TOKEN`.',
           });
         }
-        const keys = await keysByToken(token, { ca: undefined, peers: async () => peers });
+        const keys = await loadKeysForToken(token, { ca: undefined, peers: async () => peers });
         const access = { peers, others: async () => [], tls: keys, prefer: async () => undefined };
-        const connection = await firstServing(access, true, signal).catch((thrown: unknown) => {
+        const connection = await connectToServingPeer(access, true, signal).catch((thrown: unknown) => {
           if (asCoveyError(thrown).code !== 'denied') throw thrown;
           throw new CoveyError('denied', `The cluster at ${nodes} rejected the token.`, {
             cause: thrown,
@@ -49,18 +49,18 @@ export function loginCommand(): Command {
         });
         try {
           const identity = await connection.call(clusterMethods.WhoAmI, {}, { signal });
-          await saveCluster({ name: cluster, peers: peers.map(formatTarget), keys });
+          await saveCluster({ name: cluster, peers: peers.map(formatPeerTarget), keys });
           return identity;
         } finally {
           connection.close();
         }
       });
-      const isDefault = (await chosenCluster()) === cluster;
+      const isDefault = (await selectedClusterName()) === cluster;
       if (isJson(command)) return printJson({ cluster, current: isDefault, user, role });
       const next = isDefault
         ? 'It is now the default cluster.'
         : `Run \`covey cluster use ${cluster}\` to make it the default cluster.`;
-      print(`Logged in to the cluster ${cluster} as ${plain(`${user} (${role})`)}. ${next}`);
+      print(`Logged in to the cluster ${cluster} as ${sanitizeLine(`${user} (${role})`)}. ${next}`);
     });
 }
 
@@ -77,7 +77,7 @@ export function logoutCommand(): Command {
     )
     .action(async (explicitName: string | undefined, _: object, command: Command) => {
       const cluster =
-        explicitName ?? (await chosenCluster(command.optsWithGlobals<{ cluster?: string }>().cluster));
+        explicitName ?? (await selectedClusterName(command.optsWithGlobals<{ cluster?: string }>().cluster));
       if (cluster === undefined) {
         throw new CoveyError('not-found', 'No cluster is selected.', {
           hint: 'Run `covey cluster list` to list the saved clusters, then `covey logout NAME`.',

@@ -1,6 +1,6 @@
 import { CommanderError } from 'commander';
 import { asCoveyError } from '../lib/errors.ts';
-import { exitCodes, usage } from './exit.ts';
+import { EXIT_USAGE, exitCodes } from './exit.ts';
 import { printError, printUsageError } from './output.ts';
 import { loadProgram, selectedCommand } from './program.ts';
 
@@ -21,7 +21,7 @@ try {
   if (thrown instanceof CommanderError) {
     // Commander has already printed it, except with `--json`. Its status is 0 for help and version.
     if (json && thrown.exitCode !== 0) printUsageError(thrown.message);
-    process.exitCode = thrown.exitCode === 0 ? 0 : usage;
+    process.exitCode = thrown.exitCode === 0 ? 0 : EXIT_USAGE;
   } else {
     const error = asCoveyError(thrown);
     printError(error, json);

@@ -7,18 +7,18 @@ import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { sleep } from '../lib/sleep.ts';
-import { clusterMethods, type Method } from '../rpc/proto.ts';
-import { withApp } from './ask.ts';
-import { plain, print, printJson } from './output.ts';
-import { isGoingOn, progressText } from './progress-text.ts';
-import { type Session, withPeer } from './session.ts';
+import { clusterMethods, type RpcMethod } from '../rpc/proto.ts';
+import { withFullAppName } from './ask.ts';
+import { print, printJson, sanitizeLine } from './output.ts';
+import { isStepInProgress, progressText } from './progress-text.ts';
+import { type CliSession, withPeer } from './session.ts';
 import { createWarningPrinter, type WarningPrinter } from './warning-text.ts';
 
 /** An undo may take this long on each node. */
 const UNDO_TIMEOUT_MS = 10 * 60_000;
 const POLL_INTERVAL_MS = 500;
 
-export interface Asked {
+export interface ConfirmationOptions {
   plan?: boolean;
   yes?: boolean;
 }
@@ -30,11 +30,11 @@ type OperationRequest = { requestId?: string; planOnly?: boolean };
  * `question`, it prints the plan and asks for confirmation, unless `yes` is set. Then it runs the
  * operation and shows its progress.
  */
-export async function operateBy<Request extends OperationRequest>(
+export async function runOperationCommand<Request extends OperationRequest>(
   command: Command,
-  method: Method<Request, Progress>,
-  request: NoInfer<Request> | ((session: Session) => Promise<NoInfer<Request>>),
-  options: Asked & {
+  method: RpcMethod<Request, Progress>,
+  request: NoInfer<Request> | ((session: CliSession) => Promise<NoInfer<Request>>),
+  options: ConfirmationOptions & {
     question?: string | undefined;
     /** Returns request fields that pin the confirmed plan, whatever changed during the prompt. */
     pinToPlan?: (plan: Plan) => Partial<Request>;
@@ -42,13 +42,14 @@ export async function operateBy<Request extends OperationRequest>(
 ): Promise<void> {
   const { plan = false, question, pinToPlan } = options;
   const yes = question === undefined || (options.yes ?? false);
-  assertAnswerable({ plan, yes });
+  assertCanConfirm({ plan, yes });
   await withPeer(command, async (session) => {
     const baseRequest =
-      typeof request === 'function' ? await request(session) : await withApp(request, session);
-    const run = (overrides: Partial<Request>) => operate(session, method, { ...baseRequest, ...overrides });
+      typeof request === 'function' ? await request(session) : await withFullAppName(request, session);
+    const run = (overrides: Partial<Request>) =>
+      runOperationOnPeer(session, method, { ...baseRequest, ...overrides });
     const shownPlan = plan || !yes ? (await run({ planOnly: true } as Partial<Request>)).plan : undefined;
-    if (plan || (!yes && !(await confirmed(question ?? '', session)))) return;
+    if (plan || (!yes && !(await askForConfirmation(question ?? '', session)))) return;
     const { outcome } = await run({
       ...(shownPlan && pinToPlan?.(shownPlan)),
       planOnly: false,
@@ -59,15 +60,15 @@ export async function operateBy<Request extends OperationRequest>(
 }
 
 /** Prints the URLs at which the app is now served. */
-async function printSites({ app }: Outcome, { connection, signal }: Session): Promise<void> {
+async function printSites({ app }: Outcome, { connection, signal }: CliSession): Promise<void> {
   try {
     const { apps } = await connection.call(clusterMethods.Apps, {}, { signal });
-    for (const url of apps.find(({ name }) => name === app)?.urls ?? []) print(plain(url));
+    for (const url of apps.find(({ name }) => name === app)?.urls ?? []) print(sanitizeLine(url));
   } catch {} // the operation has succeeded, and that is already reported
 }
 
 /** @throws CoveyError `invalid` if a confirmation is required and there is no terminal */
-export function assertAnswerable({ plan, yes }: { plan: boolean; yes: boolean }): void {
+export function assertCanConfirm({ plan, yes }: { plan: boolean; yes: boolean }): void {
   if (plan || yes || process.stdin.isTTY) return;
   throw new CoveyError('invalid', 'Cannot ask for confirmation: standard input is not a terminal.', {
     hint: 'Pass `--yes` to skip the confirmation, or `--plan` to see the plan first.',
@@ -75,7 +76,10 @@ export function assertAnswerable({ plan, yes }: { plan: boolean; yes: boolean })
 }
 
 /** Prompts on the terminal. Returns true only for "y" or "yes". */
-export async function confirmed(question: string, { signal, shorten }: Session): Promise<boolean> {
+export async function askForConfirmation(
+  question: string,
+  { signal, shorten }: CliSession,
+): Promise<boolean> {
   const prompt = `${await shorten(question)} [y/N] `;
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
   try {
@@ -96,15 +100,15 @@ interface OperationResult {
  * or finishes it if it has already committed. This function waits for that, and its error states
  * which happened. A second Ctrl-C stops the wait.
  */
-export async function operate<Request extends OperationRequest>(
-  session: Session,
-  method: Method<Request, Progress>,
+export async function runOperationOnPeer<Request extends OperationRequest>(
+  session: CliSession,
+  method: RpcMethod<Request, Progress>,
   request: Request,
 ): Promise<OperationResult> {
   const { connection, signal } = session;
   const result: OperationResult = {};
   try {
-    return await follow(connection.stream(method, request, { signal }), session, result);
+    return await showOperationProgress(connection.stream(method, request, { signal }), session, result);
   } catch (thrown) {
     const { plan } = result;
     if (!signal.aborted || plan === undefined || request.planOnly) throw thrown;
@@ -118,9 +122,9 @@ export async function operate<Request extends OperationRequest>(
  * Prints an operation's plan, the result of each step and the outcome. On a terminal, running steps
  * are shown below the finished ones. With `--verbose`, the full output of each step is printed.
  */
-export async function follow(
+export async function showOperationProgress(
   stream: AsyncIterable<Progress>,
-  { json, verbose, shownWarnings }: Pick<Session, 'json' | 'verbose' | 'shownWarnings'>,
+  { json, verbose, shownWarnings }: Pick<CliSession, 'json' | 'verbose' | 'shownWarnings'>,
   result: OperationResult = {},
 ): Promise<OperationResult> {
   const startedAt = performance.now();
@@ -134,7 +138,7 @@ export async function follow(
       if (outcome) result.outcome = outcome;
       if (json) printJson(withoutEmpty(progress));
       else if (live) live.show(progress);
-      else if (verbose || !isGoingOn(step))
+      else if (verbose || !isStepInProgress(step))
         for (const text of progressText(progress, elapsed(), warnings)) print(text);
     }
   } finally {
@@ -160,7 +164,10 @@ function withoutEmpty(progress: Progress): Partial<Progress> {
  * Looks up the ID that the peer assigned to a request. The operation holds the app's lock until its
  * result is recorded, so it is in the lock or in the history.
  */
-async function findRequestId({ app, operation }: Plan, { connection }: Session): Promise<string | undefined> {
+async function findRequestId(
+  { app, operation }: Plan,
+  { connection }: CliSession,
+): Promise<string | undefined> {
   try {
     const { lock, lastOperation } = await connection.call(clusterMethods.App, { app });
     if (lock?.operation === operation) return lock.requestId;
@@ -172,7 +179,7 @@ async function findRequestId({ app, operation }: Plan, { connection }: Session):
 
 /** Waits for the operation to appear in the history. Returns undefined on an error or a timeout. */
 async function waitForResult(
-  { connection, json }: Session,
+  { connection, json }: CliSession,
   app: string,
   id: string,
 ): Promise<PastOperation | undefined> {

@@ -2,14 +2,14 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { z } from 'zod';
-import { callerEnvironment, loadCaller } from '../config/caller.ts';
-import { renewedIn } from '../config/schema.ts';
+import { cliVariables, loadCliEnvironment } from '../config/caller.ts';
+import { renewedCertificatePath } from '../config/schema.ts';
 import { CoveyError } from '../lib/errors.ts';
-import { readIfThere } from '../lib/files.ts';
-import { defaultPort, formatTarget, parseTarget, type Target } from '../rpc/dial.ts';
-import { type Keys, loadTls } from '../rpc/tls.ts';
-import { keysByToken } from './by-token.ts';
-import { chosenCluster, findCluster, preferPeer } from './clusters.ts';
+import { readIfExists } from '../lib/files.ts';
+import { DEFAULT_PEER_PORT, formatPeerTarget, type PeerTarget, parsePeerTarget } from '../rpc/dial.ts';
+import { loadTls, type TlsKeys } from '../rpc/tls.ts';
+import { loadKeysForToken } from './by-token.ts';
+import { findSavedCluster, preferPeer, selectedClusterName } from './clusters.ts';
 
 interface GlobalOptions {
   cluster?: string;
@@ -24,11 +24,11 @@ interface GlobalOptions {
 }
 
 /** Help texts for the arguments and options that several commands share. */
-export const APP = 'full or short name of the app, such as shop';
-export const PLAN = 'print the plan without changing anything';
-export const REQUEST_ID = 'make retries safe: requests with the same ID run only once';
-export const WAIT = 'wait if another operation has locked the app, instead of failing';
-export const YES = 'skip the confirmation prompt';
+export const APP_HELP = 'full or short name of the app, such as shop';
+export const PLAN_HELP = 'print the plan without changing anything';
+export const REQUEST_ID_HELP = 'make retries safe: requests with the same ID run only once';
+export const WAIT_HELP = 'wait if another operation has locked the app, instead of failing';
+export const YES_HELP = 'skip the confirmation prompt';
 
 /** Keeps the released name of a renamed option working, without showing it in the help. */
 export function addFormerOption(command: Command, formerFlag: string, flag: string): Command {
@@ -42,11 +42,11 @@ export function addFormerOption(command: Command, formerFlag: string, flag: stri
   });
 }
 
-export function collect(value: string, previous: string[] | undefined): string[] {
+export function collectRepeatedOption(value: string, previous: string[] | undefined): string[] {
   return [...(previous ?? []), value];
 }
 
-export function count(text: string): number {
+export function parsePositiveIntegerOption(text: string): number {
   if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
   throw new InvalidArgumentError('Expected a positive integer.');
 }
@@ -56,14 +56,14 @@ export const isVerbose = (command: Command): boolean =>
   command.optsWithGlobals<GlobalOptions>().verbose ?? false;
 
 /** The peers that a command connects to, and its credentials. */
-export interface Access {
-  peers: Target[];
+export interface PeerAccess {
+  peers: PeerTarget[];
   /** Returns the fallbacks for `peers`: on a node, the other nodes, unless peers were specified. */
-  others: () => Promise<Target[]>;
+  others: () => Promise<PeerTarget[]>;
   /** Undefined with --insecure. */
-  tls: Keys | undefined;
+  tls: TlsKeys | undefined;
   /** Called with the peer that responded, if the ones before it did not. */
-  prefer: (target: Target) => Promise<void>;
+  prefer: (target: PeerTarget) => Promise<void>;
 }
 
 /**
@@ -71,17 +71,17 @@ export interface Access {
  * Without any of those, it selects this node's peer.
  * @throws CoveyError `not-found` or `invalid` if the cluster or the certificates cannot be loaded
  */
-export async function accessOf(command: Command): Promise<Access> {
+export async function loadPeerAccess(command: Command): Promise<PeerAccess> {
   const options = command.optsWithGlobals<GlobalOptions>();
-  const caller = loadCaller();
-  const name = await chosenCluster(options.cluster);
-  const cluster = name === undefined ? undefined : await findCluster(name);
+  const caller = loadCliEnvironment();
+  const name = await selectedClusterName(options.cluster);
+  const cluster = name === undefined ? undefined : await findSavedCluster(name);
   // `--cluster` takes precedence over all environment variables.
   const environment = options.cluster ? { peers: [], tlsDir: '', token: '' } : caller;
   const peers = options.peer ?? (environment.peers.length > 0 ? environment.peers : cluster?.peers);
   const tlsDir = options.tlsDir ?? (environment.tlsDir || cluster?.tlsDir);
-  const targets = (peers ?? [callerEnvironment.COVEY_PEERS.fallback]).map(parseTarget);
-  const others = async () => (peers === undefined ? await knownPeers(caller.stateDir) : []);
+  const targets = (peers ?? [cliVariables.COVEY_PEERS.fallback]).map(parsePeerTarget);
+  const others = async () => (peers === undefined ? await loadCachedPeers(caller.stateDir) : []);
   const loadTokenKeys = async () =>
     await tokenKeys(options, {
       token: options.tlsDir === undefined ? environment.token : '',
@@ -96,7 +96,7 @@ export async function accessOf(command: Command): Promise<Access> {
       : ((await loadTokenKeys()) ?? (await loadCertificateKeys(options, tlsDir, caller.stateDir))),
     prefer: async (target) => {
       if (cluster === undefined || peers !== cluster.peers) return;
-      await preferPeer(cluster, formatTarget(target)).catch(() => undefined); // only an optimization
+      await preferPeer(cluster, formatPeerTarget(target)).catch(() => undefined); // only an optimization
     },
   };
 }
@@ -107,27 +107,27 @@ export async function accessOf(command: Command): Promise<Access> {
  */
 async function tokenKeys(
   options: GlobalOptions,
-  sources: { token: string; savedDir: string | undefined; peers: () => Promise<Target[]> },
-): Promise<Keys | undefined> {
+  sources: { token: string; savedDir: string | undefined; peers: () => Promise<PeerTarget[]> },
+): Promise<TlsKeys | undefined> {
   const savedDir = sources.token === '' ? sources.savedDir : undefined;
-  const token = savedDir === undefined ? sources.token : await readIfThere(join(savedDir, 'token'));
+  const token = savedDir === undefined ? sources.token : await readIfExists(join(savedDir, 'token'));
   if (!token || options.cert !== undefined) return undefined;
   const file = options.ca ?? (savedDir && join(savedDir, 'ca.pem'));
-  const ca = file === undefined ? undefined : await readIfThere(file);
+  const ca = file === undefined ? undefined : await readIfExists(file);
   if (file !== undefined && ca === undefined)
     throw new CoveyError('not-found', `The CA certificate ${file} does not exist.`, {
       hint: 'Correct `--ca`, or run `covey login` again.',
     });
-  return await keysByToken(token, { ca, peers: sources.peers });
+  return await loadKeysForToken(token, { ca, peers: sources.peers });
 }
 
 async function loadCertificateKeys(
   options: GlobalOptions,
   tlsDir: string | undefined,
   stateDir: string,
-): Promise<Keys> {
-  const dir = tlsDir ?? callerEnvironment.COVEY_TLS_DIR.fallback;
-  const exists = async (file: string) => (await readIfThere(join(dir, file))) !== undefined;
+): Promise<TlsKeys> {
+  const dir = tlsDir ?? cliVariables.COVEY_TLS_DIR.fallback;
+  const exists = async (file: string) => (await readIfExists(join(dir, file))) !== undefined;
   if (tlsDir === undefined && options.ca === undefined && !(await exists('ca.pem'))) {
     throw new CoveyError('not-found', `No cluster is selected, and ${dir} contains no certificates.`, {
       hint: 'Select a cluster with `covey cluster use`, log in with `covey login`, or pass `--peer` and `--tls-dir`.',
@@ -140,7 +140,7 @@ async function loadCertificateKeys(
       key: options.key ?? join(dir, `${base}.key`),
       ...extra,
     });
-  const loadNodeCertificate = () => load('node', { renewed: renewedIn(stateDir) });
+  const loadNodeCertificate = () => load('node', { renewed: renewedCertificatePath(stateDir) });
   // On a node, the node's own certificate works too, even if the operator certificate has expired.
   if (!(await exists('operator.pem'))) return await loadNodeCertificate();
   return await load('operator').catch((thrown) =>
@@ -159,14 +159,14 @@ const routesCacheSchema = z.object({ members: z.array(z.object({ name: z.string(
 /**
  * Returns the peers that this node's peer has cached. Returns none on a machine that is not a node.
  */
-export async function knownPeers(stateDir: string): Promise<Target[]> {
+export async function loadCachedPeers(stateDir: string): Promise<PeerTarget[]> {
   try {
     const { members } = routesCacheSchema.parse(
       JSON.parse(await readFile(join(stateDir, 'routes.json'), 'utf8')),
     );
     return members
       .slice(0, MAX_FALLBACK_PEERS)
-      .map(({ name, address }) => ({ name, host: address, port: defaultPort }));
+      .map(({ name, address }) => ({ name, host: address, port: DEFAULT_PEER_PORT }));
   } catch {
     return []; // the caller reports the real cause: the local peer is unreachable
   }

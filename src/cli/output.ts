@@ -14,7 +14,7 @@ export function printJson(value: unknown): void {
 /** Writes an error and its hint to standard error, as text or as `{"error": {…}}`. */
 export function printError({ code, message, hint }: CoveyError, json: boolean): void {
   if (json) printErrorJson(code, message, hint);
-  else writeError(`covey: ${harmless(message)}\n${hint === undefined ? '' : `${harmless(hint)}\n`}`);
+  else writeError(`covey: ${sanitizeText(message)}\n${hint === undefined ? '' : `${sanitizeText(hint)}\n`}`);
 }
 
 /** Redacts the text first: an error may quote a token that was typed as the wrong argument. */
@@ -34,9 +34,9 @@ function printErrorJson(code: string, message: string, hint: string | undefined)
 }
 
 /** Formats rows as aligned columns under their titles. Returns `empty` if there are no rows. */
-export function table(titles: string[], rows: string[][], empty: string): string {
+export function formatTable(titles: string[], rows: string[][], empty: string): string {
   if (rows.length === 0) return empty;
-  const cells = [titles, ...rows].map((row) => row.map(plain));
+  const cells = [titles, ...rows].map((row) => row.map(sanitizeLine));
   const widths = titles.map((_, column) => Math.max(...cells.map((row) => row[column]?.length ?? 0)));
   return cells
     .map((row) =>
@@ -49,34 +49,34 @@ export function table(titles: string[], rows: string[][], empty: string): string
 }
 
 /** Reduces untrusted text to one line without terminal control sequences. */
-export function plain(text: string): string {
+export function sanitizeLine(text: string): string {
   return singleLine(stripVTControlCharacters(text))
     .replace(/\p{Cc}+/gu, ' ')
     .trim();
 }
 
 /** Removes terminal control sequences from untrusted text, but keeps newlines and tabs. */
-export function harmless(text: string): string {
+export function sanitizeText(text: string): string {
   return stripVTControlCharacters(text).replace(/[^\P{Cc}\t\n]/gu, '');
 }
 
 /** Indents a message by two spaces, and keeps its lines. */
-export function indented(message: string): string {
-  return harmless(message).replace(/^/gm, '  ');
+export function indentMessage(message: string): string {
+  return sanitizeText(message).replace(/^/gm, '  ');
 }
 
-export function listed(title: string, lines: readonly string[]): string {
-  return [title, ...lines.map((line) => `  ${plain(line)}`)].join('\n');
+export function formatTitledList(title: string, lines: readonly string[]): string {
+  return [title, ...lines.map((line) => `  ${sanitizeLine(line)}`)].join('\n');
 }
 
 /** Formats Unix milliseconds as a UTC time, to the second. */
-export function time(at: number, unknown = '-'): string {
+export function formatUtcTime(at: number, unknown = '-'): string {
   return at === 0 ? unknown : `${new Date(at).toISOString().slice(0, 19)}Z`;
 }
 
 /**
  * Formats a record's deploy date, such as `2026-03-01T090000.000000`, as a UTC time to the second.
  */
-export function deployTime(date: string): string {
+export function formatDeployTime(date: string): string {
   return date.replace(/^(\S+T\d\d)(\d\d)(\d\d)\.\d+$/, '$1:$2:$3Z');
 }

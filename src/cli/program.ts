@@ -1,6 +1,6 @@
 import { Command, Help, type HelpConfiguration } from 'commander';
 import { version } from '../lib/version.ts';
-import { exitHelp, exitsOfVerbs } from './exit.ts';
+import { exitHelp, exitStatusesByCommand } from './exit.ts';
 import { addGlobalOptions } from './global-options.ts';
 import { USAGE_HINT, writeError } from './output.ts';
 import { CLI_GROUP, commandNames, findCommandName, loadCommands } from './verbs.ts';
@@ -45,7 +45,7 @@ interface ProgramOptions {
 export async function loadProgram({ json = false, only }: ProgramOptions = {}): Promise<Command> {
   const program = rootCommand(json);
   for (const subcommand of await loadCommands(only === undefined ? commandNames : [only])) {
-    const exits = exitsOfVerbs[subcommand.name()];
+    const exits = exitStatusesByCommand[subcommand.name()];
     if (exits) subcommand.addHelpText('after', `\n${exitHelp(exits)}`);
     program.addCommand(subcommand);
   }

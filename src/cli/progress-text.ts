@@ -3,9 +3,9 @@ import type { Outcome__Output as Outcome } from '../generated/covey/v1/Outcome.t
 import type { Plan__Output as Plan } from '../generated/covey/v1/Plan.ts';
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import type { StepProgress__Output as StepProgress } from '../generated/covey/v1/StepProgress.ts';
-import { formatTook } from '../lib/durations.ts';
+import { formatElapsed } from '../lib/durations.ts';
 import { readProgressWarning, readWarnings } from '../lib/warnings.ts';
-import { plain } from './output.ts';
+import { sanitizeLine } from './output.ts';
 import type { WarningPrinter } from './warning-text.ts';
 
 /** Returns the permanent lines for one progress message. `elapsed` is in milliseconds. */
@@ -14,14 +14,14 @@ export function progressText(progress: Progress, elapsed: number, warnings: Warn
   const warning = readProgressWarning(progress);
   const width = Math.max(0, ...(plan?.steps ?? []).map(({ node }) => node.length));
   return [
-    ...(plan === null ? [] : [...warnings.flush(), planText(plan, width, warnings)]),
+    ...(plan === null ? [] : [...warnings.flush(), operationPlanText(plan, width, warnings)]),
     ...(step === null ? [] : [...warnings.flush(), stepLine(step, elapsed)]),
-    ...(warning === undefined ? [] : warnings.next(warning, `${clock(elapsed)} `)),
+    ...(warning === undefined ? [] : warnings.next(warning, `${formatElapsedPrefix(elapsed)} `)),
     ...(outcome === null ? [] : [...warnings.flush(), outcomeText(outcome, elapsed, warnings)]),
   ];
 }
 
-export function planText(plan: Plan, width: number, warnings: WarningPrinter): string {
+export function operationPlanText(plan: Plan, width: number, warnings: WarningPrinter): string {
   // The API still uses the former name of `covey verify`.
   const operation = plan.operation === 'prove' ? 'verify' : plan.operation;
   const lines = [`Plan: ${operation} ${plan.app}`];
@@ -29,7 +29,7 @@ export function planText(plan: Plan, width: number, warnings: WarningPrinter): s
     if (step.afterCommit && !plan.steps[index - 1]?.afterCommit) {
       lines.push('      -- from here on, a failure no longer undoes the operation --');
     }
-    lines.push(`${String(index + 1).padStart(4)}  ${step.node.padEnd(width)}  ${plain(step.title)}`);
+    lines.push(`${String(index + 1).padStart(4)}  ${step.node.padEnd(width)}  ${sanitizeLine(step.title)}`);
   }
   if (plan.expected) lines.push(...expectedText(plan.expected));
   // An older peer's warnings name no app, and several apps of one command may get the same text.
@@ -43,17 +43,17 @@ function expectedText({ bytes, holdMs }: Expected): string[] {
   const held =
     holdMs < 0
       ? []
-      : [`requests held for about ${formatTook(Math.max(holdMs, 1_000))}, as measured last time`];
+      : [`requests held for about ${formatElapsed(Math.max(holdMs, 1_000))}, as measured last time`];
   const all = [...sent, ...held];
   return all.length === 0 ? [] : [`Expected: ${all.join('; ')}`];
 }
 
-export const isGoingOn = (step: StepProgress | null): boolean =>
+export const isStepInProgress = (step: StepProgress | null): boolean =>
   step?.state === 'RUNNING' || step?.state === 'UNDOING';
 
 /** Returns a line such as `[  3.2s] node1  build  done`. `elapsed` is in milliseconds. */
 export function stepLine(step: StepProgress, elapsed: number): string {
-  return `${clock(elapsed)} ${stepText(step)}`;
+  return `${formatElapsedPrefix(elapsed)} ${stepText(step)}`;
 }
 
 /** Returns a text such as `node1  build  running 40%: Step 1`. */
@@ -62,12 +62,12 @@ export function stepText(step: StepProgress): string {
   const percent = step.state === 'RUNNING' && step.percent >= 0 ? ` ${step.percent}%` : '';
   // The output of a failed step follows in the operation's error, or in a warning.
   const [text = ''] = step.state === 'FAILED' ? step.detail.split('\n', 1) : [step.detail];
-  const detail = text === '' ? '' : `: ${plain(text)}`;
-  return `${step.node}  ${plain(step.title)}  ${state}${percent}${detail}`;
+  const detail = text === '' ? '' : `: ${sanitizeLine(text)}`;
+  return `${step.node}  ${sanitizeLine(step.title)}  ${state}${percent}${detail}`;
 }
 
 function outcomeText(outcome: Outcome, elapsed: number, warnings: WarningPrinter): string {
-  const lines = [`${clock(elapsed)} ${outcome.app}: done`];
+  const lines = [`${formatElapsedPrefix(elapsed)} ${outcome.app}: done`];
   if (outcome.deployId !== '') lines[0] += `, deploy ${outcome.deployId}`;
   if (outcome.silentNodes.length > 0) {
     lines.push(
@@ -79,10 +79,10 @@ function outcomeText(outcome: Outcome, elapsed: number, warnings: WarningPrinter
       `warning: ${outcome.formerSlave} is no longer the slave. The app has no slave, so its volumes are not replicated.`,
     );
   }
-  lines.push(...outcome.snapshots.map((name) => `saved snapshot ${plain(name)}`));
+  lines.push(...outcome.snapshots.map((name) => `saved snapshot ${sanitizeLine(name)}`));
   return lines.join('\n');
 }
 
-export function clock(elapsed: number): string {
+export function formatElapsedPrefix(elapsed: number): string {
   return `[${(elapsed / 1000).toFixed(1).padStart(5)}s]`;
 }

@@ -1,14 +1,14 @@
 import type { Command } from 'commander';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Problem } from '../lib/problem.ts';
-import { type Connection, connect } from '../rpc/connection.ts';
-import { formatTarget, type Target } from '../rpc/dial.ts';
+import { connectToPeer, type PeerConnection } from '../rpc/connection.ts';
+import { formatPeerTarget, type PeerTarget } from '../rpc/dial.ts';
 import { healthMethods } from '../rpc/proto.ts';
 import { type NameDisplay, withShortNames } from './names/display.ts';
-import { type Access, accessOf, isJson, isVerbose } from './options.ts';
+import { isJson, isVerbose, loadPeerAccess, type PeerAccess } from './options.ts';
 
 /** With `--json`, the connection and `shorten` leave all names unchanged. */
-export interface Session extends NameDisplay {
+export interface CliSession extends NameDisplay {
   /** Aborts on Ctrl-C, which cancels the running call on the peer too. */
   signal: AbortSignal;
   json: boolean;
@@ -29,15 +29,15 @@ const PROBE_TIMEOUT_MS = 5_000;
  */
 export async function withPeer<T>(
   command: Command,
-  work: (session: Session) => Promise<T>,
+  work: (session: CliSession) => Promise<T>,
   { timeoutSignal, localPeerOnly = false }: { timeoutSignal?: AbortSignal; localPeerOnly?: boolean } = {},
 ): Promise<T> {
   const json = isJson(command);
-  const access = await accessOf(command);
+  const access = await loadPeerAccess(command);
   const candidates = localPeerOnly ? { ...access, others: async () => [] } : access;
   return await interruptible(async (interrupt) => {
     const signal = timeoutSignal === undefined ? interrupt : AbortSignal.any([interrupt, timeoutSignal]);
-    const connection = await firstServing(candidates, json, signal);
+    const connection = await connectToServingPeer(candidates, json, signal);
     const display: NameDisplay = json
       ? { connection, shorten: async (message) => message }
       : withShortNames(connection, signal);
@@ -71,7 +71,7 @@ export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>
 }
 
 /** Returns a peer's `grpc.health.v1` status, such as "SERVING" or "NOT_SERVING". */
-export async function health(connection: Connection, signal: AbortSignal): Promise<string> {
+export async function checkPeerHealth(connection: PeerConnection, signal: AbortSignal): Promise<string> {
   const reply = await connection.call(
     healthMethods.Check,
     { service: '' },
@@ -84,32 +84,35 @@ export async function health(connection: Connection, signal: AbortSignal): Promi
  * Connects to the first peer that is serving and accepts the credentials.
  * @throws CoveyError `denied` as soon as a peer rejects them, and `unavailable` if none is serving
  */
-export async function firstServing(
-  { peers, others, tls, prefer }: Access,
+export async function connectToServingPeer(
+  { peers, others, tls, prefer }: PeerAccess,
   json: boolean,
   signal: AbortSignal,
-): Promise<Connection> {
+): Promise<PeerConnection> {
   const failures: CoveyError[] = [];
-  const tried: Target[] = [];
-  async function* allTargets(): AsyncGenerator<Target> {
+  const tried: PeerTarget[] = [];
+  async function* allTargets(): AsyncGenerator<PeerTarget> {
     yield* peers;
     yield* await others();
   }
   for await (const target of allTargets()) {
     tried.push(target);
-    const connection = connect(target, { tls });
+    const connection = connectToPeer(target, { tls });
     try {
-      const state = await health(connection, signal);
+      const state = await checkPeerHealth(connection, signal);
       if (state === 'SERVING') {
         // Name the fallback, because output about "this node" now refers to it.
         if (tried.length > peers.length && !json)
           process.stderr.write(
-            `covey: The peer on this node is unreachable. Using ${target.name ?? formatTarget(target)} instead.\n`,
+            `covey: The peer on this node is unreachable. Using ${target.name ?? formatPeerTarget(target)} instead.\n`,
           );
         if (tried.length > 1) await prefer(target);
         return connection;
       }
-      throw new CoveyError('unavailable', `The peer at ${formatTarget(target)} is not serving (${state}).`);
+      throw new CoveyError(
+        'unavailable',
+        `The peer at ${formatPeerTarget(target)} is not serving (${state}).`,
+      );
     } catch (thrown) {
       connection.close();
       const error = asCoveyError(thrown);
@@ -126,7 +129,7 @@ export async function firstServing(
   const reasons = failures.map((failure) => failure.message).join('\n  ');
   throw new CoveyError(
     'unavailable',
-    `Cannot reach any peer (tried ${tried.map(formatTarget).join(', ')}):\n  ${reasons}`,
+    `Cannot reach any peer (tried ${tried.map(formatPeerTarget).join(', ')}):\n  ${reasons}`,
     {
       hint,
     },

@@ -6,14 +6,14 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { CoveyError } from '../lib/errors.ts';
-import { writeNew } from '../lib/files.ts';
+import { writeNewFile } from '../lib/files.ts';
 import { unlessAborted } from '../lib/unless-aborted.ts';
-import type { Connection } from '../rpc/connection.ts';
-import { createDesk, type Peers } from '../ui/desk.ts';
+import type { PeerConnection } from '../rpc/connection.ts';
+import { createUiSession, type UiConnections } from '../ui/desk.ts';
 import { serveUi } from '../ui/server.ts';
-import { type Access, accessOf, isJson } from './options.ts';
+import { isJson, loadPeerAccess, type PeerAccess } from './options.ts';
 import { print, printJson } from './output.ts';
-import { firstServing, interruptible } from './session.ts';
+import { connectToServingPeer, interruptible } from './session.ts';
 
 const WEB_UI_DIR = new URL('../../dist/web/', import.meta.url);
 
@@ -33,7 +33,7 @@ export function uiCommand(): Command {
     .option('--url', 'print the URL without opening a browser')
     .addHelpText('after', help)
     .action(async ({ port = 0, url }: { port?: number; url?: boolean }, command: Command) => {
-      const access = await accessOf(command);
+      const access = await loadPeerAccess(command);
       const shutdown = new AbortController();
       const peers = createPeers(access, shutdown.signal);
       try {
@@ -58,7 +58,7 @@ async function serve(
   const signal = AbortSignal.any([interrupt, hangup.signal]);
   // Connect first, so that a bad certificate is reported in the terminal and not in the browser.
   await unlessAborted(peers.connection(), signal);
-  const uiSession = createDesk(peers, () => {
+  const uiSession = createUiSession(peers, () => {
     // Reject new operations during shutdown, or the web UI could delay it indefinitely.
     if (!signal.aborted) return;
     throw new CoveyError('cancelled', 'Cannot start the operation: `covey ui` is shutting down.', {
@@ -114,7 +114,7 @@ async function openInBrowser(redirectPage: string, address: string): Promise<voi
   };
   const [program, args] = openers[process.platform] ?? ['xdg-open', [redirectPage]];
   try {
-    await writeNew(redirectPage, html, { mode: 0o600, overwrite: true });
+    await writeNewFile(redirectPage, html, { mode: 0o600, overwrite: true });
     // The browser gets its own session, and the full environment so that it finds the display.
     // Neither Ctrl-C nor a deadline may stop the user's browser.
     const browser = spawn(program, args, { detached: true, stdio: 'ignore' });
@@ -123,18 +123,18 @@ async function openInBrowser(redirectPage: string, address: string): Promise<voi
   } catch {} // the address is printed
 }
 
-interface ClosablePeers extends Peers {
+interface ClosablePeers extends UiConnections {
   close(): void;
 }
 
 /** Shares one connection among all browser tabs, and switches peers if it stops responding. */
-function createPeers(access: Access, signal: AbortSignal): ClosablePeers {
-  let current: Promise<Connection> | undefined;
-  const leave = (connection: Connection) => {
+function createPeers(access: PeerAccess, signal: AbortSignal): ClosablePeers {
+  let current: Promise<PeerConnection> | undefined;
+  const leave = (connection: PeerConnection) => {
     current = current?.then((active) => {
       if (active !== connection) return active;
       connection.close();
-      return firstServing(access, true, signal);
+      return connectToServingPeer(access, true, signal);
     });
     // The waiting caller receives the error, and the next call connects again.
     current?.catch(() => {
@@ -143,7 +143,7 @@ function createPeers(access: Access, signal: AbortSignal): ClosablePeers {
   };
   return {
     connection: () => {
-      current ??= firstServing(access, true, signal);
+      current ??= connectToServingPeer(access, true, signal);
       current.catch(() => {
         current = undefined;
       });

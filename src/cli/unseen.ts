@@ -3,7 +3,7 @@ import { Writable } from 'node:stream';
 import { CoveyError } from '../lib/errors.ts';
 
 /** Prompts for a line without echoing it on the terminal. Errors: `cancelled`. */
-export async function readUnseen(prompt: string, signal: AbortSignal): Promise<string> {
+export async function readHiddenInput(prompt: string, signal: AbortSignal): Promise<string> {
   const discard = new Writable({ write: (_chunk, _encoding, done) => done() });
   // With `terminal`, readline echoes the input itself, and that echo is discarded.
   const lines = createInterface({ input: process.stdin, output: discard, terminal: true, historySize: 0 });

@@ -4,8 +4,8 @@ import { asCoveyError } from '../lib/errors.ts';
 import { version as cliVersion } from '../lib/version.ts';
 import { clusterMethods } from '../rpc/proto.ts';
 import { isJson } from './options.ts';
-import { plain, print, printJson } from './output.ts';
-import { type Session, withPeer } from './session.ts';
+import { print, printJson, sanitizeLine } from './output.ts';
+import { type CliSession, withPeer } from './session.ts';
 
 // Longer than a peer waits for the other peers.
 const PEERS_TIMEOUT_MS = 5_000;
@@ -37,9 +37,12 @@ export function versionCommand(): Command {
 }
 
 async function fetchPeerVersions(command: Command): Promise<Pick<Versions, 'nodes' | 'problem'>> {
-  const request = ({ connection, signal }: Session) => connection.call(clusterMethods.Nodes, {}, { signal });
+  const request = ({ connection, signal }: CliSession) =>
+    connection.call(clusterMethods.Nodes, {}, { signal });
   try {
-    const { nodes } = await withPeer(command, request, { timeoutSignal: AbortSignal.timeout(PEERS_TIMEOUT_MS) });
+    const { nodes } = await withPeer(command, request, {
+      timeoutSignal: AbortSignal.timeout(PEERS_TIMEOUT_MS),
+    });
     return {
       nodes: nodes.map(({ name, version, commit, silent: isUnreachable }) =>
         isUnreachable ? { name, version: '', commit: '' } : { name, version, commit },
@@ -60,7 +63,7 @@ function versionsText({ nodes, problem, ...cli }: Versions): string {
     ...nodes.map((node) => `${node.name.padEnd(width)}  ${withCommit(node) || 'unreachable'}`),
     ...(problem === undefined ? [] : [`Cannot get the versions of the peers: ${problem}`]),
   ]
-    .map(plain)
+    .map(sanitizeLine)
     .join('\n');
 }
 

@@ -1,6 +1,6 @@
 import { type Problem, problemKey } from '../lib/problem.ts';
 import { groupWarnings, hasReason, type WarningReason } from '../lib/warnings.ts';
-import { plain } from './output.ts';
+import { sanitizeLine } from './output.ts';
 
 /** Formats the warnings of one operation, so that a command shows each warning and fix once. */
 export interface WarningPrinter {
@@ -44,9 +44,9 @@ export function createWarningPrinter(shown: Problem[] = []): WarningPrinter {
     if (isShown(warning)) return [];
     const before = deferred && haveSameFix(deferred.warning, warning) ? [] : flush();
     if (warning.fix && !shown.some((each) => haveSameFix(each, warning)))
-      deferred = { warning, line: `${' '.repeat(prefix.length)}    fix: ${plain(warning.fix)}` };
+      deferred = { warning, line: `${' '.repeat(prefix.length)}    fix: ${sanitizeLine(warning.fix)}` };
     shown.push(warning);
-    return [...before, `${prefix}warning: ${plain(warning.message)}`];
+    return [...before, `${prefix}warning: ${sanitizeLine(warning.message)}`];
   }
 
   return {

@@ -1,20 +1,20 @@
 import { join } from 'node:path';
 import { z } from 'zod';
-import { APP_PREFIX, HOLD_PREFIX, KNOWN_PREFIX, MAINTENANCE_PREFIX, SWARM_PREFIX } from '../app/keys.ts';
-import { maintainedOf } from '../app/maintained.ts';
+import { APP_PREFIX, HOLD_PREFIX, LAST_KNOWN_PREFIX, MAINTENANCE_PREFIX, SWARM_PREFIX } from '../app/keys.ts';
+import { maintenanceStateOf } from '../app/maintained.ts';
 import type { Kv, KvEntry } from '../consul/kv.ts';
-import type { Members } from '../consul/members.ts';
+import type { ConsulMembers } from '../consul/members.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { writeIfChanged } from '../lib/files.ts';
 import type { Logger } from '../lib/logger.ts';
-import { loadState, mayBeLost } from '../lib/state-file.ts';
-import type { Sources } from './view.ts';
+import { loadState, logStateLoss } from '../lib/state-file.ts';
+import type { ViewSources } from './view.ts';
 
 /** The last known cluster state, cached on disk for use while Consul is unreachable. */
-export interface LastKnown {
+export interface SourcesCache {
   /** Returns undefined if nothing is cached yet, or if the file is unreadable, which is logged. */
-  load(): Promise<Sources | undefined>;
-  save(sources: Sources): Promise<void>;
+  load(): Promise<ViewSources | undefined>;
+  save(sources: ViewSources): Promise<void>;
 }
 
 const entrySchema = z.object({ key: z.string(), value: z.string(), modifyIndex: z.number() });
@@ -28,7 +28,7 @@ const cachedSourcesSchema = z.object({
   holds: entriesSchema.optional(),
 });
 
-export function lastKnownIn(directory: string, logger: Pick<Logger, 'error'>): LastKnown {
+export function openSourcesCache(directory: string, logger: Pick<Logger, 'error'>): SourcesCache {
   const path = join(directory, 'routes.json');
   let writing = Promise.resolve();
   return {
@@ -36,7 +36,10 @@ export function lastKnownIn(directory: string, logger: Pick<Logger, 'error'>): L
     load: () =>
       loadState(path, {
         schema: cachedSourcesSchema,
-        loss: mayBeLost(logger, 'no replicated volume can be mounted until the records are read from Consul'),
+        loss: logStateLoss(
+          logger,
+          'no replicated volume can be mounted until the records are read from Consul',
+        ),
       }),
     save: async (sources) => {
       const write = async () => {
@@ -55,13 +58,13 @@ export function lastKnownIn(directory: string, logger: Pick<Logger, 'error'>): L
  * the signal aborts. Calls `onChange` with all of them once each has been read, and then after
  * every change. While Consul is unreachable, the last values stay in effect.
  */
-export async function followSources(
-  deps: { kv: Kv; members: Members; logger: Logger },
+export async function watchSources(
+  deps: { kv: Kv; members: ConsulMembers; logger: Logger },
   signal: AbortSignal,
-  onChange: (sources: Sources) => void,
+  onChange: (sources: ViewSources) => void,
 ): Promise<void> {
-  const latest: Partial<Sources> = {};
-  const update = (part: Partial<Sources>) => {
+  const latest: Partial<ViewSources> = {};
+  const update = (part: Partial<ViewSources>) => {
     const { apps, maintenance, mark, members, swarm, holds, known } = Object.assign(latest, part);
     if (apps && maintenance && members && swarm && holds && known)
       onChange({ apps, maintenance, mark, members, swarm, holds, known });
@@ -75,7 +78,7 @@ export async function followSources(
   };
   const watchPrefix = async (
     prefix: string,
-    toSources: (entries: KvEntry[]) => Partial<Sources>,
+    toSources: (entries: KvEntry[]) => Partial<ViewSources>,
     connectionCallbacks?: typeof callbacks,
   ) => {
     for await (const { entries } of deps.kv.watch(prefix, signal, connectionCallbacks))
@@ -90,10 +93,10 @@ export async function followSources(
   };
   await Promise.all([
     watchPrefix(APP_PREFIX, (apps) => ({ apps }), callbacks),
-    watchPrefix(MAINTENANCE_PREFIX, maintainedOf),
+    watchPrefix(MAINTENANCE_PREFIX, maintenanceStateOf),
     watchPrefix(SWARM_PREFIX, (swarm) => ({ swarm })),
     watchPrefix(HOLD_PREFIX, (holds) => ({ holds })),
-    watchPrefix(KNOWN_PREFIX, (known) => ({ known })),
+    watchPrefix(LAST_KNOWN_PREFIX, (known) => ({ known })),
     watchMembers(),
   ]);
 }

@@ -3,21 +3,32 @@ import { operationDraft, parseOperations } from '../app/history.ts';
 import {
   APP_PREFIX,
   JOURNAL_PREFIX,
-  KNOWN_PREFIX,
+  LAST_KNOWN_PREFIX,
   MAINTENANCE_MARK,
   MAINTENANCE_PREFIX,
   OPERATIONS_PREFIX,
   RELEASES_PREFIX,
 } from '../app/keys.ts';
-import { formatKnown, judge, type Known, lastRevision, parseKnown } from '../app/known.ts';
-import { isForgotten, type Maintained, maintainedOf, markOfReturn } from '../app/maintained.ts';
+import {
+  chooseRecordSource,
+  formatLastKnown,
+  type KnownAppState,
+  lastRevision,
+  parseLastKnown,
+} from '../app/known.ts';
+import {
+  hasLostMaintenanceChange,
+  type MaintenanceState,
+  maintenanceMarkAfterRestore,
+  maintenanceStateOf,
+} from '../app/maintained.ts';
 import type { Kv, KvEntry, KvOp } from '../consul/kv.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { readJson } from '../lib/json.ts';
 import type { Logger } from '../lib/logger.ts';
 import { sleep } from '../lib/sleep.ts';
 import { createWatched } from '../lib/watched.ts';
-import { type Dispute, readApp, type Sources } from './view.ts';
+import { type RecordConflict, readApp, type ViewSources } from './view.ts';
 
 type Entry = Pick<KvEntry, 'key' | 'value' | 'modifyIndex'>;
 
@@ -30,13 +41,13 @@ interface ConsulEntries<E extends Entry = Entry> {
 interface Reconciled<E extends Entry = Entry> {
   /** The authoritative records, as `app/…` entries in key order. */
   apps: E[];
-  disputes: Dispute[];
+  disputes: RecordConflict[];
   /** The records that must be published so that the other nodes use them too. */
   unpublished: UnpublishedRecord[];
 }
 
 /** An authoritative record that Consul has neither under `app/` nor under `covey/known/`. */
-interface UnpublishedRecord extends Pick<Dispute, 'app' | 'known' | 'index'> {
+interface UnpublishedRecord extends Pick<RecordConflict, 'app' | 'known' | 'index'> {
   /** The index of the app's `covey/known/` key, or 0 if that key does not exist. */
   lastKnownIndex: number;
 }
@@ -51,7 +62,7 @@ function reconcile<E extends Entry>(
   remembered: readonly E[] = [],
 ): Reconciled<E> {
   const inConsul = new Map(apps.map((entry) => [entry.key, entry]));
-  const lastKnownEntries = new Map(known.map((entry) => [entry.key.slice(KNOWN_PREFIX.length), entry]));
+  const lastKnownEntries = new Map(known.map((entry) => [entry.key.slice(LAST_KNOWN_PREFIX.length), entry]));
   const before = new Map(remembered.map((entry) => [entry.key, entry]));
   const keys = new Set([
     ...inConsul.keys(),
@@ -69,8 +80,12 @@ function reconcile<E extends Entry>(
       if (consulEntry) result.apps.push(consulEntry);
       continue;
     }
-    const lastKnown: Known | undefined = lastKnownEntry && parseKnown(lastKnownEntry.value);
-    const source = judge(app, { said: consulEntry?.value, known: lastKnown, remembered: last?.value });
+    const lastKnown: KnownAppState | undefined = lastKnownEntry && parseLastKnown(lastKnownEntry.value);
+    const source = chooseRecordSource(app, {
+      said: consulEntry?.value,
+      known: lastKnown,
+      remembered: last?.value,
+    });
     if (source === undefined) continue;
     if (source === 'said' && consulEntry) {
       result.apps.push(consulEntry);
@@ -102,11 +117,11 @@ function reconcile<E extends Entry>(
 }
 
 /** Returns the writes that publish an app's state. They fail if Consul has changed meanwhile. */
-function publishWrites({ app, index, lastKnownIndex }: UnpublishedRecord, known: Known): KvOp[] {
+function publishWrites({ app, index, lastKnownIndex }: UnpublishedRecord, known: KnownAppState): KvOp[] {
   const key = `${APP_PREFIX}${app}`;
   return [
     index === 0 ? { op: 'check-not-exists', key } : { op: 'check-index', key, index },
-    { op: 'cas', key: `${KNOWN_PREFIX}${app}`, value: formatKnown(known), index: lastKnownIndex },
+    { op: 'cas', key: `${LAST_KNOWN_PREFIX}${app}`, value: formatLastKnown(known), index: lastKnownIndex },
   ];
 }
 
@@ -119,11 +134,11 @@ const RETRY_DELAY_MS = 5_000;
  * including those that were offline during the app's last deploy.
  * @param remembered the state that this node used when it last ran
  */
-export function createGate(
+export function createRecordGate(
   deps: { kv: Pick<Kv, 'get' | 'transaction'>; logger: Logger; signal: AbortSignal },
-  remembered: Sources | undefined,
+  remembered: ViewSources | undefined,
   retryDelayMs = RETRY_DELAY_MS,
-): (inConsul: Sources) => Sources {
+): (inConsul: ViewSources) => ViewSources {
   const { kv, logger, signal } = deps;
   let last = remembered;
 
@@ -138,7 +153,7 @@ export function createGate(
       );
   }
 
-  async function restoreMaintenance(inConsul: Maintained, known: Maintained): Promise<void> {
+  async function restoreMaintenance(inConsul: MaintenanceState, known: MaintenanceState): Promise<void> {
     const apps = await writeMaintenanceBack(kv, inConsul, known, signal);
     if (apps.length > 0)
       logger.error({ apps }, 'Restored the maintenance state of apps because Consul had lost it');
@@ -166,7 +181,7 @@ export function createGate(
   return ({ known = [], ...inConsul }) => {
     const { apps, disputes, unpublished } = reconcile({ apps: inConsul.apps, known }, last?.apps);
     const writes = unpublished.map((each) => () => publishRecord(each));
-    const newer = isForgotten(inConsul, last) ? last : undefined;
+    const newer = hasLostMaintenanceChange(inConsul, last) ? last : undefined;
     if (newer) writes.push(() => restoreMaintenance(inConsul, newer));
     const { maintenance, mark } = newer ?? inConsul;
     last = { ...inConsul, apps, maintenance, mark };
@@ -242,8 +257,8 @@ const MAX_KEYS_PER_TRANSACTION = 63;
  */
 async function writeMaintenanceBack(
   kv: Pick<Kv, 'transaction'>,
-  inConsul: Maintained,
-  cached: Maintained,
+  inConsul: MaintenanceState,
+  cached: MaintenanceState,
   signal: AbortSignal | undefined,
 ): Promise<string[]> {
   const missing = cached.maintenance.filter((key) => !inConsul.maintenance.includes(key));
@@ -254,7 +269,7 @@ async function writeMaintenanceBack(
   ];
   const ops = all.slice(0, MAX_KEYS_PER_TRANSACTION);
   const apps = ops.map(({ key }) => key.slice(MAINTENANCE_PREFIX.length));
-  const value = markOfReturn(ops.length < all.length ? inConsul : cached, apps);
+  const value = maintenanceMarkAfterRestore(ops.length < all.length ? inConsul : cached, apps);
   const index = inConsul.mark?.modifyIndex ?? 0;
   const { ok } = await kv.transaction([{ op: 'cas', key: MAINTENANCE_MARK, value, index }, ...ops], signal);
   return ok ? apps : [];
@@ -268,14 +283,14 @@ async function writeMaintenanceBack(
  * publishes any newer record that this node has.
  * @param maintained the same for the maintenance state
  */
-export function withKnown(
+export function withLastKnownRecords(
   kv: Kv,
-  remembered: () => Sources['apps'] = () => [],
-  cachedMaintenance: () => Maintained | undefined = () => undefined,
+  remembered: () => ViewSources['apps'] = () => [],
+  cachedMaintenance: () => MaintenanceState | undefined = () => undefined,
 ): Kv {
   const readAuthoritative = async (
     read: () => Promise<ConsulEntries<KvEntry>>,
-    before: Sources['apps'],
+    before: ViewSources['apps'],
     signal?: AbortSignal,
   ): Promise<KvEntry[]> => {
     const inConsul = await read();
@@ -286,8 +301,8 @@ export function withKnown(
   };
   const restoreMaintenance = async (signal: AbortSignal | undefined): Promise<void> => {
     for (let known = cachedMaintenance(); known; known = cachedMaintenance()) {
-      const inConsul = maintainedOf(await kv.list(MAINTENANCE_PREFIX, { signal, consistent: true }));
-      if (!isForgotten(inConsul, known)) return;
+      const inConsul = maintenanceStateOf(await kv.list(MAINTENANCE_PREFIX, { signal, consistent: true }));
+      if (!hasLostMaintenanceChange(inConsul, known)) return;
       await writeMaintenanceBack(kv, inConsul, known, signal);
     }
   };
@@ -298,7 +313,7 @@ export function withKnown(
       if (key.startsWith(MAINTENANCE_PREFIX)) await restoreMaintenance(options?.signal);
       if (!key.startsWith(APP_PREFIX)) return kv.get(key, options);
       const read = async () => {
-        const known = await kv.get(`${KNOWN_PREFIX}${key.slice(APP_PREFIX.length)}`, options);
+        const known = await kv.get(`${LAST_KNOWN_PREFIX}${key.slice(APP_PREFIX.length)}`, options);
         const consulEntry = await kv.get(key, options);
         return { known: known ? [known] : [], apps: consulEntry ? [consulEntry] : [] };
       };
@@ -308,7 +323,7 @@ export function withKnown(
     list: async (prefix, options) => {
       if (prefix !== APP_PREFIX) return kv.list(prefix, options);
       const read = async () => {
-        const known = await kv.list(KNOWN_PREFIX, options);
+        const known = await kv.list(LAST_KNOWN_PREFIX, options);
         return { known, apps: await kv.list(prefix, options) };
       };
       return readAuthoritative(read, remembered(), options?.signal);

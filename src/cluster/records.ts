@@ -1,4 +1,4 @@
-import { identify, type Known, normaliseRepo } from '../app/identity.ts';
+import { type ExistingApp, identify, normaliseRepo } from '../app/identity.ts';
 import { APP_PREFIX } from '../app/keys.ts';
 import type { AppRecord } from '../app/record.ts';
 import type { Kv } from '../consul/kv.ts';
@@ -6,7 +6,7 @@ import { CoveyError } from '../lib/errors.ts';
 import { readApp, readApps, type ViewedApp } from './view.ts';
 
 /** An app's name and record, with the record's version in Consul. */
-export interface Existing {
+export interface ExistingRecord {
   name: string;
   record: AppRecord;
   /** Consul's ModifyIndex. */
@@ -14,13 +14,13 @@ export interface Existing {
 }
 
 /** The records of all apps. An unreadable record does not affect the others. */
-export interface Records {
-  readable: Existing[];
+export interface AppRecords {
+  readable: ExistingRecord[];
   unreadable: { name: string; index: number; error: string }[];
 }
 
 /** Reads the records from Consul's leader, never from a cache. Use it for decisions. */
-export async function loadRecords(kv: Kv, signal: AbortSignal): Promise<Records> {
+export async function loadRecords(kv: Kv, signal: AbortSignal): Promise<AppRecords> {
   return recordsOf(readApps(await kv.list(APP_PREFIX, { signal, consistent: true })));
 }
 
@@ -29,15 +29,15 @@ export async function loadRecord(
   kv: Pick<Kv, 'get'>,
   app: string,
   signal: AbortSignal,
-): Promise<Existing | undefined> {
+): Promise<ExistingRecord | undefined> {
   const entry = await kv.get(`${APP_PREFIX}${app}`, { signal, consistent: true });
   const found = entry && readApp(app, entry.value, entry.modifyIndex);
   return found && 'record' in found ? found : undefined;
 }
 
 /** Returns the records of a view. Use it for queries that must also work without Consul. */
-export function recordsOf(apps: readonly ViewedApp[]): Records {
-  const records: Records = { readable: [], unreadable: [] };
+export function recordsOf(apps: readonly ViewedApp[]): AppRecords {
+  const records: AppRecords = { readable: [], unreadable: [] };
   for (const app of apps) {
     if ('record' in app) records.readable.push(app);
     else records.unreadable.push(app);
@@ -49,22 +49,22 @@ export function recordsOf(apps: readonly ViewedApp[]): Records {
  * Returns the app with that name.
  * @throws CoveyError `not-found`, or `invalid` if the app's record is unreadable
  */
-export function findApp(records: Records, app: string): Existing {
+export function findApp(records: AppRecords, app: string): ExistingRecord {
   const found = records.readable.find(({ name }) => name === app);
   if (found) return found;
-  assertReadable(records, app);
-  throw noApp(app);
+  assertRecordReadable(records, app);
+  throw appNotFoundError(app);
 }
 
 /** @throws CoveyError `invalid` with the reason if the app's record is unreadable */
-export function assertReadable({ unreadable }: Records, app: string): void {
+export function assertRecordReadable({ unreadable }: AppRecords, app: string): void {
   const broken = unreadable.find(({ name }) => name === app);
   // The message describes the fault in the app's record.
   if (broken)
     throw new CoveyError('invalid', broken.error, { hint: `Correct the key \`app/${app}\` in Consul.` });
 }
 
-export function noApp(app: string): CoveyError {
+export function appNotFoundError(app: string): CoveyError {
   return new CoveyError('not-found', `There is no app ${app}.`, {
     hint: 'Run `covey apps` to list the apps.',
   });
@@ -75,7 +75,7 @@ export function noApp(app: string): CoveyError {
  * @throws CoveyError `not-found`, or `invalid` if the app's record is unreadable or the repository
  * or branch is not valid
  */
-export function findAppOf(records: Records, source: { repo: string; branch: string }): Existing {
+export function findAppByRepo(records: AppRecords, source: { repo: string; branch: string }): ExistingRecord {
   const identity = identify(source.repo, source.branch);
   const found = records.readable.find(
     ({ name, record }) =>
@@ -83,7 +83,7 @@ export function findAppOf(records: Records, source: { repo: string; branch: stri
       (normaliseRepo(record.repo_url) === identity.repoUrl && record.branch === identity.branch),
   );
   if (found) return found;
-  assertReadable(records, identity.name);
+  assertRecordReadable(records, identity.name);
   throw new CoveyError(
     'not-found',
     `There is no app ${identity.name} (${identity.repoUrl}, ${identity.branch}).`,
@@ -94,7 +94,7 @@ export function findAppOf(records: Records, source: { repo: string; branch: stri
 }
 
 /** Converts the records to the form that `findIdentity` expects. */
-export function known(records: Records): Known[] {
+export function existingAppsOf(records: AppRecords): ExistingApp[] {
   return records.readable.map(({ name, record }) => ({
     name,
     repoUrl: record.repo_url,

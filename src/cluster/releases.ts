@@ -2,7 +2,7 @@ import { RELEASES_PREFIX } from '../app/keys.ts';
 import type { AppRecord } from '../app/record.ts';
 import { type PastRelease, parseReleases, snapshotsOfReleases } from '../app/releases.ts';
 import type { Kv } from '../consul/kv.ts';
-import { pastFolders } from '../engine/planner/release-steps.ts';
+import { pastReleaseDirectories } from '../engine/planner/release-steps.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import type { Problem } from '../lib/problem.ts';
 import { createWarning } from '../lib/warnings.ts';
@@ -22,7 +22,7 @@ export async function loadReleases(
  * Like `loadReleases`, but an unreadable list is a warning and starts a new list, so that it cannot
  * fail a deploy.
  */
-export async function releasesOrNew(
+export async function loadReleasesOrEmpty(
   kv: Pick<Kv, 'get'>,
   app: string,
   { signal, warn }: { signal: AbortSignal; warn: (warning: Problem) => void },
@@ -45,20 +45,20 @@ export async function releasesOrNew(
  * Returns the directories of the releases that the recorded release can be rolled back to, or null
  * if no releases are listed.
  */
-export function pastFrom(
+export function rollbackDirectoriesOf(
   app: string,
   { commit }: AppRecord,
   releases: readonly PastRelease[],
 ): string[] | null {
   const records = releases.map(({ record }) => record);
-  return records.length === 0 ? null : pastFolders(app, records, commit);
+  return records.length === 0 ? null : pastReleaseDirectories(app, records, commit);
 }
 
 /**
  * Returns the snapshots that a rollback may need. Returns null if the releases cannot be read, in
  * which case a purge must not guess.
  */
-export async function namedByReleases(
+export async function loadRollbackSnapshots(
   kv: Pick<Kv, 'get'>,
   app: string,
   signal: AbortSignal,

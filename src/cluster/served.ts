@@ -1,9 +1,9 @@
 import { joinSentences } from '../lib/output-block.ts';
 import { createWatched } from '../lib/watched.ts';
-import { isEarly, type View } from './view.ts';
+import { type ClusterView, isHoldAheadOfRecord } from './view.ts';
 
 /** A rejected part of an app's configuration. The last working version of the part stays active. */
-export interface Quarantined {
+export interface QuarantinedPart {
   /** The app's name, or `swarm/<key>`. */
   app: string;
   /** `swarm` means that no node can serve the content of a swarm key. */
@@ -12,8 +12,8 @@ export interface Quarantined {
 }
 
 /** Tracks which generations this node's proxies currently serve. */
-export interface Served {
-  applied(view: View, quarantines: readonly Quarantined[]): void;
+export interface ServedRoutes {
+  applied(view: ClusterView, quarantines: readonly QuarantinedPart[]): void;
   /**
    * Resolves once the node serves the app's record or hold at `generation` or later. Generation 0
    * waits until the record is gone. The result describes the app's quarantined parts, and is empty
@@ -21,22 +21,22 @@ export interface Served {
    * @throws the signal's reason
    */
   await(app: string, generation: number, signal: AbortSignal): Promise<string>;
-  quarantines(): readonly Quarantined[];
+  quarantines(): readonly QuarantinedPart[];
   /** Returns the highest generation among all served apps. */
   generation(): number;
 }
 
-export function createServed(): Served {
+export function createServedRoutes(): ServedRoutes {
   const state = createWatched<
-    { generations: ReadonlyMap<string, number>; quarantines: readonly Quarantined[] } | undefined
+    { generations: ReadonlyMap<string, number>; quarantines: readonly QuarantinedPart[] } | undefined
   >(undefined);
 
   return {
     applied: (view, quarantines) => {
-      const generationOf = ({ name, index }: View['apps'][number]) => {
+      const generationOf = ({ name, index }: ClusterView['apps'][number]) => {
         const hold = view.holds?.get(name);
         // An open hold is not served until the record that was committed with it has arrived.
-        return hold === undefined || isEarly(hold, index) ? index : Math.max(index, hold.index);
+        return hold === undefined || isHoldAheadOfRecord(hold, index) ? index : Math.max(index, hold.index);
       };
       const generations = new Map(view.apps.map((app) => [app.name, generationOf(app)]));
       state.set({ generations, quarantines });
@@ -60,13 +60,13 @@ export function createServed(): Served {
  * the proxies rejected. Each part is listed once, and an unreadable record hides the app's other
  * parts.
  */
-export function allRefused(
-  { apps }: View,
-  found: readonly Quarantined[],
-  quarantines: readonly Quarantined[],
+export function listQuarantinedParts(
+  { apps }: ClusterView,
+  found: readonly QuarantinedPart[],
+  quarantines: readonly QuarantinedPart[],
   app: string | undefined,
-): Quarantined[] {
-  const unreadable = apps.flatMap((each): Quarantined[] =>
+): QuarantinedPart[] {
+  const unreadable = apps.flatMap((each): QuarantinedPart[] =>
     'error' in each ? [{ app: each.name, part: 'record', error: each.error }] : [],
   );
   const all = [...unreadable, ...found, ...quarantines].filter(
@@ -83,10 +83,10 @@ export function allRefused(
 /**
  * Counts this node's local route changes, which are not in any record, and tracks which are served.
  */
-export function createRevisions() {
+export function createLocalRevisions() {
   let newest = 0;
   const reached = createWatched(0);
-  const marked = new WeakMap<View, number>();
+  const marked = new WeakMap<ClusterView, number>();
 
   return {
     /** Registers a change that takes effect with the next view. */
@@ -94,9 +94,9 @@ export function createRevisions() {
       newest += 1;
     },
     /** Marks the view as containing all changes registered so far. */
-    mark: (view: View) => void marked.set(view, newest),
+    mark: (view: ClusterView) => void marked.set(view, newest),
     /** Reports that the proxies now serve a marked view. */
-    applied: (view: View) => reached.set(Math.max(reached.get(), marked.get(view) ?? 0)),
+    applied: (view: ClusterView) => reached.set(Math.max(reached.get(), marked.get(view) ?? 0)),
     /** Resolves once all changes registered so far are served. Errors: the signal's reason. */
     served: async (signal: AbortSignal): Promise<void> => {
       const target = newest;

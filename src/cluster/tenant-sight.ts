@@ -1,11 +1,11 @@
-import { createSight, type SeenApp, type Sight } from '../access/sight.ts';
+import { createTenantView, type TenantView, type TenantViewApp } from '../access/sight.ts';
 import { normaliseRepo, projectOf } from '../app/identity.ts';
 import type { Member } from '../consul/members.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { ViewedApp } from './view.ts';
 
 /** Converts an app for `createTenantView`. An unreadable record is treated as having no tenant. */
-export function seenApp(app: ViewedApp): SeenApp {
+export function toTenantViewApp(app: ViewedApp): TenantViewApp {
   const { name } = app;
   const names = { name, project: projectOf(name) };
   if (!('record' in app))
@@ -22,7 +22,7 @@ export function seenApp(app: ViewedApp): SeenApp {
 }
 
 /** Returns the error redacted for a tenant. Its cause is the original error. */
-export function seenError(thrown: unknown, redact: (redact: string) => string): CoveyError {
+export function redactError(thrown: unknown, redact: (redact: string) => string): CoveyError {
   const { code, message, hint } = asCoveyError(thrown);
   const shown = hint === undefined ? {} : { hint: redact(hint) };
   return new CoveyError(code, redact(message), { cause: thrown, ...shown });
@@ -37,6 +37,9 @@ export interface TenantViewer {
 }
 
 /** Returns the filter that hides the other owners' apps from the tenant. */
-export function sightOf({ tenant, members, requested }: TenantViewer, apps: readonly ViewedApp[]): Sight {
-  return createSight(tenant, { apps: apps.map(seenApp), nodes: members }, requested);
+export function tenantViewOf(
+  { tenant, members, requested }: TenantViewer,
+  apps: readonly ViewedApp[],
+): TenantView {
+  return createTenantView(tenant, { apps: apps.map(toTenantViewApp), nodes: members }, requested);
 }

@@ -1,14 +1,14 @@
 import { isIP } from 'node:net';
-import { snapshotted } from '../app/definition/schedules.ts';
+import { snapshottedVolumes } from '../app/definition/schedules.ts';
 import { type Hold, parseHold } from '../app/hold.ts';
 import { APP_PREFIX, HOLD_PREFIX, MAINTENANCE_PREFIX } from '../app/keys.ts';
-import { keptIn, type Maintained } from '../app/maintained.ts';
+import { type MaintenanceState, restoredMaintenanceApps } from '../app/maintained.ts';
 import { type AppRecord, parseRecord } from '../app/record.ts';
 import { parseSwarm, type SwarmKey, swarmKeyOf } from '../app/swarm.ts';
 import type { KvEntry } from '../consul/kv.ts';
 import type { Member } from '../consul/members.ts';
 import { asCoveyError } from '../lib/errors.ts';
-import { isIdentifier } from '../render/haproxy/line.ts';
+import { isHaproxyIdentifier } from '../render/haproxy/line.ts';
 
 /** An app with either its record or the reason why the record is unreadable. */
 export type ViewedApp = { name: string; index: number } & ({ record: AppRecord } | { error: string });
@@ -17,13 +17,13 @@ export type ViewedApp = { name: string; index: number } & ({ record: AppRecord }
 export type RecordedApp = Extract<ViewedApp, { record: AppRecord }>;
 
 /** Returns the names of the members that are alive. */
-export function liveNames(members: readonly Member[]): string[] {
+export function liveMemberNames(members: readonly Member[]): string[] {
   return members.filter((member) => member.state === 'alive').map((member) => member.name);
 }
 
-type Apps = Pick<View, 'apps'>;
+type Apps = Pick<ClusterView, 'apps'>;
 
-export const recordedIn = ({ apps }: { apps: readonly ViewedApp[] }): readonly RecordedApp[] =>
+export const recordedAppsIn = ({ apps }: { apps: readonly ViewedApp[] }): readonly RecordedApp[] =>
   indexOf(apps).recorded;
 
 export const appIn = (view: Apps | undefined, name: string): ViewedApp | undefined =>
@@ -59,7 +59,7 @@ type ViewedSwarm = { key: string; index: number } & ({ value: SwarmKey } | { err
 export type ViewedHold = Hold & { index: number };
 
 /** Returns whether a hold is open but the record that was committed with it has not arrived yet. */
-export const isEarly = (
+export const isHoldAheadOfRecord = (
   { state, index }: Pick<ViewedHold, 'state' | 'index'>,
   recordIndex: number,
 ): boolean => state === 'open' && recordIndex < index;
@@ -74,7 +74,7 @@ export type BalanceState =
   | { readonly record: AppRecord; readonly index: number };
 
 /** Containers that receive the requests that the routes address to other containers. */
-export interface StandIns {
+export interface ContainerReplacements {
   /** Container name -> the hosts that replace it. */
   names: Readonly<Record<string, readonly string[]>>;
   /** The replacements apply to generations of the app's record that are later than this one. */
@@ -82,7 +82,7 @@ export interface StandIns {
 }
 
 /** An app whose record in Consul is missing or differs from the authoritative one, `known`. */
-export interface Dispute {
+export interface RecordConflict {
   app: string;
   known: string;
   /** The record in Consul, or null if Consul has none. */
@@ -92,7 +92,7 @@ export interface Dispute {
 }
 
 /** The cluster state from which a node derives its routes. */
-export interface View {
+export interface ClusterView {
   apps: ViewedApp[];
   maintenance: ReadonlySet<string>;
   members: readonly Pick<Member, 'name' | 'address'>[];
@@ -101,19 +101,19 @@ export interface View {
   /** This node's overrides of the records of multi-node apps, by app name. */
   balance?: ReadonlyMap<string, BalanceState>;
   /** The replacement containers on this node, by app name. Absent if there are none. */
-  standIns?: ReadonlyMap<string, StandIns>;
+  standIns?: ReadonlyMap<string, ContainerReplacements>;
   /** The container count of each service that has several containers on this node, by app name. */
   replicas?: ReadonlyMap<string, Readonly<Record<string, number>>>;
   /** The holds by app name. Absent if there are none. */
   holds?: ReadonlyMap<string, ViewedHold>;
   /** The apps whose record in Consul differs from the one in `apps`. Absent if there are none. */
-  disputes?: readonly Dispute[];
+  disputes?: readonly RecordConflict[];
   /** The apps whose maintenance state (on or off) Consul had lost. Absent if there are none. */
   kept?: readonly string[];
 }
 
 /** The raw entries of a view. They are cached on disk for use while Consul is unreachable. */
-export interface Sources extends Maintained {
+export interface ViewSources extends MaintenanceState {
   apps: readonly Pick<KvEntry, 'key' | 'value' | 'modifyIndex'>[];
   members: readonly Pick<Member, 'name' | 'address'>[];
   /** Absent in a cache that an older version wrote, which means that there are no swarm keys. */
@@ -125,7 +125,7 @@ export interface Sources extends Maintained {
    */
   known?: readonly Pick<KvEntry, 'key' | 'value' | 'modifyIndex'>[] | undefined;
   /** The conflicts that the gate has found. Not cached. */
-  disputes?: readonly Dispute[] | undefined;
+  disputes?: readonly RecordConflict[] | undefined;
   /**
    * True while some conflicts are not published to all nodes yet. One of those apps may still turn
    * out to be destroyed. Not cached.
@@ -134,11 +134,11 @@ export interface Sources extends Maintained {
 }
 
 /**
- * Builds a view. `read` parses an app and `readKey` a swarm key, from its name, value and index.
+ * Builds a view. `read` parses an app and `parseKeyValue` a swarm key, from its name, value and index.
  */
-export function viewOf(sources: Sources, read = readApp, readKey = readSwarm): View {
+export function viewOf(sources: ViewSources, read = readApp, readKey = readSwarm): ClusterView {
   const apps = readApps(sources.apps, read);
-  const restoredMaintenance = keptIn(sources);
+  const restoredMaintenance = restoredMaintenanceApps(sources);
   return {
     apps,
     maintenance: new Set(sources.maintenance.map((key) => key.slice(MAINTENANCE_PREFIX.length))),
@@ -154,13 +154,13 @@ export function viewOf(sources: Sources, read = readApp, readKey = readSwarm): V
 }
 
 /** An unreadable hold is ignored, so it holds no requests. */
-function readHold({ key, value, modifyIndex }: Sources['apps'][number]): [string, ViewedHold][] {
+function readHold({ key, value, modifyIndex }: ViewSources['apps'][number]): [string, ViewedHold][] {
   const hold = parseHold(value);
   return hold === undefined ? [] : [[key.slice(HOLD_PREFIX.length), { ...hold, index: modifyIndex }]];
 }
 
 /** Parses the entries under `app/`. Skips the folder key that Consul's web UI creates. */
-export function readApps(entries: Sources['apps'], read = readApp): ViewedApp[] {
+export function readApps(entries: ViewSources['apps'], read = readApp): ViewedApp[] {
   return entries.flatMap(({ key, value, modifyIndex }) => {
     const name = key.slice(APP_PREFIX.length);
     return name ? [read(name, value, modifyIndex)] : [];
@@ -171,23 +171,23 @@ export function readApps(entries: Sources['apps'], read = readApp): ViewedApp[] 
  * Returns the replicated volumes that the records name. Returns undefined if a record is
  * unreadable, because that record could name any volume.
  */
-export function volumesIn(view: Pick<View, 'apps'>): ReadonlySet<string> | undefined {
-  const apps = recordedIn(view);
+export function replicatedVolumesIn(view: Pick<ClusterView, 'apps'>): ReadonlySet<string> | undefined {
+  const apps = recordedAppsIn(view);
   return apps.length < view.apps.length
     ? undefined
-    : new Set(apps.flatMap(({ record }) => snapshotted(record)));
+    : new Set(apps.flatMap(({ record }) => snapshottedVolumes(record)));
 }
 
 /**
  * Adds the apps' masters to the members. A booting node discovers members one by one, but has the
  * masters from the records immediately.
  */
-function withMasters(members: View['members'], apps: readonly ViewedApp[]): View['members'] {
+function withMasters(members: ClusterView['members'], apps: readonly ViewedApp[]): ClusterView['members'] {
   const addresses = new Map(members.map(({ name, address }) => [name, address]));
-  for (const { record } of recordedIn({ apps })) {
+  for (const { record } of recordedAppsIn({ apps })) {
     const { master, ip } = record;
     // An invalid node name or address is a fault of that app, and must not affect other apps.
-    if (!addresses.has(master) && isIP(ip) !== 0 && isIdentifier(master)) addresses.set(master, ip);
+    if (!addresses.has(master) && isIP(ip) !== 0 && isHaproxyIdentifier(master)) addresses.set(master, ip);
   }
   return [...addresses].map(([name, address]) => ({ name, address }));
 }
@@ -212,7 +212,7 @@ function readSwarm(key: string, value: string, index: number): ViewedSwarm {
  * Returns a function like `viewOf` for successive views. An app or swarm key whose entry is
  * unchanged keeps its object identity, so it is not parsed, validated or rendered again.
  */
-export function createViewer(): (sources: Sources) => View {
+export function createViewBuilder(): (sources: ViewSources) => ClusterView {
   const apps = memoizeByEntry(readApp);
   const keys = memoizeByEntry(readSwarm);
   return (sources) => viewOf(sources, apps(), keys());

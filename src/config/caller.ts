@@ -1,7 +1,7 @@
-import { stateDir, tlsDir } from './schema.ts';
+import { DEFAULT_STATE_DIR, DEFAULT_TLS_DIR } from './schema.ts';
 
 /** The CLI's environment variables, with their defaults and descriptions. */
-export const callerEnvironment = {
+export const cliVariables = {
   COVEY_CLUSTER: {
     fallback: '',
     meaning:
@@ -11,13 +11,16 @@ export const callerEnvironment = {
     fallback: '127.0.0.1:7700',
     meaning: 'comma-separated peers as host:port; `--peer` takes precedence',
   },
-  COVEY_TLS_DIR: { fallback: tlsDir, meaning: 'the certificate directory; `--tls-dir` takes precedence' },
+  COVEY_TLS_DIR: {
+    fallback: DEFAULT_TLS_DIR,
+    meaning: 'the certificate directory; `--tls-dir` takes precedence',
+  },
   COVEY_TOKEN: {
     fallback: '',
     meaning: 'a token to use instead of a certificate; `--cluster`, `--tls-dir` and `--cert` take precedence',
   },
   COVEY_STATE: {
-    fallback: stateDir,
+    fallback: DEFAULT_STATE_DIR,
     meaning: "the peer's state directory, in which the CLI on a node finds fallback peers",
   },
 } as const;
@@ -26,7 +29,7 @@ export const callerEnvironment = {
  * The CLI settings that come from the environment. A variable that is not set yields an empty
  * value.
  */
-export interface Caller {
+export interface CliEnvironment {
   readonly cluster: string;
   readonly peers: readonly string[];
   readonly tlsDir: string;
@@ -37,13 +40,13 @@ export interface Caller {
   readonly configDir: string;
 }
 
-export function loadCaller(env: Record<string, string | undefined> = process.env): Caller {
+export function loadCliEnvironment(env: Record<string, string | undefined> = process.env): CliEnvironment {
   return {
     cluster: env.COVEY_CLUSTER ?? '',
     peers: (env.COVEY_PEERS ?? '').split(/[\s,]+/).filter((peer) => peer !== ''),
     tlsDir: env.COVEY_TLS_DIR ?? '',
     token: env.COVEY_TOKEN ?? '',
-    stateDir: env.COVEY_STATE || callerEnvironment.COVEY_STATE.fallback,
+    stateDir: env.COVEY_STATE || cliVariables.COVEY_STATE.fallback,
     configDir: env.HOME ? `${env.HOME}/.covey` : '',
   };
 }
@@ -52,7 +55,7 @@ export function loadCaller(env: Record<string, string | undefined> = process.env
  * Returns the complete environment, for programs that run on the user's behalf. `ssh` needs it to
  * find its agent and the commands that its configuration starts.
  */
-export function loadWholeEnvironment(
+export function loadFullEnvironment(
   env: Record<string, string | undefined> = process.env,
 ): Record<string, string> {
   return Object.fromEntries(

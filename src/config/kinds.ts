@@ -3,9 +3,9 @@ import { z } from 'zod';
 
 // Every setting type also accepts a string, because values can come from the environment.
 // `expected` completes the error message "expected …".
-export const text = (expected: string, pattern = /\S/) =>
+export const textSetting = (expected: string, pattern = /\S/) =>
   z.string({ error: expected }).refine((value) => pattern.test(value), { error: expected });
-export const path = () => text('an absolute path', /^\/\S*$/);
+export const pathSetting = () => textSetting('an absolute path', /^\/\S*$/);
 const integerSetting = (expected: string, max: number) =>
   z.preprocess(
     (value) => (typeof value === 'string' && /^\d+$/.test(value) ? Number(value) : value),
@@ -14,25 +14,27 @@ const integerSetting = (expected: string, max: number) =>
 const parseMilliseconds = (span: string): number =>
   Number.parseInt(span, 10) * (/\ds$/.test(span) ? 1_000 : span.endsWith('m') ? 60_000 : 1);
 const durationMatching = (expected: string, pattern: RegExp) =>
-  text(expected, pattern)
+  textSetting(expected, pattern)
     // "off" parses as NaN, which becomes 0.
     .transform((span) => parseMilliseconds(span) || 0)
     .refine((milliseconds) => milliseconds <= 24 * 60 * 60_000, { error: expected });
 const EXPECTED_DURATION = 'a duration of up to one day, such as 500ms, 2s or 3m';
 /** A duration such as `2s`, parsed to milliseconds. */
-export const duration = () => durationMatching(EXPECTED_DURATION, /^[1-9]\d{0,7}(ms|s|m)$/);
+export const durationSetting = () => durationMatching(EXPECTED_DURATION, /^[1-9]\d{0,7}(ms|s|m)$/);
 /** A duration parsed to milliseconds, or `off`, which is parsed to 0. */
-export const durationOrOff = () =>
+export const durationOrOffSetting = () =>
   durationMatching(`${EXPECTED_DURATION}, or off`, /^(off|[1-9]\d{0,7}(ms|s|m))$/);
 /** A rate such as `40m`, parsed to bytes per second, or `off`, which is parsed to 0. */
-export const rate = () =>
-  text('a rate in bytes per second, such as 40m, or off', /^(off|[1-9]\d{0,5}[kmg])$/).transform((value) => {
-    const factors: Record<string, number> = { k: 1e3, m: 1e6, g: 1e9 };
-    return (Number.parseInt(value, 10) || 0) * (factors[value.slice(-1)] ?? 0);
-  });
-export const port = () => integerSetting('a port from 1 to 65535', 65535);
-export const count = (max = 1_000) => integerSetting(`an integer from 1 to ${max}`, max);
-export const flag = () =>
+export const rateSetting = () =>
+  textSetting('a rate in bytes per second, such as 40m, or off', /^(off|[1-9]\d{0,5}[kmg])$/).transform(
+    (value) => {
+      const factors: Record<string, number> = { k: 1e3, m: 1e6, g: 1e9 };
+      return (Number.parseInt(value, 10) || 0) * (factors[value.slice(-1)] ?? 0);
+    },
+  );
+export const portSetting = () => integerSetting('a port from 1 to 65535', 65535);
+export const countSetting = (max = 1_000) => integerSetting(`an integer from 1 to ${max}`, max);
+export const flagSetting = () =>
   z.preprocess(
     (value) => flagWords.get(String(value).toLowerCase()) ?? value,
     z.boolean({ error: 'true or false' }),
@@ -41,16 +43,16 @@ const flagWords = new Map([
   ...['true', '1', 'yes', 'on'].map((word) => [word, true] as const),
   ...['false', '0', 'no', 'off'].map((word) => [word, false] as const),
 ]);
-export const choice = <const T extends readonly string[]>(words: T) =>
+export const choiceSetting = <const T extends readonly string[]>(words: T) =>
   z.enum(words, { error: `one of ${words.join(', ')}` });
-export const address = () =>
+export const addressSetting = () =>
   z.string({ error: 'an IP address' }).refine((value) => isIP(value) !== 0, { error: 'an IP address' });
-export const name = () =>
-  text(
+export const nameSetting = () =>
+  textSetting(
     'a name of up to 63 letters, digits, ".", "_" and "-" that starts with a letter or a digit',
     /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/,
   );
-export const group = <S extends z.core.$ZodLooseShape>(shape: S) =>
+export const settingsGroup = <S extends z.core.$ZodLooseShape>(shape: S) =>
   z.strictObject(shape, {
     error: (issue) => (issue.code === 'invalid_type' ? 'a mapping of keys to values' : undefined),
   });
@@ -59,7 +61,7 @@ const EXPECTED_NETWORKS =
   'IP addresses and networks other than /0, as a list or separated by commas, such as "192.0.2.7, 2001:db8::/32"';
 
 /** A list of addresses and networks (CIDR), comma-separated in an environment variable. */
-export const networks = () =>
+export const networksSetting = () =>
   z.preprocess(
     (value) =>
       typeof value === 'string'
@@ -86,11 +88,11 @@ const EXPECTED_SITES =
   'URLs without a path, such as https://covey.example.com, as a list or separated by commas';
 
 /** A list of web UI URLs without a path, comma-separated in an environment variable. */
-export const sites = () =>
+export const sitesSetting = () =>
   z.preprocess(
     (value) => (typeof value === 'string' ? value.split(',').map((item) => item.trim()) : value),
     z.array(
-      text(EXPECTED_SITES, /^https:\/\/[^\s/?#@]+\/?$/)
+      textSetting(EXPECTED_SITES, /^https:\/\/[^\s/?#@]+\/?$/)
         .refine(URL.canParse, { error: EXPECTED_SITES })
         .transform((site) => new URL(site).origin),
       { error: EXPECTED_SITES },
@@ -101,7 +103,7 @@ const EXPECTED_ROLES =
   'a mapping of groups to the roles admin, operator, viewer or monitor (as JSON in an environment variable)';
 
 /** A mapping of groups to roles, written as JSON in an environment variable. */
-export const rolesOfGroups = () =>
+export const groupRolesSetting = () =>
   z.preprocess(
     (value) => (typeof value === 'string' ? parseJsonOrKeep(value) : value),
     z.record(z.string(), z.enum(['admin', 'operator', 'viewer', 'monitor'], { error: EXPECTED_ROLES }), {
@@ -118,27 +120,29 @@ const webhookFormats = ['json', 'slack', 'matrix', 'ntfy'] as const;
 export type WebhookFormat = (typeof webhookFormats)[number];
 
 const webhook = () =>
-  group({
+  settingsGroup({
     /** The receiver's URL. It may contain a token, so it is never logged in full. */
-    url: text('an http:// or https:// URL', /^https?:\/\/[^\s/]+\S*$/).refine(URL.canParse, {
+    url: textSetting('an http:// or https:// URL', /^https?:\/\/[^\s/]+\S*$/).refine(URL.canParse, {
       error: 'an http:// or https:// URL',
     }),
     /** `json` for programs; `slack`, `matrix` and `ntfy` for chat and notification services. */
-    format: choice(webhookFormats).default('json'),
+    format: choiceSetting(webhookFormats).default('json'),
     /** The event kinds to send, by full name or by their first part. An empty list sends all. */
-    kinds: z.array(text('an event kind such as node.lost'), { error: 'a list of event kinds' }).default([]),
+    kinds: z
+      .array(textSetting('an event kind such as node.lost'), { error: 'a list of event kinds' })
+      .default([]),
     /** The key that signs messages. For `matrix` and `ntfy`, the access token. */
-    secret: text('a non-empty string').optional(),
+    secret: textSetting('a non-empty string').optional(),
     /** A file that contains the secret. */
-    secretFile: path().optional(),
+    secretFile: pathSetting().optional(),
     /** PEM file with the CA of the receiver's certificate. Default: the CAs that Node.js trusts. */
-    ca: path().optional(),
+    ca: pathSetting().optional(),
   }).refine(({ secret, secretFile }) => secret === undefined || secretFile === undefined, {
     error: 'either `secret` or `secretFile`, but not both',
   });
 
 /** A list of webhooks, written as JSON in an environment variable. */
-export const webhooks = () =>
+export const webhooksSetting = () =>
   z.preprocess(
     (value) => (typeof value === 'string' ? parseJsonOrKeep(value) : value),
     z.array(webhook(), { error: EXPECTED_WEBHOOKS }),

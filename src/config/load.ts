@@ -3,7 +3,7 @@ import { hostname, networkInterfaces } from 'node:os';
 import { load } from 'js-yaml';
 import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
-import { type Config, schema } from './schema.ts';
+import { type Config, configSchema } from './schema.ts';
 
 const defaultPath = '/etc/covey/covey.yml';
 
@@ -43,7 +43,7 @@ export function loadConfig(sources: ConfigSources = {}): Config {
   }
   if (values.node === undefined) values.node = sources.hostname ?? hostname();
 
-  const parsed = schema.safeParse(values);
+  const parsed = configSchema.safeParse(values);
   for (const issue of parsed.error?.issues ?? []) {
     const key = issue.path.join('.');
     if (issue.code === 'unrecognized_keys') {
@@ -89,10 +89,10 @@ interface Setting {
   readonly value: unknown;
 }
 
-export const settings = flattenSettings(schema, []);
+export const peerSettings = flattenSettings(configSchema, []);
 
 const variables = new Map<string, string[]>([
-  ...settings.map(({ variable, key }) => [variable, key] as const),
+  ...peerSettings.map(({ variable, key }) => [variable, key] as const),
   ['BTRFSDRIVER', ['driver', 'name']],
 ]);
 

@@ -1,7 +1,7 @@
 import { asCoveyError, type CoveyError } from '../lib/errors.ts';
 import { backoffDelay } from '../lib/retry.ts';
 import { sleep } from '../lib/sleep.ts';
-import type { CallOptions, ConsulClient } from './client.ts';
+import type { ConsulCallOptions, ConsulClient } from './client.ts';
 
 /** Reports the health of a watch. */
 export interface WatchCallbacks {
@@ -11,7 +11,7 @@ export interface WatchCallbacks {
 }
 
 /** The parameters of one request of a blocking query. */
-export interface BlockingOptions extends CallOptions {
+export interface BlockingQueryOptions extends ConsulCallOptions {
   index?: string;
   wait: string;
   /** Lets any server respond from its own copy, including the one on this node. */
@@ -45,7 +45,7 @@ const REFILL_PER_S = 50;
  */
 export async function* blockingQuery<T>(
   consul: ConsulClient,
-  run: (options: BlockingOptions) => Promise<unknown>,
+  run: (options: BlockingQueryOptions) => Promise<unknown>,
   read: (body: unknown) => T,
   signal: AbortSignal,
   { onError, onRecover, ordered = true }: WatchCallbacks & { ordered?: boolean } = {},
@@ -69,7 +69,7 @@ export async function* blockingQuery<T>(
       failures = 0;
       const next = String(response.headers['x-consul-index'] ?? '');
       const previous = index;
-      index = nextIndex(previous, next, ordered);
+      index = nextBlockingIndex(previous, next, ordered);
       // Either the server lags behind or the store was restored. Query the leader to find out.
       if (ordered && previous !== undefined && index === undefined) {
         await throttle();
@@ -87,7 +87,11 @@ export async function* blockingQuery<T>(
 }
 
 /** Returns the index for the next request, or undefined to start over. Exported for its test. */
-export function nextIndex(previous: string | undefined, next: string, ordered: boolean): string | undefined {
+export function nextBlockingIndex(
+  previous: string | undefined,
+  next: string,
+  ordered: boolean,
+): string | undefined {
   if (!/^[1-9]\d*$/.test(next)) return undefined;
   if (ordered && previous !== undefined && BigInt(next) < BigInt(previous)) return undefined;
   return next;

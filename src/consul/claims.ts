@@ -6,7 +6,7 @@ import type { WatchCallbacks } from './blocking.ts';
 import type { ConsulClient } from './client.ts';
 import type { ConsulEvent } from './events.ts';
 import { createKv, type Kv, type KvEntry, type KvOp } from './kv.ts';
-import { sharedSession } from './session.ts';
+import { createSharedSession } from './session.ts';
 
 type Outcome = 'done' | 'failed';
 
@@ -100,7 +100,7 @@ type StoredClaim = z.infer<typeof recordSchema>;
 export function createClaims(consul: ConsulClient, node: string): Claims {
   const kv = createKv(consul);
   const timestamp = () => new Date().toISOString();
-  const session = sharedSession(consul, claimSessionName(node));
+  const session = createSharedSession(consul, claimSessionName(node));
 
   const markHistoryDone: Claims['markHistoryDone'] = async (events, signal) => {
     if (await kv.get(HISTORY_PREFIX + node, { signal, consistent: true })) return;
@@ -193,7 +193,7 @@ export function createClaims(consul: ConsulClient, node: string): Claims {
 }
 
 /** Orders claims by Lamport time and then by ID, which gives the same order on every node. */
-export function inOrder(a: ClaimRecord, b: ClaimRecord): number {
+export function compareClaims(a: ClaimRecord, b: ClaimRecord): number {
   const time = (a.event?.ltime ?? 0) - (b.event?.ltime ?? 0);
   return time !== 0 ? time : a.id < b.id ? -1 : a.id > b.id ? 1 : 0;
 }

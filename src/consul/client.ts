@@ -18,7 +18,7 @@ export interface ConsulOptions {
 }
 
 /** Spread these into the options of a library call, to make it abortable and give it a timeout. */
-export interface CallOptions {
+export interface ConsulCallOptions {
   ctx: EventEmitter;
   timeout: number;
   token?: string;
@@ -47,8 +47,13 @@ export interface ConsulClient {
    * @param options.urgent puts the call ahead of all queued calls that are not urgent
    */
   call(
-    run: (options: CallOptions) => Promise<unknown>,
-    options?: { signal?: AbortSignal | undefined; timeoutMs?: number; isBlocking?: boolean; urgent?: boolean },
+    run: (options: ConsulCallOptions) => Promise<unknown>,
+    options?: {
+      signal?: AbortSignal | undefined;
+      timeoutMs?: number;
+      isBlocking?: boolean;
+      urgent?: boolean;
+    },
   ): Promise<ConsulResponse>;
   /** A PUT whose path, query or body fields the library does not support. */
   putJson(
@@ -81,12 +86,12 @@ export function createConsulClient(options: ConsulOptions): ConsulClient {
   const agent = new Agent({ keepAlive: true });
   const raw = new Consul({ host, port, agent });
   const address = `${host}:${port}`;
-  const slots = createSlots(MAX_CONCURRENT_CALLS);
+  const slots = createSemaphore(MAX_CONCURRENT_CALLS);
 
   // The token is read for each call: ACLs can be enabled while the peer runs, and without the token
   // Consul returns empty lists instead of an error. The read is synchronous, because in the thread
   // pool a slow disk would delay lease renewals.
-  const token = () => tokenOf(options);
+  const token = () => readConsulToken(options);
 
   const call: ConsulClient['call'] = async (
     run,
@@ -112,7 +117,7 @@ export function createConsulClient(options: ConsulOptions): ConsulClient {
       return { headers: response.headers, body };
     } catch (error) {
       if (signal?.aborted) throw cancelledError(address, signal);
-      throw translate(error, address, timeoutMs, currentToken !== undefined);
+      throw translateConsulError(error, address, timeoutMs, currentToken !== undefined);
     } finally {
       signal?.removeEventListener('abort', cancel);
       releaseSlot?.();
@@ -159,7 +164,7 @@ export function createConsulClient(options: ConsulOptions): ConsulClient {
 }
 
 /** Returns the configured ACL token, or undefined if there is none because Consul requires none. */
-export function tokenOf({
+export function readConsulToken({
   token,
   tokenFile,
 }: Pick<ConsulOptions, 'token' | 'tokenFile'>): string | undefined {
@@ -191,7 +196,7 @@ function cancelledError(address: string, signal: AbortSignal): CoveyError {
 }
 
 /** The safe parts of a library error. The original contains the request, including the token. */
-export interface ConsulFault extends Error {
+export interface ConsulErrorCause extends Error {
   code?: string | undefined;
   status?: number | undefined;
   body?: unknown;
@@ -203,7 +208,12 @@ export interface ConsulFault extends Error {
  * @param hasToken whether the call had a token. A call without one uses the anonymous token, which
  * does not exist until the first leader with ACLs enabled creates it.
  */
-export function translate(thrown: unknown, address: string, timeoutMs: number, hasToken = true): CoveyError {
+export function translateConsulError(
+  thrown: unknown,
+  address: string,
+  timeoutMs: number,
+  hasToken = true,
+): CoveyError {
   if (thrown instanceof CoveyError) return thrown;
   const error = thrown as Error & {
     code?: string;
@@ -213,7 +223,7 @@ export function translate(thrown: unknown, address: string, timeoutMs: number, h
   };
   const status = error.response?.statusCode ?? 0;
   const body = error.response?.body;
-  const cause: ConsulFault = Object.assign(new Error(error.message), { code: error.code, status, body });
+  const cause: ConsulErrorCause = Object.assign(new Error(error.message), { code: error.code, status, body });
   const where = `Consul at ${address}`;
 
   if (error.isTimeout) {
@@ -263,7 +273,7 @@ export function translate(thrown: unknown, address: string, timeoutMs: number, h
 }
 
 /** A semaphore with `count` slots. Waiters are served in order, urgent ones first. */
-export function createSlots(count: number) {
+export function createSemaphore(count: number) {
   let free = count;
   const urgentQueue = new Set<() => void>();
   const normalQueue = new Set<() => void>();

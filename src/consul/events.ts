@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
-import { type BlockingOptions, blockingQuery, type WatchCallbacks } from './blocking.ts';
+import { type BlockingQueryOptions, blockingQuery, type WatchCallbacks } from './blocking.ts';
 import type { ConsulClient } from './client.ts';
 
 /**
@@ -16,7 +16,7 @@ export interface ConsulEvent {
 }
 
 /** The user events that the local agent has received. Errors: those of `ConsulClient.call`. */
-export interface Events {
+export interface ConsulEvents {
   /** Returns the last 256 events since the agent started, in the order of their arrival. */
   list(signal?: AbortSignal): Promise<ConsulEvent[]>;
   /**
@@ -36,10 +36,10 @@ const eventsSchema = z.array(
   z.object({ ID: z.string(), Name: z.string(), Payload: z.string().nullable(), LTime: z.number() }),
 );
 
-export function createEvents(consul: ConsulClient): Events {
+export function createConsulEvents(consul: ConsulClient): ConsulEvents {
   const { event } = consul.raw;
 
-  const list: Events['list'] = async (signal) =>
+  const list: ConsulEvents['list'] = async (signal) =>
     parseEvents((await consul.call((o) => event.list(o as never), { signal })).body);
 
   async function* watch(
@@ -49,7 +49,7 @@ export function createEvents(consul: ConsulClient): Events {
     let seenIds = new Set<string>();
     // The index is an unordered 64-bit value derived from the newest event's ID, so it does not
     // mark a position. New events are recognized by their IDs instead.
-    const run = (o: BlockingOptions) => event.list(o as never);
+    const run = (o: BlockingQueryOptions) => event.list(o as never);
     const responses = blockingQuery(consul, run, parseEvents, signal, { ...callbacks, ordered: false });
     for await (const { value: events } of responses) {
       const fresh = events.filter((one) => !seenIds.has(one.id));
@@ -61,7 +61,7 @@ export function createEvents(consul: ConsulClient): Events {
     }
   }
 
-  const fire: Events['fire'] = async (name, payload, signal) => {
+  const fire: ConsulEvents['fire'] = async (name, payload, signal) => {
     if (name === '' || name.startsWith('_'))
       throw new CoveyError('invalid', `"${name}" is not a valid Consul event name.`, {
         hint: 'Use a name that is not empty and does not start with "_".',

@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
-import { type BlockingOptions, blockingQuery, type WatchCallbacks } from './blocking.ts';
-import type { ConsulClient, ConsulFault } from './client.ts';
+import { type BlockingQueryOptions, blockingQuery, type WatchCallbacks } from './blocking.ts';
+import type { ConsulClient, ConsulErrorCause } from './client.ts';
 
 /** A key and its UTF-8 value. The indexes increase with every write to the cluster. */
 export interface KvEntry {
@@ -109,11 +109,11 @@ export function createKv(consul: ConsulClient): Kv {
 
   async function* watch(prefix: string, signal: AbortSignal, callbacks?: WatchCallbacks) {
     let last: KvEntry[] | undefined;
-    const run = (o: BlockingOptions) => kv.get({ ...o, key: pathSafePrefix(prefix), recurse: true });
+    const run = (o: BlockingQueryOptions) => kv.get({ ...o, key: pathSafePrefix(prefix), recurse: true });
     const read = (body: unknown) => parseEntries(body, prefix);
     const responses = blockingQuery(consul, run, read, signal, callbacks);
     for await (const { value: current, index } of responses) {
-      if (last && sameEntries(last, current)) continue;
+      if (last && sameKvEntries(last, current)) continue;
       last = current;
       yield { index: Number(index), entries: current };
     }
@@ -142,7 +142,7 @@ function pathSafePrefix(key: string): string {
 }
 
 /** Compares the indexes too, because a check-and-set writer needs the current index. */
-export function sameEntries(before: readonly KvEntry[], current: readonly KvEntry[]): boolean {
+export function sameKvEntries(before: readonly KvEntry[], current: readonly KvEntry[]): boolean {
   return (
     before.length === current.length &&
     current.every(({ key, value, modifyIndex, createIndex, session }, index) => {
@@ -282,7 +282,7 @@ function toWireOp(op: KvOp): Record<string, unknown> {
 
 /** Consul responds with 409 if a condition fails. That is a result, not an error. */
 function conflictResponse(error: unknown): { body: unknown } {
-  const cause = (error as CoveyError).cause as ConsulFault | undefined;
+  const cause = (error as CoveyError).cause as ConsulErrorCause | undefined;
   if (cause?.status !== 409) throw error;
   return { body: cause.body };
 }

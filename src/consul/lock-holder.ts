@@ -39,10 +39,10 @@ const ACTIVITIES: Record<string, string> = {
  * Parses a lock's value. Returns undefined for another format, as in a lock that was acquired
  * manually. Such a lock is still valid.
  */
-export const readHolder = (value: string): LockHolder | undefined => readJson(value, holderSchema);
+export const parseLockHolder = (value: string): LockHolder | undefined => readJson(value, holderSchema);
 
 /** Returns a phrase such as `being deployed by node2 for alice since …, request …`. */
-export function describeHolder(holder: LockHolder | undefined): string {
+export function describeLockHolder(holder: LockHolder | undefined): string {
   if (!holder) return 'locked by an unknown holder (see its key under lock/ in Consul)';
   const activity = ACTIVITIES[holder.operation] ?? `locked for ${holder.operation}`;
   const by = holder.by === undefined || holder.by === holder.node ? '' : ` for ${holder.by}`;

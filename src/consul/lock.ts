@@ -3,9 +3,9 @@ import { joinSentences } from '../lib/output-block.ts';
 import { sleep } from '../lib/sleep.ts';
 import { createWatched } from '../lib/watched.ts';
 import type { ConsulClient } from './client.ts';
-import { createKv, type Kv, type KvEntry, type KvOp, sameEntries } from './kv.ts';
-import { describeHolder, type LockHolder, readHolder } from './lock-holder.ts';
-import { openSession, type Session } from './session.ts';
+import { createKv, type Kv, type KvEntry, type KvOp, sameKvEntries } from './kv.ts';
+import { describeLockHolder, type LockHolder, parseLockHolder } from './lock-holder.ts';
+import { type ConsulSession, openConsulSession } from './session.ts';
 
 export interface Lock {
   readonly key: string;
@@ -74,7 +74,7 @@ export function createLocks(consul: ConsulClient): Locks {
 
   const acquire: Locks['acquire'] = async (key, holder, { wait, signal, onWaiting }) => {
     const name = lockSessionName(holder.node);
-    const session = await openSession(consul, { name, behavior: 'release', signal });
+    const session = await openConsulSession(consul, { name, behavior: 'release', signal });
     try {
       const waitSignal = AbortSignal.any([signal, session.lost]);
       const attempt = () => tryAcquire(kv, key, holder, session, waitSignal);
@@ -100,7 +100,7 @@ export function createLocks(consul: ConsulClient): Locks {
     acquire,
     holder: async (key, signal) => {
       const entry = await kv.get(key, { signal, consistent: true });
-      return entry?.session === undefined ? undefined : (readHolder(entry.value) ?? 'unknown');
+      return entry?.session === undefined ? undefined : (parseLockHolder(entry.value) ?? 'unknown');
     },
     fenceWithoutLock: async (key, signal) => {
       const entry = await kv.get(key, { signal, consistent: true });
@@ -112,7 +112,13 @@ export function createLocks(consul: ConsulClient): Locks {
 }
 
 /** Returns the fencing number, or undefined if another session holds the key. */
-async function tryAcquire(kv: Kv, key: string, holder: LockHolder, session: Session, signal: AbortSignal) {
+async function tryAcquire(
+  kv: Kv,
+  key: string,
+  holder: LockHolder,
+  session: ConsulSession,
+  signal: AbortSignal,
+) {
   const result = await kv.transaction(
     [{ op: 'lock', key, value: JSON.stringify(holder), session: session.id }],
     signal,
@@ -151,7 +157,7 @@ async function acquireWithoutQueue(
     const entry = await kv.get(key, { signal, consistent: true });
     // The lock was released between the two calls, so try again.
     if (entry?.session === undefined) continue;
-    const other = readHolder(entry.value);
+    const other = parseLockHolder(entry.value);
     if (!canWaitFor(other)) throw lockedError(key, other);
     return undefined;
   }
@@ -167,11 +173,11 @@ async function acquireInTurn(
   let reportedSession: string | undefined;
   const reportHolder = (entry: KvEntry | undefined) => {
     if (entry?.session === undefined) return;
-    if (reportedSession !== entry.session) onWaiting(readHolder(entry.value));
+    if (reportedSession !== entry.session) onWaiting(parseLockHolder(entry.value));
     reportedSession = entry.session;
   };
   reportHolder(await kv.get(key, { signal }));
-  return waitForTurn(consul, kv, key, name, signal, async () => {
+  return waitInLockQueue(consul, kv, key, name, signal, async () => {
     for await (const { entries } of kv.watch(key, signal)) {
       const entry = entries.find((one) => one.key === key);
       reportHolder(entry);
@@ -187,7 +193,7 @@ async function acquireInTurn(
  * ticket is deleted with its session, so a dead waiter does not block the queue. Without a queue,
  * Consul would wake all waiters at once and a random one would win.
  */
-export async function waitForTurn<T>(
+export async function waitInLockQueue<T>(
   consul: ConsulClient,
   kv: Kv,
   key: string,
@@ -195,7 +201,7 @@ export async function waitForTurn<T>(
   signal: AbortSignal,
   acquire: () => Promise<T>,
 ): Promise<T> {
-  const session = await openSession(consul, { name, behavior: 'delete', signal });
+  const session = await openConsulSession(consul, { name, behavior: 'delete', signal });
   const ticket = `${queuePrefix(key)}${session.id}`;
   try {
     const result = await kv.transaction(
@@ -226,7 +232,7 @@ async function waitUntilFirst(kv: Kv, key: string, ticket: string, signal: Abort
 /**
  * Returns an acquired lock and watches it, so that its signal aborts within milliseconds of a loss.
  */
-function monitorLock(kv: Kv, key: string, fence: number, session: Session, givesWay: boolean): Lock {
+function monitorLock(kv: Kv, key: string, fence: number, session: ConsulSession, givesWay: boolean): Lock {
   const lost = new AbortController();
   const released = new AbortController();
   const stopWatching = AbortSignal.any([released.signal, session.lost]);
@@ -240,7 +246,7 @@ function monitorLock(kv: Kv, key: string, fence: number, session: Session, gives
       const why =
         entry?.session === undefined
           ? 'it was released or deleted in Consul'
-          : `${nameOf(key)} is now ${describeHolder(readHolder(entry.value))}`;
+          : `${nameOf(key)} is now ${describeLockHolder(parseLockHolder(entry.value))}`;
       return lost.abort(
         new CoveyError('locked', `This operation lost the lock ${key}: ${why}.`, {
           hint: 'Check the state of the app with `covey status`, then try again.',
@@ -291,7 +297,7 @@ async function readFromLeader(kv: Kv, key: string, signal: AbortSignal): Promise
 const nameOf = (key: string) => key.replace(/^lock\/(app\/)?/, '');
 
 function lockedError(key: string, holder: LockHolder | undefined): CoveyError {
-  return new CoveyError('locked', `${nameOf(key)} is ${describeHolder(holder)}.`, {
+  return new CoveyError('locked', `${nameOf(key)} is ${describeLockHolder(holder)}.`, {
     hint: 'Use `--wait` to wait until the lock is released.',
   });
 }
@@ -340,7 +346,7 @@ function shareOne(watch: Kv['watch'], root: string): Watch {
       for await (const state of latest.changes(signal)) {
         if (state === undefined) continue;
         const entries = state.entries.filter(({ key }) => key.startsWith(prefix));
-        if (last && sameEntries(last, entries)) continue;
+        if (last && sameKvEntries(last, entries)) continue;
         last = entries;
         yield { index: state.index, entries };
       }

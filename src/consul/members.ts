@@ -3,7 +3,7 @@ import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { sleep } from '../lib/sleep.ts';
 import type { WatchCallbacks } from './blocking.ts';
 import type { ConsulClient } from './client.ts';
-import { hasLeader, hostOfRaftAddress, raftAddress, raftPeers, serverNames } from './raft.ts';
+import { hasLeader, hostOfRaftAddress, raftAddress, raftPeers, raftServerNames } from './raft.ts';
 
 export interface Member {
   name: string;
@@ -25,7 +25,7 @@ interface MemberCallbacks extends WatchCallbacks {
  * The cluster's members according to the local agent's gossip (`/v1/agent/members`). The catalog is
  * not used for this, because it needs a leader. Errors: those of `ConsulClient.call`.
  */
-export interface Members {
+export interface ConsulMembers {
   /**
    * All members, the failed and the left included, by name. An agent that restarts never learns of
    * a node that is already dead, so a Raft server that gossip does not list is added as `failed`.
@@ -67,7 +67,7 @@ const memberSchema = z.object({
 type GossipMember = z.infer<typeof memberSchema>;
 const selfSchema = z.object({ Member: memberSchema });
 
-export function createMembers(consul: ConsulClient): Members {
+export function createConsulMembers(consul: ConsulClient): ConsulMembers {
   const { agent } = consul.raw;
 
   /** Server names by Raft address. They are retained for the times without a leader. */
@@ -97,7 +97,7 @@ export function createMembers(consul: ConsulClient): Members {
     for (const [address, name] of servers) names.set(address, name);
     const missing = (await raftPeers(consul, signal)).filter((address) => !servers.has(address));
     if (missing.some((address) => !names.has(address)))
-      for (const [address, name] of await serverNames(consul, signal)) names.set(address, name);
+      for (const [address, name] of await raftServerNames(consul, signal)) names.set(address, name);
     const forgotten = missing.map((raft): [string, Member] => {
       const address = hostOfRaftAddress(raft);
       return [raft, { name: names.get(raft) ?? address, address, state: 'failed', server: true }];
@@ -106,13 +106,13 @@ export function createMembers(consul: ConsulClient): Members {
     return forgotten.filter(([, { name }]) => !listed.some(({ Name }) => Name === name));
   }
 
-  const list: Members['list'] = async (signal) => {
+  const list: ConsulMembers['list'] = async (signal) => {
     const listed = await gossipMembers(signal);
     const forgotten = (await forgottenServers(listed, signal)).map(([, server]) => server);
     return [...listed.map(toMember), ...forgotten].toSorted((a, b) => (a.name < b.name ? -1 : 1));
   };
 
-  const self: Members['self'] = async (signal) => {
+  const self: ConsulMembers['self'] = async (signal) => {
     // The library's type for these options has no field in common with ours, hence the cast.
     const { body } = await consul.call((o) => agent.self(o as never), { signal });
     return toMember(selfSchema.parse(body).Member);
@@ -142,7 +142,7 @@ export function createMembers(consul: ConsulClient): Members {
     }
   }
 
-  const leave: Members['leave'] = async () => {
+  const leave: ConsulMembers['leave'] = async () => {
     try {
       await consul.putJson('/agent/leave', undefined, { timeoutMs: LEAVE_TIMEOUT_MS });
     } catch (thrown) {
@@ -157,7 +157,7 @@ export function createMembers(consul: ConsulClient): Members {
       () => false, // Any error means that the agent can no longer be queried.
     );
 
-  const forceLeave: Members['forceLeave'] = async (node, { forget, signal }) => {
+  const forceLeave: ConsulMembers['forceLeave'] = async (node, { forget, signal }) => {
     const forgotten = await forgottenServers(await gossipMembers(signal), signal);
     const [address] = forgotten.find(([, { name }]) => name === node) ?? [];
     // The agent rejects force-leave for a node that it does not list.
@@ -183,7 +183,10 @@ function toMember({ Name, Addr, Status, Tags }: GossipMember): Member {
 }
 
 /** Returns the leader's address, such as `10.0.0.1:8300`, or undefined while there is no leader. */
-export async function leaderOf(consul: ConsulClient, signal: AbortSignal): Promise<string | undefined> {
+export async function consulLeaderAddress(
+  consul: ConsulClient,
+  signal: AbortSignal,
+): Promise<string | undefined> {
   const { body } = await consul.call((o) => consul.raw.status.leader(o as never), { signal });
   return z.string().parse(body) || undefined;
 }

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
-import type { ConsulClient, ConsulFault } from './client.ts';
+import type { ConsulClient, ConsulErrorCause } from './client.ts';
 
 /**
  * The key prefix under which an app's programs coordinate, for example to elect a database leader.
@@ -19,7 +19,7 @@ const tokenSchema = z.looseObject({ SecretID: z.string() });
  * the same one. Returns undefined if ACLs are disabled.
  * Errors: `denied` if covey's own token may not create tokens, and those of the client.
  */
-export async function openPlace(
+export async function ensurePrefixToken(
   consul: Pick<ConsulClient, 'getJson' | 'putJson'>,
   name: string,
   signal: AbortSignal,
@@ -45,7 +45,7 @@ export async function openPlace(
     return created.SecretID;
   } catch (thrown) {
     const { code, message, cause } = asCoveyError(thrown);
-    if (/ACL support disabled/i.test(String((cause as ConsulFault | undefined)?.body))) return undefined;
+    if (/ACL support disabled/i.test(String((cause as ConsulErrorCause | undefined)?.body))) return undefined;
     if (code !== 'denied') throw thrown;
     throw new CoveyError('denied', `Cannot create a Consul token: ${message}`, {
       cause,

@@ -35,7 +35,7 @@ export function hasLeader(
 }
 
 /** Returns the names of the catalog's servers by Raft address, or none if there is no leader. */
-export async function serverNames(
+export async function raftServerNames(
   consul: ConsulClient,
   signal: AbortSignal | undefined,
 ): Promise<[address: string, name: string][]> {

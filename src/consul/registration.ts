@@ -41,7 +41,7 @@ interface RegisteredService {
 /**
  * Manages the local agent's services. Errors include `invalid` if the agent rejects a definition.
  */
-export interface Registration {
+export interface ServiceRegistry {
   /** Registers a service, or replaces the one with the same ID. It is labeled with `app`. */
   register(service: ServiceSpec | ServiceDefinition, app: string, signal?: AbortSignal): Promise<void>;
   /** Removes a service and its checks. An unknown ID is not an error. */
@@ -59,7 +59,7 @@ const servicesSchema = z.record(
   z.object({ ID: z.string(), Service: z.string(), Meta: z.record(z.string(), z.string()).nullish() }),
 );
 
-export function createRegistration(consul: ConsulClient): Registration {
+export function createServiceRegistry(consul: ConsulClient): ServiceRegistry {
   const { service: agent } = consul.raw.agent;
 
   /** Identifies the current token without revealing it. */
@@ -68,7 +68,7 @@ export function createRegistration(consul: ConsulClient): Registration {
     return token === undefined ? '' : createHash('sha256').update(token).digest('hex').slice(0, 12);
   }
 
-  const register: Registration['register'] = async (service, app, signal) => {
+  const register: ServiceRegistry['register'] = async (service, app, signal) => {
     const body = 'body' in service ? service.body : toAgentDefinition(service);
     const fingerprint = tokenFingerprint();
     const meta = {
@@ -87,7 +87,7 @@ export function createRegistration(consul: ConsulClient): Registration {
     }
   };
 
-  const deregister: Registration['deregister'] = async (id, signal) => {
+  const deregister: ServiceRegistry['deregister'] = async (id, signal) => {
     try {
       await consul.call((o) => agent.deregister({ ...o, id }), { signal });
     } catch (error) {
@@ -97,7 +97,7 @@ export function createRegistration(consul: ConsulClient): Registration {
     }
   };
 
-  const registered: Registration['registered'] = async (signal) => {
+  const registered: ServiceRegistry['registered'] = async (signal) => {
     const { body } = await consul.call((o) => agent.list(o as never), { signal });
     const fingerprint = tokenFingerprint();
     return Object.values(servicesSchema.parse(body)).map(({ ID, Service, Meta }) => {
@@ -160,7 +160,7 @@ const definitionSchema = z
   );
 
 /** Returns an error that lists all validation issues. */
-export function malformed(error: z.ZodError): CoveyError {
+export function serviceJsonSchemaError(error: z.ZodError): CoveyError {
   const issues = error.issues.map(({ path, message }) => `${path.join('.') || 'top level'}: ${message}`);
   return invalidDefinitionError(issues.join('; '), error);
 }
@@ -178,7 +178,7 @@ function invalidDefinitionError(why: string, cause?: unknown): CoveyError {
  * configuration file: `{"service": {…}}`. Use `assertServiceJson` to check whether the agent would
  * accept it. Errors: `invalid`, with the cause.
  */
-export function fromServiceJson(text: string): ServiceDefinition {
+export function parseServiceJson(text: string): ServiceDefinition {
   let parsed: unknown;
   try {
     parsed = JSON.parse(text);
@@ -189,7 +189,7 @@ export function fromServiceJson(text: string): ServiceDefinition {
   if ('services' in outer)
     throw invalidDefinitionError('"services" is not supported because an app registers only one service');
   const result = definitionSchema.safeParse(outer.service ?? parsed);
-  if (!result.success) throw malformed(result.error);
+  if (!result.success) throw serviceJsonSchemaError(result.error);
   const { name, id = name, ...rest } = result.data;
   return { id, name, body: { ...rest, id, name } };
 }
@@ -200,7 +200,7 @@ const CHECK_KINDS = ['http', 'tcp', 'udp', 'grpc', 'args', 'ttl', 'aliasservice'
  * Describes each check by its kind and target (`http http://…`), or by its name if the kind is not
  * recognized.
  */
-export function checkTitles({ body }: ServiceDefinition): string[] {
+export function describeServiceChecks({ body }: ServiceDefinition): string[] {
   const checks = [body.check, ...(Array.isArray(body.checks) ? body.checks : [])];
   return checks
     .filter((check) => check !== undefined)
@@ -217,7 +217,7 @@ export function checkTitles({ body }: ServiceDefinition): string[] {
  * Scopes the IDs of the service and its checks to `app`. Two branches of a repository have the same
  * service.json, so on one agent the second would otherwise replace the first.
  */
-export function ownedBy(definition: ServiceDefinition, app: string): ServiceDefinition {
+export function scopeServiceToApp(definition: ServiceDefinition, app: string): ServiceDefinition {
   const scopeCheck = (check: unknown) => {
     const { checkid, ...rest } = asObject(check);
     return checkid === undefined ? rest : { ...rest, checkid: `${app}:${checkid}` };
@@ -233,14 +233,14 @@ export function ownedBy(definition: ServiceDefinition, app: string): ServiceDefi
 }
 
 /** Normalizes a field name, so that `tls_skip_verify` equals `TLSSkipVerify`. */
-export const plainKey = (key: string): string => key.replaceAll('_', '').toLowerCase();
+export const normalizeConsulField = (key: string): string => key.replaceAll('_', '').toLowerCase();
 
 /** Normalizes the keys of an object, and drops fields whose value is null. */
 function normalizeFields(fields: Record<string, unknown>): Record<string, unknown> {
   return Object.fromEntries(
     Object.entries(fields)
       .filter(([, value]) => value !== null)
-      .map(([key, value]) => [plainKey(key), value]),
+      .map(([key, value]) => [normalizeConsulField(key), value]),
   );
 }
 

@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
-import { faultOfAsked } from '../lib/node-ports.ts';
+import { checkTargetProblem } from '../lib/node-ports.ts';
 import { joinSentences } from '../lib/output-block.ts';
-import { fromServiceJson, malformed, plainKey } from './registration.ts';
+import { normalizeConsulField, parseServiceJson, serviceJsonSchemaError } from './registration.ts';
 
 const text = z.string().optional();
 const texts = z.array(z.string()).optional();
@@ -165,7 +165,7 @@ function checkProblems(fields: Readonly<Record<string, unknown>>): string[] {
   );
   const targetProblems = ['http', 'tcp', 'udp', 'grpc', 'h2ping'].flatMap((kind) => {
     const target = fields[kind];
-    const problem = target ? faultOfAsked(String(target)) : undefined;
+    const problem = target ? checkTargetProblem(String(target)) : undefined;
     return problem === undefined ? [] : [`${kind}: ${problem}`];
   });
   const { method, header, disableredirects } = fields;
@@ -193,11 +193,11 @@ const ALLOWED_SIDECAR_FIELDS = new Set(
 /** These fields reach the agent without normalization, so every spelling must be checked. */
 function connectProblems(connect: object = {}): string[] {
   return Object.entries(connect).flatMap(([key, value]) => {
-    const name = plainKey(key);
+    const name = normalizeConsulField(key);
     if (name === 'native') return [];
     if (name !== 'sidecarservice') return [`connect.${key}: is not a known field`];
     return Object.keys(value ?? {})
-      .filter((field) => !ALLOWED_SIDECAR_FIELDS.has(plainKey(field)))
+      .filter((field) => !ALLOWED_SIDECAR_FIELDS.has(normalizeConsulField(field)))
       .map((field) => `connect.${key}.${field}: is not allowed in a sidecar service`);
   });
 }
@@ -210,8 +210,8 @@ function connectProblems(connect: object = {}): string[] {
  * @throws CoveyError `invalid`, listing all problems
  */
 export function assertServiceJson(source: string, { isOld = false } = {}): void {
-  const result = service.safeParse(fromServiceJson(source).body);
-  if (!result.success) throw malformed(result.error);
+  const result = service.safeParse(parseServiceJson(source).body);
+  if (!result.success) throw serviceJsonSchemaError(result.error);
   if (isOld) return;
   const { check: one, checks = [], connect } = result.data;
   const problems = [

@@ -3,10 +3,10 @@ import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
 import { sleep } from '../lib/sleep.ts';
 import type { ConsulClient } from './client.ts';
-import { createMembers } from './members.ts';
+import { createConsulMembers } from './members.ts';
 
 /** A Consul session that this process renews in the background. */
-export interface Session {
+export interface ConsulSession {
   readonly id: string;
   /** Aborts with a CoveyError when the session is lost, before Consul releases its locks. */
   readonly lost: AbortSignal;
@@ -17,7 +17,7 @@ export interface Session {
   close(): Promise<void>;
 }
 
-export interface SessionOptions {
+export interface ConsulSessionOptions {
   /** Shown in Consul's UI. `destroySessions` selects sessions by this name. */
   name: string;
   /** Whether the locked keys are unlocked or deleted when the session is invalidated. */
@@ -43,7 +43,10 @@ const never = new AbortController().signal;
  * Ours stop by their own timer before Consul releases the lock, and fencing numbers block late
  * steps.
  */
-export async function openSession(consul: ConsulClient, options: SessionOptions): Promise<Session> {
+export async function openConsulSession(
+  consul: ConsulClient,
+  options: ConsulSessionOptions,
+): Promise<ConsulSession> {
   const { name } = options;
   const lost = new AbortController();
   const closed = new AbortController();
@@ -119,7 +122,7 @@ async function retryDestroy(destroy: () => Promise<unknown>): Promise<void> {
 }
 
 /** Creates the session. Retries if the node has just joined and is not yet in Consul's catalog. */
-async function create(consul: ConsulClient, { name, behavior, signal = never }: SessionOptions) {
+async function create(consul: ConsulClient, { name, behavior, signal = never }: ConsulSessionOptions) {
   const settings = { name, behavior, ttl: `${TTL_S}s`, lockdelay: '0s', checks: [] as string[] };
   const retryUntil = performance.now() + TTL_S * 1000;
   for (;;) {
@@ -144,7 +147,7 @@ export async function destroySessions(
   name: string,
   signal?: AbortSignal,
 ): Promise<number> {
-  const { name: node } = await createMembers(consul).self(signal);
+  const { name: node } = await createConsulMembers(consul).self(signal);
   const { body } = await consul.call((o) => consul.raw.session.node({ ...o, node }), { signal });
   const matching = z
     .array(z.object({ ID: z.string(), Name: z.string() }))
@@ -156,19 +159,19 @@ export async function destroySessions(
 }
 
 /** Provides one session for several locks of a process, and opens a new one after it is lost. */
-export function sharedSession(consul: ConsulClient, name: string) {
-  let opening: Promise<Session> | undefined;
-  let current: Session | undefined;
+export function createSharedSession(consul: ConsulClient, name: string) {
+  let opening: Promise<ConsulSession> | undefined;
+  let current: ConsulSession | undefined;
   const open = async () => {
     try {
-      current = await openSession(consul, { name, behavior: 'release' });
+      current = await openConsulSession(consul, { name, behavior: 'release' });
       return current;
     } finally {
       opening = undefined;
     }
   };
   /** Has no signal parameter, because concurrent callers share one attempt. */
-  const get = async (): Promise<Session> => {
+  const get = async (): Promise<ConsulSession> => {
     if (current && !current.lost.aborted) return current;
     opening ??= open();
     return opening;
@@ -176,7 +179,7 @@ export function sharedSession(consul: ConsulClient, name: string) {
   /**
    * Discards a session that Consul reported as invalid. Its next renewal fails and aborts `lost`.
    */
-  const forget = (session: Session) => {
+  const forget = (session: ConsulSession) => {
     if (current === session) current = undefined;
   };
   const close = async () => {

@@ -1,10 +1,15 @@
 import { connect } from 'node:net';
 import { z } from 'zod';
 import { asCoveyError } from '../lib/errors.ts';
-import { type ConsulClient, type ConsulFault, type ConsulOptions, createConsulClient } from './client.ts';
+import {
+  type ConsulClient,
+  type ConsulErrorCause,
+  type ConsulOptions,
+  createConsulClient,
+} from './client.ts';
 
 /** Which of the agent's interfaces accept unauthenticated clients. */
-export interface OpenDoors {
+export interface ConsulExposure {
   /**
    * Whether the server port accepts any connection. It is undefined if the agent is not a server.
    */
@@ -25,11 +30,11 @@ const RAFT_PROTOCOL_BYTE = '\x01';
 const REJECTION_TIMEOUT_MS = 1_000;
 
 /** Checks whether this node's own agent accepts clients that have no credentials. */
-export async function openDoors(
+export async function probeConsulExposure(
   consul: ConsulClient,
   { host, port }: Pick<ConsulOptions, 'host' | 'port'>,
   signal: AbortSignal,
-): Promise<OpenDoors> {
+): Promise<ConsulExposure> {
   const { body } = await consul.call((o) => consul.raw.agent.self(o as never), { signal });
   const { Addr, Tags } = selfSchema.parse(body).Member;
   const isServer = Tags?.role === 'consul';
@@ -48,7 +53,7 @@ async function isApiOpen(options: ConsulOptions, signal: AbortSignal): Promise<b
   } catch (thrown) {
     const { code, cause } = asCoveyError(thrown);
     // An agent whose ACLs are not yet initialized responds with 403, which is also a rejection.
-    if (code === 'denied' || (cause as ConsulFault | undefined)?.status === 403) return false;
+    if (code === 'denied' || (cause as ConsulErrorCause | undefined)?.status === 403) return false;
     throw thrown;
   } finally {
     anonymous.close();

@@ -1,14 +1,17 @@
 import { chmod, mkdir } from 'node:fs/promises';
-import { feed, outputOf, withUsualModes } from '../lib/command.ts';
+import { feedCommand, streamCommandOutput, withDefaultUmask } from '../lib/command.ts';
 
 /**
  * Streams the contents of a directory as a tar archive, at the pace of the consumer. The archive is
  * complete only if the iteration ends without an error.
  * Errors: `failed` (also if a file changes while it is read), and the signal's reason.
  */
-export function pack(dir: string, signal: AbortSignal): AsyncGenerator<Uint8Array, void, undefined> {
+export function createTarStream(
+  dir: string,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array, void, undefined> {
   const args = ['--create', '--file', '-', '--directory', dir, '.'];
-  return outputOf('tar', args, { signal, label: 'tar --create' });
+  return streamCommandOutput('tar', args, { signal, label: 'tar --create' });
 }
 
 /**
@@ -23,7 +26,7 @@ const READ_TO_END_OF_INPUT = '--ignore-zeros';
  * Errors: those of `chunks`, `failed`, and the signal's reason. After an error, the contents of
  * `dir` are undefined.
  */
-export async function unpack(
+export async function extractTarStream(
   chunks: AsyncIterable<Uint8Array>,
   dir: string,
   signal: AbortSignal,
@@ -34,5 +37,5 @@ export async function unpack(
   // setuid root here.
   const options = ['--no-same-owner', '--no-same-permissions', '--keep-old-files', READ_TO_END_OF_INPUT];
   const args = ['--extract', '--file', '-', '--directory', dir, ...options];
-  await withUsualModes(() => feed('tar', args, chunks, { signal, label: 'tar --extract' }));
+  await withDefaultUmask(() => feedCommand('tar', args, chunks, { signal, label: 'tar --extract' }));
 }

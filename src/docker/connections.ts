@@ -2,7 +2,7 @@
 const ESTABLISHED = '01';
 const LISTENING: Record<string, string> = { tcp: '0A', udp: '07' };
 
-export interface Listener {
+export interface KernelListener {
   port: number;
   protocol: 'tcp' | 'udp';
   /** In the kernel's hexadecimal format. Empty means all addresses. */
@@ -12,7 +12,10 @@ export interface Listener {
 }
 
 /** Returns the listening sockets in `/proc/net/tcp`, `tcp6`, `udp` or `udp6`. */
-export function parseListeners(table: string, protocol: Listener['protocol'] = 'tcp'): Listener[] {
+export function parseListeners(
+  table: string,
+  protocol: KernelListener['protocol'] = 'tcp',
+): KernelListener[] {
   return table
     .split('\n')
     .slice(1)
@@ -28,14 +31,17 @@ export function parseListeners(table: string, protocol: Listener['protocol'] = '
  * Whether the listener prevents binding its port at an IPv4 address. `0.0.0.0` means all IPv4
  * addresses, and an empty string includes IPv6.
  */
-export function isInTheWay({ address }: Pick<Listener, 'address'>, bindAddress: string): boolean {
+export function blocksBindAddress(
+  { address }: Pick<KernelListener, 'address'>,
+  bindAddress: string,
+): boolean {
   if (bindAddress === '0.0.0.0')
     return address.length <= IPV4_HEX_LENGTH || address.startsWith(IPV4_MAPPED_PREFIX);
   return address === '' || bindAddress === '' || toKernelFormats(bindAddress).includes(address);
 }
 
 /** Counts the connections in `/proc/net/tcp` or `tcp6` that lead to one of the IPv4 addresses. */
-export function connectionsTo(table: string, addresses: readonly string[]): number {
+export function countConnectionsTo(table: string, addresses: readonly string[]): number {
   const targets = new Set(addresses.flatMap(toKernelFormats));
   return table.split('\n').filter((line) => {
     const [, , remote = '', state] = line.trim().split(/\s+/);

@@ -4,10 +4,10 @@ import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { backoffDelay } from '../lib/retry.ts';
 import { sleep } from '../lib/sleep.ts';
 import { createWatched } from '../lib/watched.ts';
-import { graceOf, healthWithin } from './compose/own-times.ts';
+import { healthTimeoutMsOf, stopGraceSecondsOf } from './compose/own-times.ts';
 import { IMAGE_LABEL, PRE_STOP_LABEL } from './compose/sealed.ts';
-import { callDocker, untilBegun } from './docker-call.ts';
-import { keptId } from './images/image-name.ts';
+import { abortableUntilStarted, callDocker } from './docker-call.ts';
+import { retainedImageId } from './images/image-name.ts';
 
 /** The role of a service member. `lag` is the number of bytes by which a replica is behind. */
 interface Member {
@@ -100,7 +100,7 @@ export async function listContainers(
   const containers = await Promise.all(
     listed.map(async ({ Id }) => {
       try {
-        return readContainer(await docker.getContainer(Id).inspect({ abortSignal }));
+        return parseContainer(await docker.getContainer(Id).inspect({ abortSignal }));
       } catch (error) {
         if ((error as { statusCode?: number }).statusCode === 404) return null;
         throw error;
@@ -110,7 +110,7 @@ export async function listContainers(
   return containers.filter((container) => container !== null).sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-export function readContainer(info: Docker.ContainerInspectInfo): Container {
+export function parseContainer(info: Docker.ContainerInspectInfo): Container {
   const labels = info.Config.Labels ?? {};
   const started = new Date(info.State.StartedAt);
   const joined = Object.entries(info.NetworkSettings.Networks ?? {}).filter(([, { IPAddress }]) => IPAddress);
@@ -132,8 +132,8 @@ export function readContainer(info: Docker.ContainerInspectInfo): Container {
     health: info.State.Health?.Status ?? 'none',
     complaint: lastHealthError(info.State.Health),
     member: parseMember(info.State.Health?.Log?.at(-1)),
-    healthTimeoutMs: healthWithin(info),
-    stopGraceSeconds: graceOf(info),
+    healthTimeoutMs: healthTimeoutMsOf(info),
+    stopGraceSeconds: stopGraceSecondsOf(info),
     ...(PRE_STOP_LABEL in labels && { hasPreStop: true }),
     networks: Object.fromEntries(joined.map(([name, { IPAddress }]) => [name, IPAddress])),
     hostNetwork: info.HostConfig.NetworkMode === 'host',
@@ -148,7 +148,7 @@ export function readContainer(info: Docker.ContainerInspectInfo): Container {
     alwaysRestarted: !['', 'no', 'on-failure'].includes(info.HostConfig.RestartPolicy?.Name ?? ''),
     exitCode: info.State.ExitCode,
     image: labels[IMAGE_LABEL] ?? info.Config.Image,
-    imageId: keptId(info.Config.Image) ?? info.Image,
+    imageId: retainedImageId(info.Config.Image) ?? info.Image,
     mounts: (info.Mounts ?? [])
       .filter(({ Type }) => Type !== 'tmpfs')
       .map(({ Type, Source, RW, Destination, Name }) => ({
@@ -182,7 +182,7 @@ const ANONYMOUS_VOLUME = /^[0-9a-f]{64}$/;
  * Returns the anonymous volumes that only this project's containers mount. Nothing refers to them
  * once those containers are removed.
  */
-export function ownUnnamed(
+export function exclusiveAnonymousVolumes(
   containers: readonly Pick<Container, 'project' | 'mounts'>[],
   project: string,
 ): string[] {
@@ -197,7 +197,7 @@ export function ownUnnamed(
 }
 
 /** Returns `service:/path` for each anonymous volume that a container can write to. */
-export function unnamedVolumes(
+export function writableAnonymousVolumes(
   containers: readonly Pick<Container, 'service' | 'oneOff' | 'mounts'>[],
 ): string[] {
   const mountPaths = containers
@@ -245,7 +245,7 @@ export async function* watchContainers(deps: {
     try {
       // Subscribe before listing, so that no change is missed in between.
       events = (await callDocker('stream its events', { socket, signal, timeoutMs: 30_000 }, (abortSignal) =>
-        untilBegun(abortSignal, subscribe),
+        abortableUntilStarted(abortSignal, subscribe),
       )) as Readable;
       const closedError = new CoveyError('unavailable', `Docker on ${socket} closed its event stream.`);
       events.on('data', () => changed.set(undefined));

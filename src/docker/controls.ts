@@ -2,32 +2,32 @@ import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type Docker from 'dockerode';
 import { z } from 'zod';
-import { graceOf } from './compose/own-times.ts';
-import { type Call, type CallOptions, gone } from './docker-call.ts';
+import { stopGraceSecondsOf } from './compose/own-times.ts';
+import { type DockerCallOptions, ignoreDockerStatus, type RunDockerRequest } from './docker-call.ts';
 import { runPreStop } from './pre-stop.ts';
 
 /** Docker API calls on existing containers. Errors: as `Engine`. */
-export interface Controls {
+export interface ContainerControls {
   /** Sends SIGTERM, and SIGKILL after `graceSeconds` (default: the container's own, usually 10). */
-  stopContainer(id: string, options?: CallOptions & { graceSeconds?: number }): Promise<void>;
+  stopContainer(id: string, options?: DockerCallOptions & { graceSeconds?: number }): Promise<void>;
   /** Runs the container's `pre_stop` hooks, and returns why one failed, or undefined. */
-  runPreStop(id: string, options?: CallOptions): Promise<string | undefined>;
-  setRestartPolicy(id: string, policy: 'no' | 'unless-stopped', options?: CallOptions): Promise<void>;
+  runPreStop(id: string, options?: DockerCallOptions): Promise<string | undefined>;
+  setRestartPolicy(id: string, policy: 'no' | 'unless-stopped', options?: DockerCallOptions): Promise<void>;
   /** Removes a container, but not its volumes. `force` also removes a running container. */
-  removeContainer(id: string, options?: CallOptions & { force?: boolean }): Promise<void>;
+  removeContainer(id: string, options?: DockerCallOptions & { force?: boolean }): Promise<void>;
   /** Renames a running or stopped container. Errors: also `conflict` if the name is in use. */
-  renameContainer(id: string, name: string, options?: CallOptions): Promise<void>;
+  renameContainer(id: string, name: string, options?: DockerCallOptions): Promise<void>;
   /**
    * Returns the IDs of a project's running containers that have received a stop request from any
    * caller. Docker kills them when their grace period expires. A container is also included if
    * Docker's event history is too short to rule out a request, so stop each one again to be sure.
    */
-  stoppingContainers(project: string, options?: CallOptions): Promise<string[]>;
+  stoppingContainers(project: string, options?: DockerCallOptions): Promise<string[]>;
   /** Returns a running container's resource usage, or undefined if Docker cannot measure it. */
-  usage(id: string, options?: CallOptions): Promise<Used | undefined>;
+  usage(id: string, options?: DockerCallOptions): Promise<ContainerUsage | undefined>;
 }
 
-export interface Used {
+export interface ContainerUsage {
   /** CPU time since the start, in milliseconds. */
   cpu: number;
   /**
@@ -60,7 +60,7 @@ const event = z.looseObject({
   }),
 });
 
-export function controlCalls(docker: Docker, call: Call): Controls {
+export function createContainerControls(docker: Docker, call: RunDockerRequest): ContainerControls {
   return {
     async stopContainer(id, options) {
       const graceSeconds = options?.graceSeconds;
@@ -69,13 +69,14 @@ export function controlCalls(docker: Docker, call: Call): Controls {
         const inspect = (abortSignal: AbortSignal) => container.inspect({ abortSignal });
         const timeoutSeconds =
           graceSeconds === undefined
-            ? graceOf(await call(`inspect container ${id}`, options, inspect)) + STOP_MARGIN_SECONDS
+            ? stopGraceSecondsOf(await call(`inspect container ${id}`, options, inspect)) +
+              STOP_MARGIN_SECONDS
             : graceSeconds + 30;
         const work = (abortSignal: AbortSignal) =>
           container.stop({ abortSignal, ...(graceSeconds !== undefined && { t: graceSeconds }) });
         await call(`stop container ${id}`, options, work, timeoutSeconds * 1_000);
       };
-      await gone(stop(), [304, 404]); // 304: the container is already stopped.
+      await ignoreDockerStatus(stop(), [304, 404]); // 304: the container is already stopped.
     },
 
     runPreStop: (id, options) => runPreStop(docker, call, id, options),
@@ -89,7 +90,7 @@ export function controlCalls(docker: Docker, call: Call): Controls {
     async removeContainer(id, options) {
       const remove = (abortSignal: AbortSignal) =>
         docker.getContainer(id).remove({ force: options?.force ?? false, abortSignal });
-      await gone(call(`remove container ${id}`, options, remove, 120_000));
+      await ignoreDockerStatus(call(`remove container ${id}`, options, remove, 120_000));
     },
 
     async renameContainer(id, name, options) {
@@ -120,7 +121,7 @@ export function controlCalls(docker: Docker, call: Call): Controls {
           // If a container outlives its grace period, the signal was not a stop request.
           const from = Math.max(
             Date.parse(info.State.StartedAt) / 1_000,
-            now - graceOf(info) - KILL_DELAY_SECONDS,
+            now - stopGraceSecondsOf(info) - KILL_DELAY_SECONDS,
           );
           const isHistoryTooShort = events.length >= EVENT_HISTORY_SIZE && oldest > from;
           return (

@@ -4,17 +4,17 @@ import { abortError } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
 
-export type DockerCall<T> = (abortSignal: AbortSignal) => Promise<T>;
+export type DockerRequest<T> = (abortSignal: AbortSignal) => Promise<T>;
 
-export interface CallOptions {
+export interface DockerCallOptions {
   signal?: AbortSignal | undefined;
 }
 
 /** Runs one Docker request with a signal and a timeout. `action` describes it in error messages. */
-export type Call = <T>(
+export type RunDockerRequest = <T>(
   action: string,
-  options: CallOptions | undefined,
-  work: DockerCall<T>,
+  options: DockerCallOptions | undefined,
+  work: DockerRequest<T>,
   timeoutMs?: number,
 ) => Promise<T>;
 
@@ -22,7 +22,7 @@ export type Call = <T>(
 export async function callDocker<T>(
   action: string,
   { socket, signal, timeoutMs }: { socket: string; signal: AbortSignal | undefined; timeoutMs: number },
-  work: DockerCall<T>,
+  work: DockerRequest<T>,
 ): Promise<T> {
   if (signal?.aborted) throw abortError(signal, `The Docker request to ${action}`);
   const deadline = AbortSignal.timeout(timeoutMs);
@@ -40,7 +40,10 @@ export async function callDocker<T>(
  * Applies the signal to a streaming request only until the stream starts. dockerode would apply it
  * for the lifetime of the stream.
  */
-export async function untilBegun<T>(abortSignal: AbortSignal, request: DockerCall<T>): Promise<T> {
+export async function abortableUntilStarted<T>(
+  abortSignal: AbortSignal,
+  request: DockerRequest<T>,
+): Promise<T> {
   const controller = new AbortController();
   const forward = () => controller.abort(abortSignal.reason);
   abortSignal.addEventListener('abort', forward, { once: true });
@@ -61,7 +64,7 @@ interface Info {
 }
 
 /** Calls `docker info`. The library's types lack the signal and some of the fields. */
-export const infoOf = (docker: Docker, abortSignal: AbortSignal): Promise<Info> =>
+export const fetchDockerInfo = (docker: Docker, abortSignal: AbortSignal): Promise<Info> =>
   (docker as unknown as { info(options: object): Promise<Info> }).info({ abortSignal });
 
 const ERROR_CODE_BY_STATUS: Record<number, 'invalid' | 'not-found' | 'conflict'> = {
@@ -105,7 +108,10 @@ export function dockerError(action: string, socket: string, thrown: unknown): Co
  * Awaits a request and ignores the HTTP statuses that mean that its goal is already reached, such
  * as 404 for a removal.
  */
-export async function gone(work: Promise<unknown>, statuses: readonly number[] = [404]): Promise<void> {
+export async function ignoreDockerStatus(
+  work: Promise<unknown>,
+  statuses: readonly number[] = [404],
+): Promise<void> {
   try {
     await work;
   } catch (error) {
@@ -123,7 +129,7 @@ export type StreamName = 'stdout' | 'stderr';
  * Creates an object stream for items parsed from a Docker stream. The Docker stream is paused while
  * the items are not being read. Call `end` to pass on its errors.
  */
-export function collected<T>(stream: Readable): {
+export function createItemStream<T>(stream: Readable): {
   items: Readable;
   push: (item: T) => void;
   end: (error?: Error) => void;
@@ -148,7 +154,7 @@ export function collected<T>(stream: Readable): {
 /**
  * Demultiplexes the stream of a container without a terminal, and passes on each complete frame.
  */
-export function takeFrames(
+export function demuxFrames(
   docker: Docker,
   stream: Readable,
   onFrame: (name: StreamName, frame: Buffer) => void,

@@ -1,12 +1,18 @@
 import Docker from 'dockerode';
 import type { CoveyError } from '../lib/errors.ts';
 import { type Container, listContainers, watchContainers } from './containers.ts';
-import { type Controls, controlCalls } from './controls.ts';
-import { type Call, type CallOptions, callDocker, gone, infoOf } from './docker-call.ts';
-import { type ExecSettings, type Execs, execIn, openExec } from './exec.ts';
-import { type Images, imageCalls } from './images/images.ts';
-import { type Logs, logLines } from './log-lines.ts';
-import { type Networks, networkCalls } from './networks.ts';
+import { type ContainerControls, createContainerControls } from './controls.ts';
+import {
+  callDocker,
+  type DockerCallOptions,
+  fetchDockerInfo,
+  ignoreDockerStatus,
+  type RunDockerRequest,
+} from './docker-call.ts';
+import { type ExecSettings, execInContainer, type InteractiveExec, openExec } from './exec.ts';
+import { createImageApi, type ImageApi } from './images/images.ts';
+import { type LogApi, streamLogLines } from './log-lines.ts';
+import { createNetworkApi, type NetworkApi } from './networks.ts';
 
 export type { Container };
 
@@ -16,11 +22,11 @@ export type { Container };
  * Errors: `unavailable` (Docker does not respond), `not-found`, `conflict` (in use), `failed` with
  * Docker's message, `timeout`, `cancelled`.
  */
-export interface Engine extends Images, Logs, Execs, Controls, Networks {
+export interface Engine extends ImageApi, LogApi, InteractiveExec, ContainerControls, NetworkApi {
   /** Returns containers in any state, sorted by name: all, or those of a project or a volume. */
-  containers(options?: CallOptions & { project?: string; volume?: string }): Promise<Container[]>;
+  containers(options?: DockerCallOptions & { project?: string; volume?: string }): Promise<Container[]>;
   /** Returns the container with this name, in any state, or undefined if there is none. */
-  container(name: string, options?: CallOptions): Promise<Container | undefined>;
+  container(name: string, options?: DockerCallOptions): Promise<Container | undefined>;
   /**
    * Yields all containers, or those of a project, immediately and after each change. If Docker
    * restarts, it calls `onError` and yields the next list after reconnecting. Stops when the signal
@@ -35,9 +41,9 @@ export interface Engine extends Images, Logs, Execs, Controls, Networks {
    * Returns the bytes that a project's containers have written outside their volumes. Docker scans
    * every file to compute this.
    */
-  writtenBytes(project: string, options?: CallOptions & { timeoutMs?: number }): Promise<number>;
+  writtenBytes(project: string, options?: DockerCallOptions & { timeoutMs?: number }): Promise<number>;
   /** Returns the last lines of a container's log, with stdout and stderr combined. */
-  logs(id: string, options: CallOptions & { lines: number }): Promise<string>;
+  logs(id: string, options: DockerCallOptions & { lines: number }): Promise<string>;
   /**
    * Runs a command in a container. Without `tailBytes`, its output is limited to 16 MiB. An abort
    * only stops waiting, because Docker cannot terminate the command.
@@ -45,10 +51,10 @@ export interface Engine extends Images, Logs, Execs, Controls, Networks {
   exec(
     id: string,
     argv: readonly string[],
-    options?: CallOptions & ExecSettings & { timeoutMs?: number },
+    options?: DockerCallOptions & ExecSettings & { timeoutMs?: number },
   ): Promise<{ exitCode: number; stdout: string; stderr: string }>;
   /** Returns the names of all Docker volumes, or of those of a compose project or a driver. */
-  volumes(options?: CallOptions & { project?: string; driver?: string }): Promise<string[]>;
+  volumes(options?: DockerCallOptions & { project?: string; driver?: string }): Promise<string[]>;
   /**
    * Returns the directory and labels of a volume whose files Docker itself stores, and deletes with
    * the volume. Returns undefined if the volume does not exist, uses another driver, or stores its
@@ -56,26 +62,26 @@ export interface Engine extends Images, Logs, Execs, Controls, Networks {
    */
   localVolume(
     name: string,
-    options?: CallOptions,
+    options?: DockerCallOptions,
   ): Promise<{ folder: string; labels: Readonly<Record<string, string>> } | undefined>;
   /** Returns the driver and the options with which Docker created a volume. Errors: `not-found`. */
   volumeDriver(
     name: string,
-    options?: CallOptions,
+    options?: DockerCallOptions,
   ): Promise<{ driver: string; options: Readonly<Record<string, string>> }>;
   /** Removes a volume, through its driver. Errors: `conflict` if a container uses it. */
-  removeVolume(name: string, options?: CallOptions): Promise<void>;
+  removeVolume(name: string, options?: DockerCallOptions): Promise<void>;
   /** Returns the engine's version and the newest API version that it supports. */
-  version(options?: CallOptions): Promise<{ version: string; api: string }>;
+  version(options?: DockerCallOptions): Promise<{ version: string; api: string }>;
   /** Returns the default logging driver: `json-file`, unless the operator has set another one. */
-  loggingDriver(options?: CallOptions): Promise<string>;
+  loggingDriver(options?: DockerCallOptions): Promise<string>;
   /** Returns the names of the container runtimes: `runc` and any added ones, such as `runsc`. */
-  runtimes(options?: CallOptions): Promise<string[]>;
+  runtimes(options?: DockerCallOptions): Promise<string[]>;
 }
 
-export function makeEngine({ socket = '/var/run/docker.sock' }: { socket?: string } = {}): Engine {
+export function createDockerEngine({ socket = '/var/run/docker.sock' }: { socket?: string } = {}): Engine {
   const docker = new Docker({ socketPath: socket });
-  const call: Call = (action, options, work, timeoutMs = 30_000) =>
+  const call: RunDockerRequest = (action, options, work, timeoutMs = 30_000) =>
     callDocker(action, { socket, signal: options?.signal, timeoutMs }, work);
 
   const containers: Engine['containers'] = (options = {}) =>
@@ -112,12 +118,12 @@ export function makeEngine({ socket = '/var/run/docker.sock' }: { socket?: strin
 
     openExec: (id, options) => openExec(docker, socket, id, options),
 
-    logLines: (id, options) => logLines(docker, socket, id, options),
+    logLines: (id, options) => streamLogLines(docker, socket, id, options),
 
     logs: (id, { lines, ...options }) =>
       call(`read the log of container ${id}`, options, async (signal) => {
         const found = await Array.fromAsync(
-          logLines(docker, socket, id, { signal, tail: lines, follow: false }),
+          streamLogLines(docker, socket, id, { signal, tail: lines, follow: false }),
         );
         return found.map(({ line, partial }) => `${line}${partial ? '' : '\n'}`).join('');
       }),
@@ -126,7 +132,7 @@ export function makeEngine({ socket = '/var/run/docker.sock' }: { socket?: strin
       call(
         `run ${argv[0]} in container ${id}`,
         options,
-        (abortSignal) => execIn(docker, id, argv, options, abortSignal),
+        (abortSignal) => execInContainer(docker, id, argv, options, abortSignal),
         options.timeoutMs ?? 60_000,
       ),
 
@@ -157,7 +163,7 @@ export function makeEngine({ socket = '/var/run/docker.sock' }: { socket?: strin
 
     async removeVolume(name, options) {
       const remove = (abortSignal: AbortSignal) => docker.getVolume(name).remove({ abortSignal });
-      await gone(call(`remove volume ${name}`, options, remove, 120_000));
+      await ignoreDockerStatus(call(`remove volume ${name}`, options, remove, 120_000));
     },
 
     version: (options) =>
@@ -170,16 +176,16 @@ export function makeEngine({ socket = '/var/run/docker.sock' }: { socket?: strin
 
     loggingDriver: (options) =>
       call('report its logging driver', options, async (abortSignal) => {
-        return (await infoOf(docker, abortSignal)).LoggingDriver;
+        return (await fetchDockerInfo(docker, abortSignal)).LoggingDriver;
       }),
 
     runtimes: (options) =>
       call('report its runtimes', options, async (abortSignal) =>
-        Object.keys((await infoOf(docker, abortSignal)).Runtimes ?? {}),
+        Object.keys((await fetchDockerInfo(docker, abortSignal)).Runtimes ?? {}),
       ),
 
-    ...imageCalls(docker, call),
-    ...networkCalls(docker, call),
-    ...controlCalls(docker, call),
+    ...createImageApi(docker, call),
+    ...createNetworkApi(docker, call),
+    ...createContainerControls(docker, call),
   };
 }

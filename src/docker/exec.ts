@@ -5,7 +5,13 @@ import { abortError } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { sleep, sleepOrThrow } from '../lib/sleep.ts';
 import { unlessAborted } from '../lib/unless-aborted.ts';
-import { callDocker, collected, type StreamName, takeFrames, untilBegun } from './docker-call.ts';
+import {
+  abortableUntilStarted,
+  callDocker,
+  createItemStream,
+  demuxFrames,
+  type StreamName,
+} from './docker-call.ts';
 
 interface TerminalSize {
   rows: number;
@@ -41,7 +47,7 @@ export interface ExecSession {
 }
 
 /** Interactive commands. Only their start has a timeout. Errors: as `Engine`. */
-export interface Execs {
+export interface InteractiveExec {
   openExec(id: string, options: ExecOptions): Promise<ExecSession>;
 }
 
@@ -79,10 +85,10 @@ export async function openExec(
     // Only a hijacked connection can close its input and still be read from.
     const start = (requestSignal: AbortSignal) =>
       created.start({ hijack: true, stdin: true, Tty: tty, abortSignal: requestSignal });
-    return { exec: created, stream: await untilBegun(abortSignal, start) };
+    return { exec: created, stream: await abortableUntilStarted(abortSignal, start) };
   });
   let state: 'open' | 'ended' | 'broken' = 'open';
-  const { items, push, end } = collected<{ stream: StreamName; data: Buffer }>(stream);
+  const { items, push, end } = createItemStream<{ stream: StreamName; data: Buffer }>(stream);
   stream.on('end', () => {
     state = 'ended';
   });
@@ -93,7 +99,7 @@ export async function openExec(
     end();
   });
   if (tty) stream.on('data', (data: Buffer) => push({ stream: 'stdout', data }));
-  else takeFrames(docker, stream, (streamName, data) => push({ stream: streamName, data }));
+  else demuxFrames(docker, stream, (streamName, data) => push({ stream: streamName, data }));
   addAbortSignal(signal, items);
   const resize: ExecSession['resize'] = async ({ rows, columns }) => {
     // The size affects only the display, and the command may have exited.
@@ -178,7 +184,7 @@ export interface ExecSettings {
   process?: Pick<Docker.ExecCreateOptions, 'User' | 'Privileged' | 'WorkingDir' | 'Env'>;
 }
 
-export async function execIn(
+export async function execInContainer(
   docker: Docker,
   id: string,
   argv: readonly string[],
@@ -201,7 +207,7 @@ export async function execIn(
   const abort = () => stream.destroy(abortSignal.reason);
   abortSignal.addEventListener('abort', abort, { once: true });
   try {
-    takeFrames(docker, stream, (name, frame) => {
+    demuxFrames(docker, stream, (name, frame) => {
       printed[name].push(frame);
       if (tailBytes !== undefined) {
         printed[name] = [Buffer.concat(printed[name]).subarray(-tailBytes)];

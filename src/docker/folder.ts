@@ -2,11 +2,11 @@ import { randomBytes } from 'node:crypto';
 import type { Dirent } from 'node:fs';
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { run } from '../lib/command.ts';
+import { runCommand } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
-import { exists, hasCode, ifThere, mountPoints, syncFolder } from '../lib/files.ts';
+import { hasCode, ifExists, mountPoints, pathExists, syncDirectory } from '../lib/files.ts';
 
-export { exists };
+export { pathExists as exists };
 
 /** The timeout is long because the sync also flushes other programs' files on the same disk. */
 const SYNC_TIMEOUT_MS = 10 * 60_000;
@@ -15,12 +15,12 @@ const SYNC_TIMEOUT_MS = 10 * 60_000;
  * Returns the full paths of an app's release directories in `root`. The suffix `@DATE` is the
  * naming scheme of the original implementation.
  */
-export async function deploymentsOf(root: string, name: string): Promise<string[]> {
-  return (await readDeployments(root))(name);
+export async function listReleaseDirs(root: string, name: string): Promise<string[]> {
+  return (await scanReleaseDirs(root))(name);
 }
 
 /** Reads `root` once, and returns a function that works like `listReleaseDirs` for any app. */
-export async function readDeployments(root: string): Promise<(name: string) => string[]> {
+export async function scanReleaseDirs(root: string): Promise<(name: string) => string[]> {
   const dirs = (await entriesOf(root)).filter((entry) => entry.isDirectory());
   return (name) =>
     dirs
@@ -35,7 +35,7 @@ export async function readDeployments(root: string): Promise<(name: string) => s
  * appears only when it is complete and synced to disk, and replaces an existing one. After an
  * error, everything is as it was before.
  */
-export async function placeDeployment(dir: string, fill: (staging: string) => Promise<void>): Promise<void> {
+export async function createReleaseDir(dir: string, fill: (staging: string) => Promise<void>): Promise<void> {
   const unique = randomBytes(4).toString('hex');
   const hiddenPath = (purpose: string) =>
     path.join(path.dirname(dir), `.${path.basename(dir)}.${purpose}-${unique}`);
@@ -43,18 +43,18 @@ export async function placeDeployment(dir: string, fill: (staging: string) => Pr
   let isInstalled = false;
   const undo = async () => {
     if (isInstalled) await rename(dir, staging);
-    if (await exists(replaced)) await rename(replaced, dir);
+    if (await pathExists(replaced)) await rename(replaced, dir);
     await rm(staging, { recursive: true, force: true });
   };
   await mkdir(path.dirname(dir), { recursive: true });
   try {
     await fill(staging);
     // Sync the file system: syncing the files one by one takes a thousand times as long.
-    await run('sync', ['--file-system', staging], { timeoutMs: SYNC_TIMEOUT_MS });
-    if (await exists(dir)) await rename(dir, replaced);
+    await runCommand('sync', ['--file-system', staging], { timeoutMs: SYNC_TIMEOUT_MS });
+    if (await pathExists(dir)) await rename(dir, replaced);
     await rename(staging, dir);
     isInstalled = true;
-    await syncFolder(path.dirname(dir));
+    await syncDirectory(path.dirname(dir));
   } catch (error) {
     // The first error is more useful, and `sweepReleaseDirs` removes any leftovers.
     await undo().catch(() => undefined);
@@ -64,13 +64,13 @@ export async function placeDeployment(dir: string, fill: (staging: string) => Pr
 }
 
 /** Removes a release directory. Errors: as `assertReleaseDir`. */
-export async function removeDeployment(root: string, dir: string): Promise<void> {
-  assertDeployment(root, dir);
-  await discard(root, dir);
+export async function removeReleaseDir(root: string, dir: string): Promise<void> {
+  assertReleaseDir(root, dir);
+  await removeDirAtomically(root, dir);
 }
 
 /** @throws CoveyError `invalid` if `dir` is not directly in `root` */
-export function assertDeployment(root: string, dir: string): void {
+export function assertReleaseDir(root: string, dir: string): void {
   const name = path.basename(dir);
   if (path.resolve(path.dirname(dir)) !== path.resolve(root) || name === '' || name.startsWith('.')) {
     throw new CoveyError('invalid', `${dir} is not a release directory in ${root}.`);
@@ -82,7 +82,7 @@ export function assertDeployment(root: string, dir: string): void {
  * a partial directory under the original name.
  * Errors: `refused` if a file system is mounted in it.
  */
-export async function discard(root: string, dir: string): Promise<void> {
+export async function removeDirAtomically(root: string, dir: string): Promise<void> {
   const [mounted] = await mountPoints(dir);
   if (mounted !== undefined)
     throw new CoveyError('refused', `Cannot remove ${dir}: a file system is mounted at ${mounted}.`, {
@@ -102,7 +102,7 @@ export async function discard(root: string, dir: string): Promise<void> {
  * Removes the temporary directories that a crash left, and restores a release whose replacement was
  * interrupted. Do not call it while a release directory is being created or removed.
  */
-export async function sweepDeployments(root: string): Promise<string[]> {
+export async function sweepReleaseDirs(root: string): Promise<string[]> {
   const entries = (await entriesOf(root)).map(({ name }) => name);
   const leftovers = entries.filter((name) => /^\..+\.(cloning|replaced|leaving)-[0-9a-f]{8}$/.test(name));
   for (const name of leftovers) {
@@ -115,5 +115,5 @@ export async function sweepDeployments(root: string): Promise<string[]> {
 }
 
 async function entriesOf(root: string): Promise<Dirent[]> {
-  return (await ifThere(readdir(root, { withFileTypes: true }))) ?? [];
+  return (await ifExists(readdir(root, { withFileTypes: true }))) ?? [];
 }

@@ -2,12 +2,12 @@ import { addAbortSignal, type Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { abortError } from '../lib/command.ts';
 import {
+  abortableUntilStarted,
   callDocker,
-  collected,
+  createItemStream,
+  demuxFrames,
   dockerError,
   type StreamName,
-  takeFrames,
-  untilBegun,
 } from './docker-call.ts';
 
 /** A line of a container's log, or a fragment of one. */
@@ -32,7 +32,7 @@ export interface LogOptions {
 }
 
 /** Streams container logs. Errors and timeouts: as `Engine`. */
-export interface Logs {
+export interface LogApi {
   /**
    * Yields the last `tail` lines since `since`, oldest first. With `follow`, it continues until the
    * container stops. Lines are read from Docker on demand. Throws if the signal aborts.
@@ -45,7 +45,7 @@ const NEWLINE = 0x0a;
 const RETURN = 0x0d;
 const SPACE = 0x20;
 
-export async function* logLines(
+export async function* streamLogLines(
   docker: Docker,
   socket: string,
   id: string,
@@ -87,7 +87,7 @@ function openLogStream(
   options: object,
   abortSignal: AbortSignal,
 ): Promise<Readable> {
-  return untilBegun(
+  return abortableUntilStarted(
     abortSignal,
     (requestSignal) =>
       new Promise((resolve, reject) => {
@@ -108,9 +108,9 @@ function openLogStream(
 
 /** Each of Docker's frames is one log line, or a fragment of a long one. */
 function framedLines(docker: Docker, stream: Readable): Readable {
-  const { items, push, end } = collected<LogLine>(stream);
+  const { items, push, end } = createItemStream<LogLine>(stream);
   stream.on('error', end);
-  takeFrames(docker, stream, (name, frame) => {
+  demuxFrames(docker, stream, (name, frame) => {
     const { time, rest } = splitTime(frame);
     const isComplete = rest.at(-1) === NEWLINE;
     for (const line of splitLine(name, time, isComplete ? rest.subarray(0, -1) : rest, isComplete))
@@ -123,7 +123,7 @@ function framedLines(docker: Docker, stream: Readable): Readable {
  * The log of a terminal has no frames, so a long line that Docker has split appears as one line.
  */
 function terminalLines(stream: Readable): Readable {
-  const { items, push, end } = collected<LogLine>(stream);
+  const { items, push, end } = createItemStream<LogLine>(stream);
   stream.on('error', end);
   let rest: Buffer = Buffer.alloc(0);
   let time = '';

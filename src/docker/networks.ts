@@ -1,6 +1,11 @@
 import type Docker from 'dockerode';
 import { asCoveyError } from '../lib/errors.ts';
-import { type Call, type CallOptions, gone, infoOf } from './docker-call.ts';
+import {
+  type DockerCallOptions,
+  fetchDockerInfo,
+  ignoreDockerStatus,
+  type RunDockerRequest,
+} from './docker-call.ts';
 
 /** A network to create. Without `subnets`, Docker allocates one from its address pools. */
 interface NetworkSpec {
@@ -25,36 +30,36 @@ interface EndpointNames {
 }
 
 /** Docker API calls on networks and published ports. Errors: as `Engine`. */
-export interface Networks {
-  networks(options?: CallOptions): Promise<string[]>;
+export interface NetworkApi {
+  networks(options?: DockerCallOptions): Promise<string[]>;
   /**
    * Returns why Docker cannot create these networks now, or undefined if it can. Only a real
    * attempt accounts for address pools, existing networks and the host's routes, so the networks
    * are created under temporary names and removed immediately.
    */
-  networkProblem(specs: readonly NetworkSpec[], options?: CallOptions): Promise<string | undefined>;
+  networkProblem(specs: readonly NetworkSpec[], options?: DockerCallOptions): Promise<string | undefined>;
   /** Removes the networks of a compose project, except those with running containers. */
-  removeNetworks(project: string, options?: CallOptions): Promise<void>;
+  removeNetworks(project: string, options?: DockerCallOptions): Promise<void>;
   /** Returns network -> names of the containers that are attached, or will be when they start. */
-  containersByNetwork(options?: CallOptions): Promise<Map<string, string[]>>;
+  containersByNetwork(options?: DockerCallOptions): Promise<Map<string, string[]>>;
   /**
    * Creates a bridge network with the interface name `bridge`, unless the network exists. Fails if
    * no address pool is free.
    */
-  createNetwork(name: string, options: CallOptions & { bridge: string }): Promise<void>;
+  createNetwork(name: string, options: DockerCallOptions & { bridge: string }): Promise<void>;
   /** Returns the host's address on a bridge network, or undefined if there is no such network. */
-  gateway(network: string, options?: CallOptions): Promise<string | undefined>;
+  gateway(network: string, options?: DockerCallOptions): Promise<string | undefined>;
   /** Removes a network, unless running containers are attached to it. */
-  removeNetwork(name: string, options?: CallOptions): Promise<void>;
+  removeNetwork(name: string, options?: DockerCallOptions): Promise<void>;
   /** Attaches a running or stopped container to a network. Succeeds if it is already attached. */
-  connect(network: string, container: string, options?: CallOptions & EndpointNames): Promise<void>;
+  connect(network: string, container: string, options?: DockerCallOptions & EndpointNames): Promise<void>;
   /** Detaches a running or stopped container from a network. */
-  disconnect(network: string, container: string, options?: CallOptions): Promise<void>;
-  publishedPorts(options?: CallOptions): Promise<PublishedPort[]>;
+  disconnect(network: string, container: string, options?: DockerCallOptions): Promise<void>;
+  publishedPorts(options?: DockerCallOptions): Promise<PublishedPort[]>;
   /**
    * Whether the node is in a Docker swarm, whose networks are listed only on nodes that use them.
    */
-  isInSwarm(options?: CallOptions): Promise<boolean>;
+  isInSwarm(options?: DockerCallOptions): Promise<boolean>;
 }
 
 /** The label of probe networks. The next probe removes those that a crashed peer left behind. */
@@ -70,11 +75,11 @@ const IN_USE_STATUS = 403;
 /** A probe takes a fraction of a second per network, so an older one has been left behind. */
 const STALE_PROBE_SECONDS = 60;
 
-export function networkCalls(docker: Docker, call: Call): Networks {
-  const list = (filters: Record<string, string[]>, options: CallOptions | undefined) =>
+export function createNetworkApi(docker: Docker, call: RunDockerRequest): NetworkApi {
+  const list = (filters: Record<string, string[]>, options: DockerCallOptions | undefined) =>
     call('list networks', options, (abortSignal) => docker.listNetworks({ filters, abortSignal }));
-  const remove = (id: string, name: string, options?: CallOptions, statuses?: readonly number[]) =>
-    gone(
+  const remove = (id: string, name: string, options?: DockerCallOptions, statuses?: readonly number[]) =>
+    ignoreDockerStatus(
       call(`remove network ${name}`, options, (abortSignal) => docker.getNetwork(id).remove({ abortSignal })),
       statuses,
     );
@@ -139,7 +144,7 @@ export function networkCalls(docker: Docker, call: Call): Networks {
         Options: { 'com.docker.network.bridge.name': bridge, ...(mtu && { [MTU_OPTION]: mtu }) },
       };
       const create = (abortSignal: AbortSignal) => docker.createNetwork({ ...network, abortSignal });
-      await gone(call(`create network ${name}`, options, create), [409]);
+      await ignoreDockerStatus(call(`create network ${name}`, options, create), [409]);
     },
 
     gateway: async (network, options) => {
@@ -158,7 +163,7 @@ export function networkCalls(docker: Docker, call: Call): Networks {
       // The library's types have no signal here, but it accepts one.
       const join = (abortSignal: AbortSignal) =>
         docker.getNetwork(network).connect({ Container: container, EndpointConfig, abortSignal } as object);
-      await gone(call(`connect container ${container} to network ${network}`, options, join), [
+      await ignoreDockerStatus(call(`connect container ${container} to network ${network}`, options, join), [
         IN_USE_STATUS,
       ]);
     },
@@ -166,12 +171,14 @@ export function networkCalls(docker: Docker, call: Call): Networks {
     async disconnect(network, container, options) {
       const leave = (abortSignal: AbortSignal) =>
         docker.getNetwork(network).disconnect({ Container: container, Force: true, abortSignal } as object);
-      await gone(call(`disconnect container ${container} from network ${network}`, options, leave));
+      await ignoreDockerStatus(
+        call(`disconnect container ${container} from network ${network}`, options, leave),
+      );
     },
 
     isInSwarm: (options) =>
       call('report its swarm state', options, async (abortSignal) => {
-        return (await infoOf(docker, abortSignal)).Swarm?.LocalNodeState === 'active';
+        return (await fetchDockerInfo(docker, abortSignal)).Swarm?.LocalNodeState === 'active';
       }),
 
     publishedPorts: (options) =>

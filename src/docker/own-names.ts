@@ -9,7 +9,7 @@ import { z } from 'zod';
 
 const attachment = z.looseObject({ aliases: z.array(z.string()).nullish() }).nullable();
 
-export const namedService = z.looseObject({
+export const serviceNamesSchema = z.looseObject({
   container_name: z.string().nullish(),
   networks: z.record(z.string(), attachment).nullish(),
   links: z.array(z.string()).nullish(),
@@ -17,10 +17,10 @@ export const namedService = z.looseObject({
   scale: z.number().nullish(),
   deploy: z.looseObject({ replicas: z.number().nullish() }).nullish(),
 });
-type Service = z.output<typeof namedService>;
+type Service = z.output<typeof serviceNamesSchema>;
 type Services = Readonly<Record<string, Service>>;
 
-export const ownName = (project: string, name: string) => `${name.toLowerCase()}.${project}`;
+export const scopedName = (project: string, name: string) => `${name.toLowerCase()}.${project}`;
 
 /** Whether an alias, or the part of a link before the colon, is a scoped name of the project. */
 const isScoped = (project: string, text: string) => text.split(':', 1)[0]?.endsWith(`.${project}`) ?? false;
@@ -34,7 +34,7 @@ function namesOf(service: string, { container_name: container }: Service, aliase
  * Adds the aliases and links by which the services resolve each other within their own app.
  * @param inactive the services whose profile is not enabled
  */
-export function withOwnNames<T extends Services>(
+export function withScopedNames<T extends Services>(
   services: T,
   project: string,
   inactive: readonly string[],
@@ -54,7 +54,7 @@ export function withOwnNames<T extends Services>(
     const added = linkNames.filter((each) => !linked.includes(each));
     const attachments = Object.entries(networks).map(([network, each]) => {
       const aliases = each?.aliases ?? [];
-      const scoped = namesOf(name, service, aliases).map((alias) => ownName(project, alias));
+      const scoped = namesOf(name, service, aliases).map((alias) => scopedName(project, alias));
       return [network, { ...each, aliases: [...aliases, ...new Set(scoped)] }];
     });
     return [
@@ -62,7 +62,7 @@ export function withOwnNames<T extends Services>(
       {
         ...service,
         networks: Object.fromEntries(attachments),
-        external_links: [...(external ?? []), ...added.map((each) => `${ownName(project, each)}:${each}`)],
+        external_links: [...(external ?? []), ...added.map((each) => `${scopedName(project, each)}:${each}`)],
       },
     ];
   });
@@ -70,12 +70,12 @@ export function withOwnNames<T extends Services>(
 }
 
 /** Retains the links of running containers, because compose would otherwise recreate them. */
-export function withLinksOf(
+export function withContainerLinks(
   model: unknown,
   containers: readonly { service: string; links: readonly string[] }[],
 ) {
   const config = z
-    .looseObject({ name: z.string(), services: z.record(z.string(), namedService) })
+    .looseObject({ name: z.string(), services: z.record(z.string(), serviceNamesSchema) })
     .parse(model);
   const services = Object.entries(config.services).map(([name, service]) => {
     const container = containers.find((each) => each.service === name);
@@ -88,7 +88,7 @@ export function withLinksOf(
 }
 
 /** Returns `SERVICE/NETWORK` for each attachment that is `{}` and not null. Compose prints both. */
-export function emptyJoins(services: Services): string[] {
+export function emptyNetworkAttachments(services: Services): string[] {
   return Object.entries(services).flatMap(([name, { networks }]) =>
     Object.entries(networks ?? {}).flatMap(([network, each]) =>
       each && Object.keys(each).length === 0 ? [`${name}/${network}`] : [],
@@ -100,7 +100,7 @@ export function emptyJoins(services: Services): string[] {
  * Reverses `withScopedNames` for one service.
  * @param empty the result of `emptyNetworkAttachments` for the original model
  */
-export function withoutOwnNames<T extends Service>(
+export function withoutScopedNames<T extends Service>(
   name: string,
   service: T,
   { project, empty }: { project: string; empty: readonly string[] },
@@ -135,7 +135,7 @@ interface NamedContainer {
  * Finds service names that may resolve to another project's container on a shared network. This
  * affects containers of releases that were deployed before covey added the links.
  */
-export function mistakableNames(
+export function findAmbiguousServiceNames(
   containers: readonly NamedContainer[],
 ): { workingDir: string; name: string; other: string }[] {
   /** Project -> name -> service. */
@@ -156,7 +156,7 @@ export function mistakableNames(
   const services = containers.filter(({ oneOff }) => !oneOff);
   return services.flatMap(({ project, service, workingDir, aliases }) => {
     const networks = Object.keys(aliases).filter(
-      (network) => project !== '' && !aliases[network]?.includes(ownName(project, service)),
+      (network) => project !== '' && !aliases[network]?.includes(scopedName(project, service)),
     );
     const names = [...(servicesByProject.get(project) ?? [])].flatMap(([name, owner]) =>
       owner === service ? [] : [name],

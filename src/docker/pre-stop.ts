@@ -2,10 +2,10 @@ import type Docker from 'dockerode';
 import { z } from 'zod';
 import { asCoveyError } from '../lib/errors.ts';
 import { withOutput } from '../lib/output-block.ts';
-import { graceOf } from './compose/own-times.ts';
+import { stopGraceSecondsOf } from './compose/own-times.ts';
 import { PRE_STOP_LABEL } from './compose/sealed.ts';
-import type { Call, CallOptions } from './docker-call.ts';
-import { execIn } from './exec.ts';
+import type { DockerCallOptions, RunDockerRequest } from './docker-call.ts';
+import { execInContainer } from './exec.ts';
 
 /** Time limit of one hook, unless the service's `stop_grace_period` is longer. */
 const HOOK_TIMEOUT_MS = 5 * 60_000;
@@ -28,9 +28,9 @@ const hooksSchema = z.array(
  */
 export async function runPreStop(
   docker: Docker,
-  call: Call,
+  call: RunDockerRequest,
   id: string,
-  options: CallOptions = {},
+  options: DockerCallOptions = {},
 ): Promise<string | undefined> {
   try {
     const container = await call(`inspect container ${id}`, options, (abortSignal) =>
@@ -44,7 +44,7 @@ export async function runPreStop(
     );
     // Containers inherit their image's labels, and an image must not request a privileged command.
     if (image.Config?.Labels?.[PRE_STOP_LABEL] === label) return undefined;
-    const timeoutMs = Math.max(HOOK_TIMEOUT_MS, graceOf(container) * 1_000);
+    const timeoutMs = Math.max(HOOK_TIMEOUT_MS, stopGraceSecondsOf(container) * 1_000);
     for (const hook of hooksSchema.parse(JSON.parse(label))) {
       const env = Object.entries(hook.environment ?? {}).map(([name, value]) =>
         value === null ? name : `${name}=${value}`,
@@ -58,7 +58,8 @@ export async function runPreStop(
           Env: env,
         },
       };
-      const exec = (abortSignal: AbortSignal) => execIn(docker, id, hook.command, settings, abortSignal);
+      const exec = (abortSignal: AbortSignal) =>
+        execInContainer(docker, id, hook.command, settings, abortSignal);
       const { exitCode, stdout, stderr } = await call(`run ${hook.command[0]}`, options, exec, timeoutMs);
       if (exitCode !== 0)
         return withOutput(`${hook.command[0]} exited with ${exitCode}.`, `${stdout}${stderr}`);

@@ -27,7 +27,9 @@ const DEFAULT_GRACE_SECONDS = 10;
  * Returns the extra seconds, beyond Docker's default grace period, that the containers may need to
  * stop in dependency order.
  */
-export function slowStop(containers: readonly (Stoppable & Pick<Container, 'stopGraceSeconds'>)[]): number {
+export function extraStopSeconds(
+  containers: readonly (Stoppable & Pick<Container, 'stopGraceSeconds'>)[],
+): number {
   const order = stopOrder(containers);
   const finishTimes = new Map<string, number>();
   const finishTimeOf = (id: string): number => {

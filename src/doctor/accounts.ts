@@ -1,11 +1,18 @@
-import { type Check, checks, type Finding, ok, together, warning } from './check.ts';
+import {
+  type Check,
+  combineFindings,
+  defineChecks,
+  type Finding,
+  okFinding,
+  warningFinding,
+} from './check.ts';
 
 /** Reports what other local users of the machine can access. */
 export interface AccountSource {
   /** Returns the directories with the data and logs of apps, and their permission bits. */
-  directories(): Promise<readonly Place[]>;
+  directories(): Promise<readonly PathPermissions[]>;
   /** Returns the settings file, or undefined if there is none. */
-  settings(): Promise<(Place & { text: string }) | undefined>;
+  settings(): Promise<(PathPermissions & { text: string }) | undefined>;
   /**
    * Returns the mount of the volume store, or undefined if the store is part of another file
    * system.
@@ -13,7 +20,7 @@ export interface AccountSource {
   mount(): Promise<StoreMount | undefined>;
 }
 
-export interface Place {
+export interface PathPermissions {
   path: string;
   mode: number;
 }
@@ -26,25 +33,25 @@ export interface StoreMount {
 }
 
 export function accountChecks(source: AccountSource): Check[] {
-  return checks(
+  return defineChecks(
     'Run `ls -ld /deploy /var/lib/covey /var/lib/buttervolume /etc/covey/covey.yml` to check the permissions.',
     {
       accounts: async () =>
-        together([
-          judgeFolders(await source.directories()),
-          judgeSettings(await source.settings()),
-          judgeMount(await source.mount()),
+        combineFindings([
+          checkDirectoryPermissions(await source.directories()),
+          checkSettingsPermissions(await source.settings()),
+          checkMountOptions(await source.mount()),
         ]),
     },
   );
 }
 
-const isWorldAccessible = ({ mode }: Place): boolean => (mode & 0o007) !== 0;
+const isWorldAccessible = ({ mode }: PathPermissions): boolean => (mode & 0o007) !== 0;
 
-export function judgeFolders(directories: readonly Place[]): Finding {
+export function checkDirectoryPermissions(directories: readonly PathPermissions[]): Finding {
   const open = directories.filter(isWorldAccessible).map(({ path }) => path);
-  if (open.length === 0) return ok('other local users cannot access the directories of apps');
-  return warning(
+  if (open.length === 0) return okFinding('other local users cannot access the directories of apps');
+  return warningFinding(
     `every local user can access the data and passwords of apps in ${open.join(', ')}`,
     `Run \`chmod o= ${open.join(' ')}\`. This does not affect containers. If a user needs access, ` +
       'grant it through a group with `chgrp`.',
@@ -54,15 +61,21 @@ export function judgeFolders(directories: readonly Place[]): Finding {
 /** Matches the settings that contain a secret. */
 const SECRET = /^\s*webhooks\s*:|\b(?:token|secret)["']?\s*:/m;
 
-export function judgeSettings(settings: (Place & { text: string }) | undefined): Finding {
-  if (settings === undefined || !isWorldAccessible(settings) || !SECRET.test(settings.text)) return ok('');
+export function checkSettingsPermissions(
+  settings: (PathPermissions & { text: string }) | undefined,
+): Finding {
+  if (settings === undefined || !isWorldAccessible(settings) || !SECRET.test(settings.text))
+    return okFinding('');
   const { path } = settings;
-  return warning(`${path} contains secrets, and every local user can read it`, `Run \`chmod 600 ${path}\`.`);
+  return warningFinding(
+    `${path} contains secrets, and every local user can read it`,
+    `Run \`chmod 600 ${path}\`.`,
+  );
 }
 
-export function judgeMount(mount: StoreMount | undefined): Finding {
+export function checkMountOptions(mount: StoreMount | undefined): Finding {
   const missing = ['nosuid', 'nodev'].filter((option) => mount && !mount.options.includes(option));
-  if (mount === undefined || missing.length === 0) return ok('');
+  if (mount === undefined || missing.length === 0) return okFinding('');
   const { root, file } = mount;
   const options = missing.join(',');
   const commands = [
@@ -71,7 +84,7 @@ export function judgeMount(mount: StoreMount | undefined): Finding {
     `sed -i -E 's#^(\\S+\\s+${root}\\s+\\S+\\s+\\S+)#\\1,${options}#' /etc/fstab`,
     'docker restart covey-peer',
   ];
-  return warning(
+  return warningFinding(
     `${root} is mounted without ${options}, ` +
       'so a program that an app writes to a volume could gain root privileges on this node',
     `Run \`${commands.join('; ')}\`. This applies to containers that start afterwards. ` +

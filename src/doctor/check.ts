@@ -36,12 +36,12 @@ export interface Check {
 }
 
 /** Creates checks from functions by name. They share the hint for when a check fails to run. */
-export const checks = (hint: string, runners: Record<string, Check['run']>): Check[] =>
+export const defineChecks = (hint: string, runners: Record<string, Check['run']>): Check[] =>
   Object.entries(runners).map(([name, run]) => ({ name, hint, look: run }));
 
-export const ok = (found: string): Finding => ({ state: 'ok', found, hint: '' });
-export const warning = (found: string, hint: string): Finding => ({ state: 'warning', found, hint });
-export const error = (found: string, hint: string): Finding => ({ state: 'error', found, hint });
+export const okFinding = (found: string): Finding => ({ state: 'ok', found, hint: '' });
+export const warningFinding = (found: string, hint: string): Finding => ({ state: 'warning', found, hint });
+export const errorFinding = (found: string, hint: string): Finding => ({ state: 'error', found, hint });
 
 const severity: Record<State, number> = { ok: 0, warning: 1, error: 2 };
 
@@ -49,7 +49,7 @@ const severity: Record<State, number> = { ok: 0, warning: 1, error: 2 };
  * Combines findings into one with the most severe state. It includes the `ok` findings only if all
  * are `ok`.
  */
-export function together(findings: readonly Finding[]): Finding {
+export function combineFindings(findings: readonly Finding[]): Finding {
   const problems = findings.filter(({ state }) => state !== 'ok');
   const reported = problems.length > 0 ? problems : findings;
   const states = reported.map(({ state }) => state).toSorted((a, b) => severity[b] - severity[a]);
@@ -63,30 +63,30 @@ export function together(findings: readonly Finding[]): Finding {
 
 /** Combines the findings of a check that reports apps. Returns `healthy` if there are none. */
 export function combineAppFindings(apps: readonly AppFinding[], healthy: string): Finding {
-  return apps.length === 0 ? ok(healthy) : { ...together(apps), apps };
+  return apps.length === 0 ? okFinding(healthy) : { ...combineFindings(apps), apps };
 }
 
-export interface Examined extends Finding {
+export interface CheckResult extends Finding {
   check: string;
 }
 
 /** Runs the checks of this node. Rejects only with the reason of the signal. */
-export type Examine = (signal: AbortSignal) => Promise<Examined[]>;
+export type RunNodeChecks = (signal: AbortSignal) => Promise<CheckResult[]>;
 
 const CHECK_TIMEOUT_MS = 5_000;
 
 /** Runs all checks concurrently. A check that throws or times out yields an error finding. */
-export async function examine(
+export async function runChecks(
   allChecks: readonly Check[],
   signal: AbortSignal,
   timeoutMs = CHECK_TIMEOUT_MS,
-): Promise<Examined[]> {
+): Promise<CheckResult[]> {
   const found = await Promise.all(allChecks.map((check) => runCheck(check, signal, timeoutMs)));
   if (signal.aborted) throw asCoveyError(signal.reason);
   return found;
 }
 
-async function runCheck(check: Check, signal: AbortSignal, timeoutMs: number): Promise<Examined> {
+async function runCheck(check: Check, signal: AbortSignal, timeoutMs: number): Promise<CheckResult> {
   const { name, hint } = check;
   const limit = AbortSignal.timeout(timeoutMs);
   const checkSignal = AbortSignal.any([signal, limit]);
@@ -96,7 +96,7 @@ async function runCheck(check: Check, signal: AbortSignal, timeoutMs: number): P
   } catch (thrown) {
     const timeoutError = new CoveyError('timeout', `The check timed out after ${timeoutMs / 1000} s.`);
     const { message } = limit.aborted ? timeoutError : asCoveyError(thrown);
-    return { check: name, ...error(singleLine(message), hint) };
+    return { check: name, ...errorFinding(singleLine(message), hint) };
   }
 }
 

@@ -1,6 +1,14 @@
 import type { Member } from '../consul/members.ts';
-import type { OpenDoors } from '../consul/strangers.ts';
-import { type Check, checks, error, type Finding, ok, together, warning } from './check.ts';
+import type { ConsulExposure } from '../consul/strangers.ts';
+import {
+  type Check,
+  combineFindings,
+  defineChecks,
+  errorFinding,
+  type Finding,
+  okFinding,
+  warningFinding,
+} from './check.ts';
 
 /** Queries the node's Consul agent. Each call throws if the agent does not respond. */
 export interface ConsulSource {
@@ -12,53 +20,56 @@ export interface ConsulSource {
   leader(signal: AbortSignal): Promise<string | undefined>;
   self(signal: AbortSignal): Promise<Member>;
   members(signal: AbortSignal): Promise<readonly Member[]>;
-  doors(signal: AbortSignal): Promise<OpenDoors>;
+  doors(signal: AbortSignal): Promise<ConsulExposure>;
   /** Whether the peer also accepts unauthenticated callers. */
   insecure: boolean;
 }
 
 export function consulChecks(source: ConsulSource): Check[] {
-  return checks('Run `docker start covey-consul`. If it fails, run `docker logs --tail 20 covey-consul`.', {
-    consul: async (signal) => judgeLeader(await source.leader(signal)),
-    'consul member': async (signal) => judgeSelf(source, await source.self(signal)),
-    'consul members': async (signal) => judgeMembers(await source.members(signal)),
-    'consul servers': async (signal) => judgeServers(await source.members(signal)),
-    'consul doors': async (signal) => judgeDoors(await source.doors(signal), source.insecure),
-  });
+  return defineChecks(
+    'Run `docker start covey-consul`. If it fails, run `docker logs --tail 20 covey-consul`.',
+    {
+      consul: async (signal) => checkConsulLeader(await source.leader(signal)),
+      'consul member': async (signal) => checkConsulIdentity(source, await source.self(signal)),
+      'consul members': async (signal) => checkConsulMembers(await source.members(signal)),
+      'consul servers': async (signal) => checkConsulServers(await source.members(signal)),
+      'consul doors': async (signal) => checkConsulAccess(await source.doors(signal), source.insecure),
+    },
+  );
 }
 
-export function judgeLeader(leader: string | undefined): Finding {
+export function checkConsulLeader(leader: string | undefined): Finding {
   // `covey cluster secure` parses "leader is ADDRESS:PORT".
-  if (leader !== undefined) return ok(`the agent responds, the leader is ${leader}`);
-  return error(
+  if (leader !== undefined) return okFinding(`the agent responds, the leader is ${leader}`);
+  return errorFinding(
     'Consul has no leader, so nothing can be deployed or changed',
     'Run `docker start covey-consul` on the Consul servers until a majority is running. ' +
       'See docs/guides/failures.md.',
   );
 }
 
-export function judgeSelf(
+export function checkConsulIdentity(
   { node, address }: Pick<ConsulSource, 'node' | 'address'>,
   self: Pick<Member, 'name' | 'address'>,
 ): Finding {
   const fix =
     "In covey's directory, run `node/install.sh --name NAME --address IP`. " +
     'Set the same values in /etc/covey/covey.yml, then run `docker restart covey-consul covey-peer`.';
-  return together([
+  return combineFindings([
     self.name === node
-      ? ok(`this node is ${self.name} (${self.address})`)
-      : error(`this node is named ${self.name} in Consul, but ${node} in the settings`, fix),
+      ? okFinding(`this node is ${self.name} (${self.address})`)
+      : errorFinding(`this node is named ${self.name} in Consul, but ${node} in the settings`, fix),
     address === undefined || self.address === address
-      ? ok('')
-      : error(`Consul advertises ${self.address}, but the address in the settings is ${address}`, fix),
+      ? okFinding('')
+      : errorFinding(`Consul advertises ${self.address}, but the address in the settings is ${address}`, fix),
   ]);
 }
 
-export function judgeMembers(members: readonly Pick<Member, 'name' | 'state'>[]): Finding {
+export function checkConsulMembers(members: readonly Pick<Member, 'name' | 'state'>[]): Finding {
   const present = members.filter(({ state }) => state !== 'left');
   const failed = present.filter(({ state }) => state === 'failed').map(({ name }) => name);
-  if (failed.length === 0) return ok(`alive: ${present.map(({ name }) => name).join(', ')}`);
-  return error(
+  if (failed.length === 0) return okFinding(`alive: ${present.map(({ name }) => name).join(', ')}`);
+  return errorFinding(
     `not alive: ${failed.join(', ')}`,
     'Start the node, or run `docker start covey-consul` on it. If it is permanently lost, ' +
       `run \`covey remove ${failed[0]}\`. See docs/guides/nodes.md, "Remove a node".`,
@@ -66,27 +77,27 @@ export function judgeMembers(members: readonly Pick<Member, 'name' | 'state'>[])
 }
 
 /** Checks how many servers can fail. Consul needs a majority of them. */
-export function judgeServers(members: readonly Pick<Member, 'state' | 'server'>[]): Finding {
+export function checkConsulServers(members: readonly Pick<Member, 'state' | 'server'>[]): Finding {
   const count = members.filter(({ state, server }) => server && state !== 'left').length;
   const hint = 'Add nodes until there are 3. See docs/guides/nodes.md, "Add a node".';
   if (count === 0)
-    return error('no member is a Consul server', 'Run `docker start covey-consul` on each node.');
+    return errorFinding('no member is a Consul server', 'Run `docker start covey-consul` on each node.');
   if (count === 1)
-    return warning('only 1 Consul server: if it fails, nothing can be deployed or changed', hint);
+    return warningFinding('only 1 Consul server: if it fails, nothing can be deployed or changed', hint);
   if (count === 2)
-    return warning('only 2 Consul servers: if one fails, there is no majority and no failover', hint);
-  return ok(`${count} servers, of which ${Math.ceil(count / 2) - 1} can fail`);
+    return warningFinding('only 2 Consul servers: if one fails, there is no majority and no failover', hint);
+  return okFinding(`${count} servers, of which ${Math.ceil(count / 2) - 1} can fail`);
 }
 
 /** Checks for unauthenticated access to Consul. Anyone who can write records controls all apps. */
-export function judgeDoors({ server, api }: OpenDoors, insecure = false): Finding {
-  if (insecure) return ok('not checked, because `insecure` is set');
+export function checkConsulAccess({ server, api }: ConsulExposure, insecure = false): Finding {
+  if (insecure) return okFinding('not checked, because `insecure` is set');
   const open = [
     ...(server ? ['anyone who can reach port 8300 of this node'] : []),
     ...(api ? ['every local user'] : []),
   ];
-  if (open.length === 0) return ok('only nodes and holders of the Consul token can change records');
-  return warning(
+  if (open.length === 0) return okFinding('only nodes and holders of the Consul token can change records');
+  return warningFinding(
     `${open.join(' and ')} can change all records`,
     'Run `covey cluster secure root@NODE...` on a machine with SSH access to the nodes. ' +
       'See docs/guides/secure-consul.md, "Close an open cluster".',

@@ -1,14 +1,14 @@
 import {
   type AppFinding,
   type Check,
-  checks,
   combineAppFindings,
-  error,
+  defineChecks,
+  errorFinding,
   type Finding,
-  ok,
-  warning,
+  okFinding,
+  warningFinding,
 } from './check.ts';
-import { judgeFree } from './disks.ts';
+import { checkFreeSpace } from './disks.ts';
 
 /** Queries the node's Docker engine. Each call throws if Docker does not respond. */
 export interface DockerSource {
@@ -47,26 +47,27 @@ export function dockerChecks(source: DockerSource): Check[] {
     "In covey's directory, run `docker compose build peer && docker compose up -d`. " +
     "The peer's image contains the Compose plugin.";
   return [
-    ...checks(ENGINE_HINT, {
+    ...defineChecks(ENGINE_HINT, {
       docker: async (signal) => {
         const { version, api } = await source.version(signal);
-        return ok(`Docker ${version}, API ${api}`);
+        return okFinding(`Docker ${version}, API ${api}`);
       },
     }),
-    ...checks(imageHint, {
-      'docker compose': async (signal) => judgeCompose(await source.composeVersion(signal)),
+    ...defineChecks(imageHint, {
+      'docker compose': async (signal) => checkComposeVersion(await source.composeVersion(signal)),
     }),
-    ...checks(ENGINE_HINT, {
-      'docker network': async (signal) => judgeNetwork(source.network, await source.networkExists(signal)),
-      'docker disk': async (signal) => judgeDockerDisk(await source.disk(signal)),
-      'docker addresses': async (signal) => judgeAddresses(await source.networkProblem(signal)),
+    ...defineChecks(ENGINE_HINT, {
+      'docker network': async (signal) =>
+        checkDockerNetwork(source.network, await source.networkExists(signal)),
+      'docker disk': async (signal) => checkDockerDisk(await source.disk(signal)),
+      'docker addresses': async (signal) => checkAddressPools(await source.networkProblem(signal)),
       'docker storage': async (signal) => checkStorageDriver(await source.storage(signal)),
       'docker mtu': async (signal) => checkMtus(source.network, await source.networkMtus(signal)),
       'haproxy network': async (signal) =>
-        judgeHaproxyNetwork(source.haproxyContainer, await source.haproxyOnHost(signal)),
+        checkHaproxyNetwork(source.haproxyContainer, await source.haproxyOnHost(signal)),
     }),
-    ...checks('Run `docker restart covey-peer`. The peer serves the volume driver.', {
-      'volume driver': async (signal) => judgeDriver(source.driver, await source.driverKinds(signal)),
+    ...defineChecks('Run `docker restart covey-peer`. The peer serves the volume driver.', {
+      'volume driver': async (signal) => checkVolumeDriver(source.driver, await source.driverKinds(signal)),
     }),
   ];
 }
@@ -74,35 +75,35 @@ export function dockerChecks(source: DockerSource): Check[] {
 /**
  * @param version the output of `docker compose version --short`, such as `2.26.1-4` or `v2.39.0`
  */
-export function judgeCompose(version: string): Finding {
+export function checkComposeVersion(version: string): Finding {
   const [major = 0, minor = 0] = version.replace(/^v/, '').split('.').map(Number);
   const isOld = major < MIN_COMPOSE.major || (major === MIN_COMPOSE.major && minor < MIN_COMPOSE.minor);
-  if (!isOld) return ok(`Compose ${version}`);
-  return error(
+  if (!isOld) return okFinding(`Compose ${version}`);
+  return errorFinding(
     `Compose ${version || '(unknown version)'} is older than ${MIN_COMPOSE.major}.${MIN_COMPOSE.minor}`,
     "In covey's directory, run `docker compose build --pull peer && docker compose up -d`.",
   );
 }
 
-export function judgeNetwork(network: string, exists: boolean): Finding {
-  if (exists) return ok(`network ${network} exists`);
-  return error(
+export function checkDockerNetwork(network: string, exists: boolean): Finding {
+  if (exists) return okFinding(`network ${network} exists`);
+  return errorFinding(
     `network ${network} does not exist`,
     "In covey's directory, run `node/install.sh && docker compose up -d`.",
   );
 }
 
-export function judgeDockerDisk(disk: Awaited<ReturnType<DockerSource['disk']>>): Finding {
+export function checkDockerDisk(disk: Awaited<ReturnType<DockerSource['disk']>>): Finding {
   const hint =
     'Check the usage with `docker system df`. Run `docker builder prune` to delete the build cache.';
   if ((disk.files ?? Number.POSITIVE_INFINITY) < 1_000)
-    return error(`${disk.root} has fewer than 1,000 free inodes`, hint);
-  return judgeFree(disk, ` in ${disk.root}`, hint);
+    return errorFinding(`${disk.root} has fewer than 1,000 free inodes`, hint);
+  return checkFreeSpace(disk, ` in ${disk.root}`, hint);
 }
 
-export function judgeAddresses(problem: string | undefined): Finding {
-  if (problem === undefined) return ok('Docker has free addresses for another network');
-  return warning(
+export function checkAddressPools(problem: string | undefined): Finding {
+  if (problem === undefined) return okFinding('Docker has free addresses for another network');
+  return warningFinding(
     `Docker cannot create a network for another app: ${problem}`,
     'Run `docker network prune` to remove unused networks, ' +
       'or add `default-address-pools` to /etc/docker/daemon.json. If you add pools, ' +
@@ -115,8 +116,8 @@ export function checkStorageDriver({
   driver,
   isContainerd,
 }: Awaited<ReturnType<DockerSource['storage']>>): Finding {
-  if (isContainerd || driver === 'overlay2') return ok(`the storage driver is ${driver}`);
-  return warning(
+  if (isContainerd || driver === 'overlay2') return okFinding(`the storage driver is ${driver}`);
+  return warningFinding(
     `Docker uses the storage driver ${driver}, whose images cannot be sent to other nodes or backed up`,
     'Drain the node, set `"storage-driver": "overlay2"` in /etc/docker/daemon.json, restart Docker, ' +
       'and run `node/install.sh --start`. ' +
@@ -128,17 +129,17 @@ export function checkStorageDriver({
 export function checkMtus(shared: string, mtus: ReadonlyMap<string, number>): Finding {
   const limit = mtus.get(shared) ?? Number.POSITIVE_INFINITY;
   const larger = [...mtus].filter(([, mtu]) => mtu > limit).map(([name]) => name);
-  if (larger.length === 0) return ok(`no network has a larger MTU than ${shared}`);
-  return warning(
+  if (larger.length === 0) return okFinding(`no network has a larger MTU than ${shared}`);
+  return warningFinding(
     `the host's MTU is ${limit}, but these networks have a larger one, so large transfers can hang: ${larger.join(', ')}`,
     `Set the MTU to ${limit} in /etc/docker/daemon.json. ` +
       'See docs/getting-started/install.md, "An MTU below 1500".',
   );
 }
 
-export function judgeHaproxyNetwork(container: string, onHost: boolean | undefined): Finding {
-  if (onHost) return ok(`${container} uses the host network`);
-  return error(
+export function checkHaproxyNetwork(container: string, onHost: boolean | undefined): Finding {
+  if (onHost) return okFinding(`${container} uses the host network`);
+  return errorFinding(
     onHost === undefined
       ? `container ${container} does not exist`
       : `${container} does not use the host network`,
@@ -147,9 +148,9 @@ export function judgeHaproxyNetwork(container: string, onHost: boolean | undefin
   );
 }
 
-export function judgeDriver(driver: string, kinds: readonly string[]): Finding {
-  if (kinds.includes('VolumeDriver')) return ok(`${driver} responds`);
-  return error(
+export function checkVolumeDriver(driver: string, kinds: readonly string[]): Finding {
+  if (kinds.includes('VolumeDriver')) return okFinding(`${driver} responds`);
+  return errorFinding(
     `plugin ${driver} is not a volume driver (it implements: ${kinds.join(', ') || 'nothing'})`,
     'Run `docker restart covey-peer`.',
   );
@@ -168,7 +169,7 @@ interface AmbiguousName {
 export function serviceNameChecks(
   findAmbiguous: (signal: AbortSignal) => Promise<readonly AmbiguousName[]>,
 ): Check[] {
-  return checks(ENGINE_HINT, {
+  return defineChecks(ENGINE_HINT, {
     'service names': async (signal) => checkServiceNames(await findAmbiguous(signal)),
   });
 }
@@ -180,7 +181,7 @@ function checkServiceNames(ambiguous: readonly AmbiguousName[]): Finding {
     const others = [...new Set(all.map(({ other }) => other))].join(', ');
     const found = `${app} may reach containers of ${others} by the name ${names}: an older version of covey started the app`;
     const hint = 'Deploy the app again with `covey deploy REPO BRANCH`.';
-    return { ...warning(found, hint), app, reason: 'service-name-ambiguous' };
+    return { ...warningFinding(found, hint), app, reason: 'service-name-ambiguous' };
   });
   return combineAppFindings(findings, 'no service name is ambiguous');
 }

@@ -1,5 +1,13 @@
 import { asCoveyError } from '../lib/errors.ts';
-import { type Check, checks, error, type Finding, ok, together, warning } from './check.ts';
+import {
+  type Check,
+  combineFindings,
+  defineChecks,
+  errorFinding,
+  type Finding,
+  okFinding,
+  warningFinding,
+} from './check.ts';
 
 /** Queries the other nodes. */
 export interface PeerSource {
@@ -11,7 +19,7 @@ export interface PeerSource {
 }
 
 /** How far a node's clock is ahead of this node's, and the measurement error, in milliseconds. */
-export interface Drift {
+export interface ClockDrift {
   node: string;
   ahead: number;
   error: number;
@@ -25,19 +33,19 @@ const RESPONSE_TIMEOUT_MS = 3_000;
 
 const CLOCK_WARNING_MS = 1_000;
 /** If two clocks differ by more than this, one of them is wrong. */
-export const CLOCK_ERROR = 30_000;
+export const CLOCK_ERROR_MS = 30_000;
 
 export function peerChecks(source: PeerSource): Check[] {
   const measureAll = async (signal: AbortSignal) => {
     const others = await source.others(signal);
     return Promise.all(others.map(async (node) => [node, await measure(source, node, signal)] as const));
   };
-  return checks('Run `docker start covey-consul`. The peer gets the list of nodes from Consul.', {
-    peers: async (signal) => judgePeers(source.port, await measureAll(signal)),
+  return defineChecks('Run `docker start covey-consul`. The peer gets the list of nodes from Consul.', {
+    peers: async (signal) => checkPeersReachable(source.port, await measureAll(signal)),
     clock: async (signal) => {
       const results = await measureAll(signal);
       const drifts = results.flatMap(([, result]) => (typeof result === 'string' ? [] : [result]));
-      return judgeClock(drifts, results.length);
+      return checkClockDrifts(drifts, results.length);
     },
   });
 }
@@ -46,7 +54,7 @@ export function peerChecks(source: PeerSource): Check[] {
  * Measures a node's clock drift, accurate to half the round trip. Returns the error message if the
  * node does not respond.
  */
-async function measure(source: PeerSource, node: string, signal: AbortSignal): Promise<Drift | string> {
+async function measure(source: PeerSource, node: string, signal: AbortSignal): Promise<ClockDrift | string> {
   const deadline = AbortSignal.any([signal, AbortSignal.timeout(RESPONSE_TIMEOUT_MS)]);
   try {
     // The first call includes the connection setup, so measure the second one.
@@ -60,29 +68,32 @@ async function measure(source: PeerSource, node: string, signal: AbortSignal): P
   }
 }
 
-export function judgePeers(port: number, results: readonly (readonly [string, Drift | string])[]): Finding {
-  if (results.length === 0) return ok('there is no other live node');
-  return together(
+export function checkPeersReachable(
+  port: number,
+  results: readonly (readonly [string, ClockDrift | string])[],
+): Finding {
+  if (results.length === 0) return okFinding('there is no other live node');
+  return combineFindings(
     results.map(([node, result]) =>
       typeof result === 'string'
-        ? error(
+        ? errorFinding(
             `${node} is unreachable on port ${port}: ${result}`,
             `On ${node}, run \`docker start covey-peer\`. If the peer does not start, ` +
               `run \`covey doctor\` there. Check that the firewalls allow port ${port}.`,
           )
-        : ok(`${node} is reachable`),
+        : okFinding(`${node} is reachable`),
     ),
   );
 }
 
-export function judgeClock(drifts: readonly Drift[], others: number): Finding {
-  if (others === 0) return ok('there is no other live node to compare with');
+export function checkClockDrifts(drifts: readonly ClockDrift[], others: number): Finding {
+  if (others === 0) return okFinding('there is no other live node to compare with');
   if (drifts.length === 0)
-    return warning('cannot read the clock of any other node', 'See the check "peers".');
-  return together(drifts.map(checkDrift));
+    return warningFinding('cannot read the clock of any other node', 'See the check "peers".');
+  return combineFindings(drifts.map(checkDrift));
 }
 
-function checkDrift(drift: Drift): Finding {
+function checkDrift(drift: ClockDrift): Finding {
   const { node, ahead } = drift;
   const found = `${node} is ${seconds(Math.abs(ahead))} ${ahead < 0 ? 'behind' : 'ahead'} (± ${seconds(drift.error)})`;
   // Ignore the part of the difference that the round trip could explain.
@@ -90,8 +101,8 @@ function checkDrift(drift: Drift): Finding {
   const hint =
     'Run `date` on both nodes, then `timedatectl set-ntp true` on the one that is wrong. ' +
     'Snapshot names and certificate validity depend on the clock.';
-  if (certain > CLOCK_ERROR) return error(found, hint);
-  return certain > CLOCK_WARNING_MS ? warning(found, hint) : ok(found);
+  if (certain > CLOCK_ERROR_MS) return errorFinding(found, hint);
+  return certain > CLOCK_WARNING_MS ? warningFinding(found, hint) : okFinding(found);
 }
 
 function seconds(milliseconds: number): string {

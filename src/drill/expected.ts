@@ -1,12 +1,12 @@
 import { CoveyError } from '../lib/errors.ts';
 
 /** A complete response. A connection that closes before the end of the body is an error instead. */
-export interface Answer {
+export interface DrillResponse {
   readonly status: number;
   readonly body: Uint8Array;
 }
 
-export interface Expected {
+export interface ExpectedResponse {
   readonly status: number;
   /** The exact bytes, a text that the body must contain, or whether the body may be empty. */
   readonly body: Uint8Array | { readonly text: string } | { readonly empty: boolean };
@@ -18,7 +18,11 @@ export interface Expected {
  * all probes. A page that changes only has to be complete, and not empty unless a probe was.
  * @throws CoveyError `refused` if the probes give the drill nothing to compare responses with
  */
-export function expectedOf(url: string, probes: readonly [Answer, ...Answer[]], text?: string): Expected {
+export function deriveExpectedResponse(
+  url: string,
+  probes: readonly [DrillResponse, ...DrillResponse[]],
+  text?: string,
+): ExpectedResponse {
   const [{ status, body }] = probes;
   const other = probes.find((probe) => probe.status !== status);
   if (other) {
@@ -50,7 +54,10 @@ export function expectedOf(url: string, probes: readonly [Answer, ...Answer[]], 
 }
 
 /** Describes how a response differs from the expected one. Returns undefined if it matches. */
-export function problemOf({ status, body }: Answer, expected: Expected): string | undefined {
+export function describeResponseMismatch(
+  { status, body }: DrillResponse,
+  expected: ExpectedResponse,
+): string | undefined {
   if (status !== expected.status) return `${status} instead of ${expected.status}`;
   const expectedBody = expected.body;
   if (expectedBody instanceof Uint8Array) {
@@ -69,7 +76,7 @@ const isSame = (one: Uint8Array, other: Uint8Array): boolean => Buffer.compare(o
 const contains = (body: Uint8Array, text: string): boolean => Buffer.from(body).includes(text);
 
 /** Describes in a few words why a request got no response. */
-export function whatCame(thrown: unknown): string {
+export function describeRequestError(thrown: unknown): string {
   if (!(thrown instanceof Error)) return String(thrown);
   const { code } = thrown as Error & { code?: string };
   if (code === 'ECONNREFUSED') return 'the connection was refused';
@@ -77,4 +84,5 @@ export function whatCame(thrown: unknown): string {
   return thrown.message || (code ?? thrown.name);
 }
 
-export const nothingCame = (timeoutMs: number): string => `no response within ${timeoutMs / 1000} s`;
+export const describeRequestTimeout = (timeoutMs: number): string =>
+  `no response within ${timeoutMs / 1000} s`;

@@ -1,9 +1,9 @@
 import { unlessAborted } from '../lib/unless-aborted.ts';
-import { nothingCame, problemOf, whatCame } from './expected.ts';
-import type { Lane } from './look.ts';
-import type { Sample } from './report.ts';
+import { describeRequestError, describeRequestTimeout, describeResponseMismatch } from './expected.ts';
+import type { DrillLane } from './look.ts';
+import type { DrillSample } from './report.ts';
 
-export const MOST_PER_SECOND = 1_000;
+export const MAX_DRILL_RATE = 1_000;
 
 /** Exceeds the default hold time of 30 s, plus the time before and after the hold. */
 const RESPONSE_TIMEOUT_MS = 60_000;
@@ -14,17 +14,17 @@ const MAX_PENDING_REQUESTS = 10_000;
 /** The shortest interval at which the timer sends requests. */
 const MIN_TICK_MS = 5;
 
-export interface LoadOptions {
-  lanes: readonly Lane[];
+export interface DrillLoadOptions {
+  lanes: readonly DrillLane[];
   /** Requests per second across all lanes, regardless of how long earlier requests take. */
   rate: number;
-  onSample: (sample: Sample) => void;
+  onSample: (sample: DrillSample) => void;
   /** The time limit for each response. */
   timeoutMs?: number;
   maxPending?: number;
 }
 
-export interface Load {
+export interface DrillLoad {
   /** Assigns all requests that start from now on to this phase. */
   mark(phase: string): void;
   /**
@@ -39,7 +39,7 @@ export interface Load {
   stop(options?: { drop: boolean }): Promise<void>;
 }
 
-export function startLoad(options: LoadOptions, phase: string): Load {
+export function startDrillLoad(options: DrillLoadOptions, phase: string): DrillLoad {
   const {
     lanes,
     rate,
@@ -56,18 +56,21 @@ export function startLoad(options: LoadOptions, phase: string): Load {
   let count = 0;
 
   /** Sends one request. Returns whether it was retried and its problem, if it had one. */
-  const sendAndCompare = async ({ client, expected }: Lane, { signal }: AbortController) => {
+  const sendAndCompare = async ({ client, expected }: DrillLane, { signal }: AbortController) => {
     try {
       const { retried, ...response } = await client.send(signal);
-      return { retried, problem: problemOf(response, expected) };
+      return { retried, problem: describeResponseMismatch(response, expected) };
     } catch (thrown) {
-      return { retried: false, problem: signal.aborted ? nothingCame(timeoutMs) : whatCame(thrown) };
+      return {
+        retried: false,
+        problem: signal.aborted ? describeRequestTimeout(timeoutMs) : describeRequestError(thrown),
+      };
     }
   };
 
   const request = async (
-    lane: Lane,
-    labels: Pick<Sample, 'phase' | 'at' | 'node' | 'way'>,
+    lane: DrillLane,
+    labels: Pick<DrillSample, 'phase' | 'at' | 'node' | 'way'>,
     controller: AbortController,
   ) => {
     const timeout = setTimeout(() => controller.abort(), timeoutMs);

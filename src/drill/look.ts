@@ -1,10 +1,16 @@
 import { CoveyError } from '../lib/errors.ts';
 import { sleepOrThrow } from '../lib/sleep.ts';
-import type { Asker, Target } from './connections/asker.ts';
-import { keptAlive, newConnections } from './connections/http1.ts';
-import { http2Session, speaksHttp2 } from './connections/http2.ts';
-import { type Answer, type Expected, expectedOf, nothingCame, whatCame } from './expected.ts';
-import { urlOf } from './sites.ts';
+import type { DrillClient, DrillTarget } from './connections/asker.ts';
+import { createKeepAliveClient, createOneShotClient } from './connections/http1.ts';
+import { createHttp2Client, supportsHttp2 } from './connections/http2.ts';
+import {
+  type DrillResponse,
+  deriveExpectedResponse,
+  describeRequestError,
+  describeRequestTimeout,
+  type ExpectedResponse,
+} from './expected.ts';
+import { drillSiteUrl } from './sites.ts';
 
 /** The time limit for each probe, before the drill has changed anything. */
 const PROBE_TIMEOUT_MS = 10_000;
@@ -13,9 +19,9 @@ const PROBE_TIMEOUT_MS = 10_000;
 const PROBE_INTERVAL_MS = 1_100;
 
 /** A client for one site and node, and the response that it must receive. */
-export interface Lane {
-  readonly client: Asker;
-  readonly expected: Expected;
+export interface DrillLane {
+  readonly client: DrillClient;
+  readonly expected: ExpectedResponse;
 }
 
 /**
@@ -24,29 +30,29 @@ export interface Lane {
  * response. The caller must close the lanes.
  * @throws CoveyError `unavailable`, `refused`
  */
-export async function lanesOf(
-  targets: readonly Target[],
+export async function openDrillLanes(
+  targets: readonly DrillTarget[],
   {
     text,
     signal,
     probeIntervalMs = PROBE_INTERVAL_MS,
   }: { text?: string | undefined; signal: AbortSignal; probeIntervalMs?: number },
-): Promise<Lane[]> {
+): Promise<DrillLane[]> {
   const clientsPerTarget = await Promise.all(targets.map((target) => createClients(target, signal)));
   const clients = clientsPerTarget.flat();
   try {
     const probes = await probeAll(clients, signal);
     await sleepOrThrow(probeIntervalMs, signal); // The delay is intended: see PROBE_INTERVAL_MS.
     probes.push(...(await probeAll(clients, signal)));
-    const urls = Map.groupBy(probes, ({ client }) => urlOf(client.target.site));
+    const urls = Map.groupBy(probes, ({ client }) => drillSiteUrl(client.target.site));
     const expected = new Map(
       [...urls].map(([url, [first, ...others]]) => {
         const responses = others.map(({ response }) => response);
-        return [url, first && expectedOf(url, [first.response, ...responses], text)];
+        return [url, first && deriveExpectedResponse(url, [first.response, ...responses], text)];
       }),
     );
     return clients.flatMap((client) => {
-      const response = expected.get(urlOf(client.target.site));
+      const response = expected.get(drillSiteUrl(client.target.site));
       return response ? [{ asker: client, expected: response }] : [];
     });
   } catch (thrown) {
@@ -55,17 +61,17 @@ export async function lanesOf(
   }
 }
 
-async function createClients(target: Target, signal: AbortSignal): Promise<Asker[]> {
-  const clients = [keptAlive(target), newConnections(target)];
+async function createClients(target: DrillTarget, signal: AbortSignal): Promise<DrillClient[]> {
+  const clients = [createKeepAliveClient(target), createOneShotClient(target)];
   if (target.site.scheme === 'http') return clients;
-  const hasHttp2 = await runProbe(target, signal, (probeSignal) => speaksHttp2(target, probeSignal));
-  return hasHttp2 ? [...clients, http2Session(target)] : clients;
+  const hasHttp2 = await runProbe(target, signal, (probeSignal) => supportsHttp2(target, probeSignal));
+  return hasHttp2 ? [...clients, createHttp2Client(target)] : clients;
 }
 
 function probeAll(
-  clients: readonly Asker[],
+  clients: readonly DrillClient[],
   signal: AbortSignal,
-): Promise<{ client: Asker; response: Answer }[]> {
+): Promise<{ client: DrillClient; response: DrillResponse }[]> {
   return Promise.all(
     clients.map(async (client) => ({
       client,
@@ -78,7 +84,7 @@ function probeAll(
  * Runs a probe with a timeout. Any failure becomes an `unavailable` error that prevents the drill.
  */
 async function runProbe<T>(
-  { node, site }: Target,
+  { node, site }: DrillTarget,
   signal: AbortSignal,
   work: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
@@ -87,10 +93,10 @@ async function runProbe<T>(
     return await work(AbortSignal.any([signal, timeout]));
   } catch (thrown) {
     signal.throwIfAborted();
-    const reason = timeout.aborted ? nothingCame(PROBE_TIMEOUT_MS) : whatCame(thrown);
+    const reason = timeout.aborted ? describeRequestTimeout(PROBE_TIMEOUT_MS) : describeRequestError(thrown);
     throw new CoveyError(
       'unavailable',
-      `Cannot reach ${urlOf(site)} through ${node}: ${reason.replace(/\.?\s*$/, '')}.`,
+      `Cannot reach ${drillSiteUrl(site)} through ${node}: ${reason.replace(/\.?\s*$/, '')}.`,
       {
         cause: thrown,
         hint: 'Run `covey status` to find the cause. Every live node must serve the app before a drill can start.',

@@ -1,5 +1,5 @@
 /** The result of one request of a drill. Times are in milliseconds. */
-export interface Sample {
+export interface DrillSample {
   /** The phase of the drill in which the request started. */
   readonly phase: string;
   readonly node: string;
@@ -17,7 +17,7 @@ export interface Sample {
   readonly retried: boolean;
 }
 
-export interface Summary {
+export interface DrillSummary {
   requests: number;
   failed: number;
   retried: number;
@@ -26,7 +26,7 @@ export interface Summary {
   longestMs: number;
 }
 
-export interface Failure {
+export interface DrillFailure {
   atMs: number;
   phase: string;
   node: string;
@@ -40,18 +40,18 @@ const MAX_REPORTED_FAILURES = 10;
  * Collects the data for a drill's report: the wait of each request, and the details of the earliest
  * failures.
  */
-export interface Recorder {
-  add(sample: Sample): void;
+export interface DrillRecorder {
+  add(sample: DrillSample): void;
   /** Summarizes one phase, or all phases if `phase` is omitted. */
-  summary(phase?: string): Summary;
+  summary(phase?: string): DrillSummary;
   nodes(): { node: string; requests: number; failed: number }[];
-  failures(): Failure[];
+  failures(): DrillFailure[];
 }
 
-export function newRecorder(nodes: readonly string[]): Recorder {
+export function createDrillRecorder(nodes: readonly string[]): DrillRecorder {
   const phases = new Map<string, Counts>();
   const byNode = new Map(nodes.map((node) => [node, { node, requests: 0, failed: 0 }]));
-  let earliestFailures: Failure[] = [];
+  let earliestFailures: DrillFailure[] = [];
   return {
     add: ({ phase, node, way, at, wait, problem, retried }) => {
       const counts = phases.get(phase) ?? { waits: [], failed: 0, retried: 0 };
@@ -85,7 +85,7 @@ interface Counts {
   retried: number;
 }
 
-function summaryOf(all: readonly Counts[]): Summary {
+function summaryOf(all: readonly Counts[]): DrillSummary {
   const waits = all.flatMap((counts) => counts.waits).sort((a, b) => a - b);
   const sum = (field: 'failed' | 'retried') => all.reduce((total, counts) => total + counts[field], 0);
   return {

@@ -1,4 +1,4 @@
-export interface Site {
+export interface DrillSite {
   readonly scheme: 'http' | 'https';
   /** In lower case and without a port, because routing ignores the port. */
   readonly host: string;
@@ -10,14 +10,14 @@ export interface Site {
  * the path in the address. Addresses that a client cannot request by name, such as a bare IP
  * address, are skipped, so the result can be empty.
  */
-export function sitesOf(urls: readonly string[], path?: string): Site[] {
+export function selectDrillSites(urls: readonly string[], path?: string): DrillSite[] {
   const all = urls.flatMap((url) => parseSite(url, path) ?? []);
   return (['http', 'https'] as const).flatMap((scheme) => all.find((site) => site.scheme === scheme) ?? []);
 }
 
-export const urlOf = ({ scheme, host, path }: Site): string => `${scheme}://${host}${path}`;
+export const drillSiteUrl = ({ scheme, host, path }: DrillSite): string => `${scheme}://${host}${path}`;
 
-function parseSite(text: string, path: string | undefined): Site | undefined {
+function parseSite(text: string, path: string | undefined): DrillSite | undefined {
   // Records written by covey's predecessor also contain addresses without a scheme, which mean
   // HTTPS.
   const url = URL.parse(text.includes('://') ? text : `https://${text}`);

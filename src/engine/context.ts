@@ -1,7 +1,7 @@
 import type { Kv } from '../consul/kv.ts';
 import type { AcquireLock, Locks } from '../consul/lock.ts';
 import type { Member } from '../consul/members.ts';
-import type { SeenLease } from '../lease/signs.ts';
+import type { ObservedLease } from '../lease/signs.ts';
 import type { Faults } from '../lib/faults.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { PeerClients } from '../rpc/peer-client.ts';
@@ -35,7 +35,7 @@ export interface EngineContext {
   /** Returns the performer for an operation's steps on nodes. See `remotePerformer`. */
   performerFor: (operation: FencedOperation) => Performer;
   /** This node's observations of other nodes' failover leases. */
-  memory: { lease(node: string): SeenLease | undefined };
+  memory: { lease(node: string): ObservedLease | undefined };
   bounds: EngineTimeouts;
   faults: Faults;
   /** Is notified when an operation starts or ends. Never throws. */

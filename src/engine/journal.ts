@@ -4,7 +4,7 @@ import { JOURNAL_PREFIX } from '../app/keys.ts';
 import type { Kv, KvEntry, KvOp } from '../consul/kv.ts';
 import type { Lock } from '../consul/lock.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
-import { actionSchema, kindOf } from './actions/table.ts';
+import { actionSchema, stepKindOf } from './actions/table.ts';
 import { operationName, type Plan, type Step } from './plan.ts';
 
 const stepSchema = z.object({
@@ -47,7 +47,7 @@ const entrySchema = z.object({
 export type JournalEntry = z.output<typeof entrySchema>;
 
 /** A journal entry with its index in Consul, which is 0 if it has not been written yet. */
-export interface Written {
+export interface StoredJournal {
   entry: JournalEntry;
   index: number;
 }
@@ -102,14 +102,14 @@ export interface Journal {
 }
 
 /** Returns the steps after the commit that have not finished. */
-export function unfinished({ steps, results }: JournalEntry): Step[] {
+export function unfinishedSteps({ steps, results }: JournalEntry): Step[] {
   return steps.filter((each) => each.afterCommit && !(each.id in results));
 }
 
 /**
  * Returns the steps that have started and are not undone, with the results of the finished ones.
  */
-export function begunOf({ steps, begun, results }: JournalEntry): { step: Step; result: unknown }[] {
+export function startedStepsOf({ steps, begun, results }: JournalEntry): { step: Step; result: unknown }[] {
   return steps
     .filter(({ id }) => begun.includes(id))
     .map((step) => ({ step, result: results[step.id] ?? undefined }));
@@ -119,9 +119,9 @@ export function begunOf({ steps, begun, results }: JournalEntry): { step: Step; 
  * Returns the nodes on which an uncommitted operation may have started the app. No other node may
  * start the app until those steps are undone.
  */
-export function startersOf(entry: JournalEntry): string[] {
+export function nodesThatStartedApp(entry: JournalEntry): string[] {
   if (entry.committed) return [];
-  const started = begunOf(entry).filter(({ step }) => kindOf(step.action).app === 'starts');
+  const started = startedStepsOf(entry).filter(({ step }) => stepKindOf(step.action).app === 'starts');
   return [...new Set(started.map(({ step }) => step.node))];
 }
 
@@ -133,7 +133,7 @@ export async function readJournal(
   kv: Pick<Kv, 'get'>,
   app: string,
   signal: AbortSignal,
-): Promise<Written | undefined> {
+): Promise<StoredJournal | undefined> {
   const found = await kv.get(`${JOURNAL_PREFIX}${app}`, { signal, consistent: true });
   if (!found) return undefined;
   try {
@@ -150,11 +150,14 @@ export async function readJournal(
  * Returns the records that running operations are about to commit, as text by app name. A record is
  * included once its `check` step has started. Unreadable journals are skipped.
  */
-export async function comingRecords(kv: Pick<Kv, 'list'>, signal: AbortSignal): Promise<Map<string, string>> {
+export async function loadUncommittedRecords(
+  kv: Pick<Kv, 'list'>,
+  signal: AbortSignal,
+): Promise<Map<string, string>> {
   const all = await kv.list(JOURNAL_PREFIX, { signal, consistent: true });
   const uncommitted = all.flatMap(({ value }) => {
     const found = tryParseEntry(value);
-    const started = found && !found.committed ? begunOf(found) : [];
+    const started = found && !found.committed ? startedStepsOf(found) : [];
     return started.flatMap(({ step: { action } }) =>
       action.kind === 'check' ? [[action.name, action.record] as const] : [],
     );
@@ -171,7 +174,7 @@ function tryParseEntry(value: string): JournalEntry | undefined {
 }
 
 /** Returns the entry of an operation that has not started any step. */
-export function newEntry(options: {
+export function newJournalEntry(options: {
   requestId: string;
   coordinator: string;
   plan: Pick<Plan, 'operation' | 'steps'>;
@@ -183,7 +186,7 @@ export function newEntry(options: {
 }
 
 /** Opens a journal on a new entry, or on one that an earlier operation left. */
-export function journalOf(kv: Kv, guard: KvOp, app: string, start: Written): Journal {
+export function openJournal(kv: Kv, guard: KvOp, app: string, start: StoredJournal): Journal {
   const key = `${JOURNAL_PREFIX}${app}`;
   let { entry: current, index } = start;
   let isWritten = index > 0;
@@ -213,13 +216,13 @@ export function journalOf(kv: Kv, guard: KvOp, app: string, start: Written): Jou
     return writeOnce(desired);
   };
   const write = async (next: JournalEntry): Promise<void> => {
-    if (!(await tryWrite(next))) throw lost(app);
+    if (!(await tryWrite(next))) throw lockLostError(app);
   };
 
   /** Loads the entry that the commit has written. */
   const reread = async (): Promise<void> => {
     const found = await readJournal(kv, app, AbortSignal.timeout(READ_TIMEOUT_MS));
-    if (!found?.entry.committed) throw lost(app);
+    if (!found?.entry.committed) throw lockLostError(app);
     current = found.entry;
     index = found.index;
     isInDoubt = false;
@@ -227,7 +230,7 @@ export function journalOf(kv: Kv, guard: KvOp, app: string, start: Written): Jou
 
   return {
     prepare: async (step) => {
-      if (!kindOf(step.action).beforePlan) return;
+      if (!stepKindOf(step.action).beforePlan) return;
       const prepared = { ...step, id: `${PREPARED_PREFIX}${step.id}` };
       const steps = [...current.steps.filter(({ id }) => id !== prepared.id), prepared];
       await write({ ...current, steps, begun: steps.map(({ id }) => id) });
@@ -284,11 +287,13 @@ export function journalOf(kv: Kv, guard: KvOp, app: string, start: Written): Jou
     inDoubt: () => isInDoubt,
     isPending: () =>
       isInDoubt ||
-      (current.committed ? unfinished(current).length > 0 : !current.begun.every((id) => isPrepared(id))),
+      (current.committed
+        ? unfinishedSteps(current).length > 0
+        : !current.begun.every((id) => isPrepared(id))),
     close: async () => {
       if (!isWritten) return;
       const removed = await kv.transaction([guard, { op: 'delete', key }]);
-      if (!removed.ok) throw lost(app);
+      if (!removed.ok) throw lockLostError(app);
     },
     rewriteIfLost: async ({ key: lock, fence }) => {
       if (isInDoubt) return false;
@@ -315,11 +320,11 @@ const isPrepared = (id: string): boolean => id.startsWith(PREPARED_PREFIX);
 
 function lightStepsAfter(steps: readonly Step[], id: string): string[] {
   const after = steps.slice(steps.findIndex((each) => each.id === id) + 1);
-  const end = after.findIndex(({ action, afterCommit }) => afterCommit || !kindOf(action).light);
+  const end = after.findIndex(({ action, afterCommit }) => afterCommit || !stepKindOf(action).light);
   return after.slice(0, end < 0 ? after.length : end).map((each) => each.id);
 }
 
-export function lost(app: string): CoveyError {
+export function lockLostError(app: string): CoveyError {
   return new CoveyError('conflict', `The operation lost its lock on ${app}.`, {
     hint: 'Run `covey history` to see the outcome. The next peer that acquires the lock undoes or finishes the operation.',
   });

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { checksOf } from '../app/definition/checks.ts';
+import { appChecksOf } from '../app/definition/checks.ts';
 import type { AppRecord } from '../app/record.ts';
 import type { Problem } from '../lib/problem.ts';
 import type { actionSchema } from './actions/table.ts';
@@ -47,7 +47,7 @@ export interface Plan {
   readonly target?: string;
   /** For a rollback: the deploy ID of the current release. */
   readonly current?: string;
-  readonly expected?: Expected;
+  readonly expected?: MoveEstimate;
   /**
    * For a plan that commits a release: the sources of the images and snapshots in the release list.
    */
@@ -55,7 +55,7 @@ export interface Plan {
 }
 
 /** Estimates for a move. A value is absent if it is unknown. */
-export interface Expected {
+export interface MoveEstimate {
   /** The amount of volume data to send to the new master. */
   bytes?: number | undefined;
   /** How long requests will be held, in milliseconds. */
@@ -72,10 +72,10 @@ export interface ReleaseSources {
   data: { from: string; snapshots: Readonly<Record<string, string>> };
 }
 
-export type Steps = ReturnType<typeof newSteps>;
+export type PlanBuilder = ReturnType<typeof createPlanBuilder>;
 
 /** Returns a builder that collects steps in order, and marks those that follow the commit. */
-export function newSteps(coordinator: string) {
+export function createPlanBuilder(coordinator: string) {
   const list: Step[] = [];
   let committed = false;
   /**
@@ -121,8 +121,8 @@ export function registerAction(
   next: AppRecord | undefined,
   before: AppRecord | undefined,
 ): Action {
-  const checks = next && checksOf(next);
-  const previousChecks = before && checksOf(before);
+  const checks = next && appChecksOf(next);
+  const previousChecks = before && appChecksOf(before);
   return {
     kind: 'register',
     name,

@@ -2,16 +2,16 @@ import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
 
 /** The results of earlier steps, by step ID. They are plain data, which the journal stores. */
-export type Results = ReadonlyMap<string, unknown>;
+export type StepResults = ReadonlyMap<string, unknown>;
 
 /** Image reference -> image ID. */
-export const images = z.record(z.string(), z.string());
+export const imageIdsSchema = z.record(z.string(), z.string());
 
 /** Volume -> snapshot. */
 export const snapshotResult = z.object({ snapshots: z.record(z.string(), z.string()) });
 
 /** Returns the snapshots in the result of step `from`. Errors: `failed` if it has not finished. */
-export function snapshotsOf(results: Results, from: string): Record<string, string> {
+export function snapshotsFromStep(results: StepResults, from: string): Record<string, string> {
   const parsed = snapshotResult.safeParse(results.get(from));
   if (parsed.success) return parsed.data.snapshots;
   throw new CoveyError('failed', `This step needs the result of step ${from}, which has not finished.`);

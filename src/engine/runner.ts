@@ -2,12 +2,12 @@ import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
 import type { Problem } from '../lib/problem.ts';
 import { createWarning } from '../lib/warnings.ts';
-import type { Report } from './actions/action.ts';
-import { remarksOf } from './actions/given-up.ts';
-import { kindOf } from './actions/table.ts';
+import type { ReportStepProgress } from './actions/action.ts';
+import { undoRemarksOf } from './actions/given-up.ts';
+import { stepKindOf } from './actions/table.ts';
 import type { Journal } from './journal.ts';
 import type { Plan, Step } from './plan.ts';
-import { type Results, snapshotResult } from './results.ts';
+import { type StepResults, snapshotResult } from './results.ts';
 
 /** A change in a step's state or progress. */
 export interface StepChange {
@@ -22,15 +22,22 @@ export interface StepChange {
 /** Runs and undoes steps on whichever node they belong to. */
 export interface Performer {
   /** Runs the step and resolves with its result as plain data. Running it twice is harmless. */
-  run(step: Step, options: { signal: AbortSignal; report: Report; results: Results }): Promise<unknown>;
+  run(
+    step: Step,
+    options: { signal: AbortSignal; report: ReportStepProgress; results: StepResults },
+  ): Promise<unknown>;
   /**
    * Undoes the step, whether it finished, only started, or never ran. The result may contain
    * remarks for the user.
    */
-  undo(step: Step, result: unknown, options: { signal: AbortSignal; report: Report }): Promise<unknown>;
+  undo(
+    step: Step,
+    result: unknown,
+    options: { signal: AbortSignal; report: ReportStepProgress },
+  ): Promise<unknown>;
 }
 
-export interface RunOptions {
+export interface RunPlanOptions {
   performer: Performer;
   onChange: (change: StepChange) => void;
   /** Aborts the plan before the commit, which undoes it. */
@@ -52,58 +59,58 @@ export interface RunOptions {
  */
 export async function runPlan(
   plan: Plan,
-  options: RunOptions,
-): Promise<{ warnings: Problem[]; results: Results }> {
+  options: RunPlanOptions,
+): Promise<{ warnings: Problem[]; results: StepResults }> {
   const { journal } = options;
-  const started: Begun[] = [];
+  const started: StartedStep[] = [];
   const warnings: Problem[] = [];
   const results = new Map<string, unknown>();
   for (const step of plan.steps) {
     if (step.afterCommit) {
-      const outcome = await finishStep(step, { ...options, signal: options.holding }, results);
+      const outcome = await runStepAfterCommit(step, { ...options, signal: options.holding }, results);
       warnings.push(...outcome.warnings);
       continue;
     }
-    const entry: Begun = { step, result: undefined };
+    const entry: StartedStep = { step, result: undefined };
     try {
       options.signal.throwIfAborted();
       await journal.begin(step);
       started.push(entry);
-      entry.result = await runStep(step, options, results);
+      entry.result = await runAndReportStep(step, options, results);
       results.set(step.id, entry.result);
-      warnings.push(...warningsOf(step, entry.result));
+      warnings.push(...stepWarningsOf(step, entry.result));
       await journal.end(step, entry.result);
     } catch (thrown) {
       const error = asCoveyError(thrown);
       if (journal.inDoubt()) throw stepFailureError(step, error, [COMMIT_UNKNOWN]);
-      throw stepFailureError(step, error, describeUndo(await undoAll(started, options)));
+      throw stepFailureError(step, error, describeUndo(await undoSteps(started, options)));
     }
   }
   return { warnings, results };
 }
 
 /** A started step, with its result if it has finished. */
-export interface Begun {
+export interface StartedStep {
   step: Step;
   result: unknown;
 }
 
 /** Runs a step after the commit, and adds its result. A failed step stays in the journal. */
-export async function finishStep(
+export async function runStepAfterCommit(
   step: Step,
-  options: Pick<RunOptions, 'performer' | 'onChange' | 'signal' | 'journal'>,
+  options: Pick<RunPlanOptions, 'performer' | 'onChange' | 'signal' | 'journal'>,
   results: Map<string, unknown>,
 ): Promise<{ failed: boolean; warnings: Problem[] }> {
   const warnings: Problem[] = [];
   try {
-    const result = await runStep(step, options, results);
+    const result = await runAndReportStep(step, options, results);
     results.set(step.id, result);
-    warnings.push(...warningsOf(step, result));
+    warnings.push(...stepWarningsOf(step, result));
     await options.journal.end(step, result);
     return { failed: false, warnings };
   } catch (thrown) {
     const { id, title, node, action } = step;
-    const { leftToOthers } = kindOf(action);
+    const { leftToOthers } = stepKindOf(action);
     const failed = `The step "${title}" failed on ${node}${leftToOthers ? '' : ', and is retried later'}.`;
     const message = joinSentences([asCoveyError(thrown).message, failed]);
     warnings.push(createWarning('step-failed', { node, subject: id, message }));
@@ -114,15 +121,15 @@ export async function finishStep(
 }
 
 /** Returns the warnings in the result of a step that has succeeded. */
-export function warningsOf({ node, action }: Step, result: unknown): Problem[] {
-  return kindOf(action).warnings?.(result, node) ?? [];
+export function stepWarningsOf({ node, action }: Step, result: unknown): Problem[] {
+  return stepKindOf(action).warnings?.(result, node) ?? [];
 }
 
 /** Runs one step and reports its state changes. */
-export async function runStep(
+export async function runAndReportStep(
   step: Step,
-  options: Pick<RunOptions, 'performer' | 'onChange' | 'signal'>,
-  results: Results = new Map(),
+  options: Pick<RunPlanOptions, 'performer' | 'onChange' | 'signal'>,
+  results: StepResults = new Map(),
 ): Promise<unknown> {
   const reportState = createStateReporter(step, options.onChange);
   reportState('RUNNING', -1, '');
@@ -141,7 +148,7 @@ export async function runStep(
 }
 
 /** The result of an undo, as messages for `joinSentences`. */
-export interface Undone {
+export interface UndoOutcome {
   /** The steps that could not be undone. */
   problems: string[];
   /**
@@ -155,15 +162,15 @@ export interface Undone {
  * retry, because their order matters. The undo continues on the other nodes, and requests held on
  * one of those are released.
  */
-export async function undoAll(
-  started: readonly Begun[],
-  options: Omit<RunOptions, 'signal' | 'holding'>,
-): Promise<Undone> {
+export async function undoSteps(
+  started: readonly StartedStep[],
+  options: Omit<RunPlanOptions, 'signal' | 'holding'>,
+): Promise<UndoOutcome> {
   const problems: string[] = [];
   const remarks: string[] = [];
   const stuck = new Set<string>();
   for (const { step, result } of started.toReversed()) {
-    if (stuck.has(step.node) && !isUndoneAlone(step)) continue;
+    if (stuck.has(step.node) && !isUndoneIndependently(step)) continue;
     const reportState = createStateReporter(step, options.onChange);
     reportState('UNDOING', -1, '');
     try {
@@ -171,7 +178,7 @@ export async function undoAll(
         signal: AbortSignal.timeout(options.undoTimeoutMs),
         report: (percent, detail) => reportState('UNDOING', percent, detail),
       });
-      remarks.push(...remarksOf(undone).map((remark) => `${step.node} ${remark}`));
+      remarks.push(...undoRemarksOf(undone).map((remark) => `${step.node} ${remark}`));
       await options.journal.undone(step);
       reportState('UNDONE', -1, '');
     } catch (thrown) {
@@ -185,14 +192,14 @@ export async function undoAll(
 }
 
 /** Returns whether the step is undone even if the undo of its node's other steps fails. */
-export function isUndoneAlone({ node, action }: Step): boolean {
-  return kindOf(action).undoneAlone?.(action, node) ?? false;
+export function isUndoneIndependently({ node, action }: Step): boolean {
+  return stepKindOf(action).undoneAlone?.(action, node) ?? false;
 }
 
 const COMMIT_UNKNOWN =
   'It is not known whether the operation was committed. covey will undo or finish it automatically.';
 
-function describeUndo({ problems, remarks }: Undone): string[] {
+function describeUndo({ problems, remarks }: UndoOutcome): string[] {
   const summary =
     problems.length === 0 ? 'The operation was undone.' : 'The undo is incomplete and will be retried.';
   return [summary, ...problems, ...remarks];
@@ -208,21 +215,24 @@ function stepFailureError(step: Step, error: CoveyError, outcome: readonly strin
   });
 }
 
-function createStateReporter(step: Step, onChange: RunOptions['onChange']) {
+function createStateReporter(step: Step, onChange: RunPlanOptions['onChange']) {
   const startedAt = Date.now();
   return (state: StepChange['state'], percent: number, detail: string) =>
     onChange({ step, state, percent, detail, elapsedMs: Date.now() - startedAt });
 }
 
 /** Returns the snapshots that the user requested and the safety snapshots, but not a release's. */
-export function snapshotsMade(plan: Plan, results: Results): string[] {
+export function createdSnapshotsOf(plan: Plan, results: StepResults): string[] {
   return plan.steps
     .filter(({ id, app, afterCommit }) => app === undefined && !afterCommit && id !== plan.sources?.data.from)
-    .filter(({ action }) => kindOf(action).names?.(action))
+    .filter(({ action }) => stepKindOf(action).names?.(action))
     .flatMap(({ id }) => Object.values(snapshotResult.parse(results.get(id)).snapshots));
 }
 
 /** Returns the bytes of volume data sent between nodes. A failed step contributes none. */
-export function sentBytes(plan: Plan, results: Results): number {
-  return plan.steps.reduce((sum, { id, action }) => sum + (kindOf(action).bytes?.(results.get(id)) ?? 0), 0);
+export function sentBytesOf(plan: Plan, results: StepResults): number {
+  return plan.steps.reduce(
+    (sum, { id, action }) => sum + (stepKindOf(action).bytes?.(results.get(id)) ?? 0),
+    0,
+  );
 }

@@ -1,12 +1,12 @@
 import { CoveyError } from '../lib/errors.ts';
-import type { Fetched } from './call.ts';
+import type { CallGitInRepository } from './call.ts';
 import { redactUrl } from './names.ts';
 
 /**
  * Creates the `denied` error for repositories that an app may not use.
  * @param descriptions each repository, with the location that refers to it
  */
-export function notAllowed(...descriptions: string[]): CoveyError {
+export function repositoryDeniedError(...descriptions: string[]): CoveyError {
   return new CoveyError('denied', `The app is not allowed to use ${descriptions.join(' or ')}.`, {
     hint: 'Commit the files to an allowed repository, or ask a cluster admin to add the URL to the allowed repositories.',
   });
@@ -21,15 +21,15 @@ export interface UrlReference {
 }
 
 /** @throws CoveyError `denied` with the file and line of each URL that is not allowed */
-export async function assertAllowed(
-  git: Fetched,
+export async function assertUrlsAllowed(
+  git: CallGitInRepository,
   options: { commit: string; file: string; named: readonly UrlReference[]; allows: (url: string) => boolean },
 ): Promise<void> {
   const { commit, file, named, allows } = options;
   const denied = named.filter(({ url }) => !allows(url));
   if (denied.length === 0) return;
   const lines = (await git(['cat-file', 'blob', `${commit}:${file}`])).stdout.split('\n');
-  throw notAllowed(
+  throw repositoryDeniedError(
     ...denied.map(({ url, text, description }) => {
       const lineNumber = lines.findIndex((line) => line.includes(text)) + 1;
       return `${description} ${redactUrl(url)} (${file}${lineNumber === 0 ? '' : `:${lineNumber}`})`;
@@ -42,7 +42,7 @@ export async function assertAllowed(
  * @throws CoveyError as `assertUrlsAllowed`
  */
 export async function assertLfsAllowed(
-  git: Fetched,
+  git: CallGitInRepository,
   commit: string,
   allows: (url: string) => boolean,
 ): Promise<void> {
@@ -53,5 +53,5 @@ export async function assertLfsAllowed(
   const { stdout } = await git(args, { accept: [0, 1] }); // Exit code 1 means no match.
   const urls = stdout.split('\0').flatMap((entry) => entry.split(/\n(.*)/s)[1] ?? []);
   const named: UrlReference[] = urls.map((url) => ({ url, text: url, what: 'Git LFS files from' }));
-  await assertAllowed(git, { commit, file, named, allows });
+  await assertUrlsAllowed(git, { commit, file, named, allows });
 }

@@ -1,7 +1,7 @@
 import path from 'node:path';
-import { type RunOptions, type RunOutcome, run, withUsualModes } from '../lib/command.ts';
+import { type CommandOptions, type CommandResult, runCommand, withDefaultUmask } from '../lib/command.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
-import { exists } from '../lib/files.ts';
+import { pathExists } from '../lib/files.ts';
 import { gitConfigEnv } from '../lib/git-config.ts';
 import { redactUrl } from './names.ts';
 
@@ -20,7 +20,8 @@ export interface GitSettings {
   env?: Readonly<Record<string, string>>;
 }
 
-interface GitCallOptions extends Pick<RunOptions, 'accept' | 'cwd' | 'env' | 'input' | 'onLine' | 'signal'> {
+interface GitCallOptions
+  extends Pick<CommandOptions, 'accept' | 'cwd' | 'env' | 'input' | 'onLine' | 'signal'> {
   timeoutMs: number;
   /** Git settings for this call. They are passed in the environment, so `ps` does not show them. */
   config?: Readonly<Record<string, string>>;
@@ -30,17 +31,20 @@ interface GitCallOptions extends Pick<RunOptions, 'accept' | 'cwd' | 'env' | 'in
  * Runs git in a process group. An abort also terminates its children (git-remote-https, ssh,
  * git-lfs), which simple-git would leave running.
  */
-export type CallGit = (args: readonly string[], options: GitCallOptions) => Promise<RunOutcome>;
+export type CallGit = (args: readonly string[], options: GitCallOptions) => Promise<CommandResult>;
 
-export type CallOptions = Omit<GitCallOptions, 'signal' | 'timeoutMs'>;
+export type RepositoryCallOptions = Omit<GitCallOptions, 'signal' | 'timeoutMs'>;
 
 /** Runs git in a repository into which a commit has been fetched. */
-export type Fetched = (args: readonly string[], options?: CallOptions) => Promise<RunOutcome>;
+export type CallGitInRepository = (
+  args: readonly string[],
+  options?: RepositoryCallOptions,
+) => Promise<CommandResult>;
 
 /** The protocols allowed for a repository and for its submodules, whose URLs it controls. */
 const PROTOCOLS = ['https', 'http', 'ssh', 'git'];
 
-export function makeCallGit(settings: GitSettings & { protocols?: readonly string[] }): CallGit {
+export function createCallGit(settings: GitSettings & { protocols?: readonly string[] }): CallGit {
   const { sshFolder = '/etc/covey/ssh', allowFile = false, env: extraEnv = {} } = settings;
   const { protocols = allowFile ? [...PROTOCOLS, 'file'] : PROTOCOLS } = settings;
   // A server sends a keepalive every 5 s while it builds a pack, so 30 s without data means that it
@@ -51,7 +55,7 @@ export function makeCallGit(settings: GitSettings & { protocols?: readonly strin
       ...extraEnv,
       GIT_TERMINAL_PROMPT: '0',
       GIT_ASKPASS: 'true',
-      GIT_SSH_COMMAND: await sshCommand(sshFolder),
+      GIT_SSH_COMMAND: await gitSshCommand(sshFolder),
       // In bytes per second, so only a transfer without any data is too slow.
       GIT_HTTP_LOW_SPEED_LIMIT: '1',
       GIT_HTTP_LOW_SPEED_TIME: String(idleTimeoutSeconds),
@@ -60,7 +64,7 @@ export function makeCallGit(settings: GitSettings & { protocols?: readonly strin
       ...env,
     };
     const runOptions = { env: environment, redact: redactUrl, label: `git ${args[0]}` };
-    return withUsualModes(() => run('git', args, { ...options, ...runOptions }));
+    return withDefaultUmask(() => runCommand('git', args, { ...options, ...runOptions }));
   };
 }
 
@@ -68,7 +72,7 @@ export function makeCallGit(settings: GitSettings & { protocols?: readonly strin
  * Returns the ssh command line with this node's key. The directory's path is validated, so the
  * result is safe to pass to a shell.
  */
-export async function sshCommand(dir: string): Promise<string> {
+export async function gitSshCommand(dir: string): Promise<string> {
   if (!/^[\w./-]+$/.test(dir))
     throw new CoveyError(
       'invalid',
@@ -83,12 +87,12 @@ export async function sshCommand(dir: string): Promise<string> {
     'ServerAliveInterval=15',
     'ServerAliveCountMax=2',
   ];
-  const identity = (await exists(key)) ? ['-i', key, '-o', 'IdentitiesOnly=yes'] : [];
+  const identity = (await pathExists(key)) ? ['-i', key, '-o', 'IdentitiesOnly=yes'] : [];
   return ['ssh', ...identity, ...options.flatMap((option) => ['-o', option])].join(' ');
 }
 
 /** Converts a git failure or timeout into `unavailable`. Other errors, such as an abort, pass. */
-export function unreadable(name: string, thrown: unknown): CoveyError {
+export function unreadableRepositoryError(name: string, thrown: unknown): CoveyError {
   const error = asCoveyError(thrown);
   if (error.code !== 'failed' && error.code !== 'timeout') return error;
   return new CoveyError('unavailable', `Cannot read ${name}: ${error.message}`, {

@@ -1,11 +1,11 @@
 import { lstat, mkdir, mkdtemp, realpath, rm, rmdir, unlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { type RunOptions, type RunOutcome, run } from '../lib/command.ts';
+import { type CommandOptions, type CommandResult, runCommand } from '../lib/command.ts';
 import { asCoveyError } from '../lib/errors.ts';
-import { hasCode, readIfThere } from '../lib/files.ts';
+import { hasCode, readIfExists } from '../lib/files.ts';
 import { gitConfigEnv } from '../lib/git-config.ts';
-import { isPointedTo } from './lfs.ts';
+import { matchesLfsPointer } from './lfs.ts';
 import { runLocalGit } from './local.ts';
 
 /** Compares raw bytes: a commit may contain files that its own attributes would convert. */
@@ -17,7 +17,7 @@ const REMOVE_BATCH_SIZE = 500;
 /** The comparison reads all files, which may be many gigabytes. */
 const COMPARE_TIMEOUT_MS = 30 * 60_000;
 
-type CallGit = (args: readonly string[], options?: Pick<RunOptions, 'input'>) => Promise<RunOutcome>;
+type CallGit = (args: readonly string[], options?: Pick<CommandOptions, 'input'>) => Promise<CommandResult>;
 
 interface Checkout {
   files: string;
@@ -93,8 +93,8 @@ async function findRecreatable(
         const { stdout } = await git(args, { input: `${commit}:${name}\n` });
         return stdout.slice(stdout.indexOf('\n') + 1);
       };
-      if (inLfs.has(name) && (await isPointedTo(file, await committed()))) changed.delete(name);
-      if (name === rewritten && (await readIfThere(file))?.trimEnd() === (await committed()).trimEnd())
+      if (inLfs.has(name) && (await matchesLfsPointer(file, await committed()))) changed.delete(name);
+      if (name === rewritten && (await readIfExists(file))?.trimEnd() === (await committed()).trimEnd())
         changed.delete(name);
     }
     const ignoredFlags = ['--others', '--ignored', '--exclude-standard', '--directory'];
@@ -129,7 +129,7 @@ async function findSubmodule(
   const file = path.join(files, '.git');
   if (!(await lstat(file).catch(ignoreMissing))?.isFile()) return undefined;
   if ((await realpath(files)) !== path.join(await realpath(parent), name)) return undefined;
-  const [, named = ''] = /^gitdir: (.+)\n?$/.exec((await readIfThere(file)) ?? '') ?? [];
+  const [, named = ''] = /^gitdir: (.+)\n?$/.exec((await readIfExists(file)) ?? '') ?? [];
   const submoduleGitDir = path.resolve(files, named);
   return submoduleGitDir.startsWith(path.join(gitDir, 'modules', '/'))
     ? { files, gitDir: submoduleGitDir }
@@ -138,11 +138,13 @@ async function findSubmodule(
 
 /** Whether there are local commits. `shallow`, or else remotes and tags, mark the fetched ones. */
 async function hasLocalCommits({ files, gitDir }: Checkout, signal: AbortSignal): Promise<boolean> {
-  const shallow = (await readIfThere(path.join(gitDir, 'shallow'))) ?? '';
+  const shallow = (await readIfExists(path.join(gitDir, 'shallow'))) ?? '';
   const fetched = shallow.split('\n').filter((line) => /^[0-9a-f]{40,64}$/.test(line));
   const baseline = fetched.length > 0 ? fetched : ['--remotes', '--tags'];
   const args = ['rev-list', '--max-count=1', '--all', 'HEAD', '--not', ...baseline];
-  return (await run('git', args, { cwd: files, signal, env: checkoutEnv({ files, gitDir }) })).stdout !== '';
+  return (
+    (await runCommand('git', args, { cwd: files, signal, env: checkoutEnv({ files, gitDir }) })).stdout !== ''
+  );
 }
 
 /** Disables all transports, because containers may have added remotes to the configuration. */
@@ -176,7 +178,7 @@ async function withCommit<T>(
     ...gitConfigEnv({ 'core.fileMode': 'false' }),
   };
   const git: CallGit = (args, options) =>
-    run('git', args, { ...runOptions, ...options, env, label: `git ${args[0]}` });
+    runCommand('git', args, { ...runOptions, ...options, env, label: `git ${args[0]}` });
   const compare = () => git(['update-index', '-q', '--refresh', '--ignore-submodules']);
   try {
     await git([

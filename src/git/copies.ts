@@ -1,10 +1,10 @@
 import { mkdir, mkdtemp, readdir, rename, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { SimpleGit } from 'simple-git';
-import { discard } from '../docker/folder.ts';
-import { feed, outputOf, type RunOutcome, run } from '../lib/command.ts';
+import { removeDirAtomically } from '../docker/folder.ts';
+import { type CommandResult, feedCommand, runCommand, streamCommandOutput } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
-import { exists, syncFolder } from '../lib/files.ts';
+import { pathExists, syncDirectory } from '../lib/files.ts';
 import { gitConfigEnv } from '../lib/git-config.ts';
 import { withOutput } from '../lib/output-block.ts';
 import { runLocalGit } from './local.ts';
@@ -14,7 +14,7 @@ import { assertCommit } from './names.ts';
 const PUSHED_DIRECTORY = '.pushed';
 
 /** The limit for the total size of one repository's packs. */
-export const MOST = 1_000_000_000;
+export const MAX_PUSHED_BYTES = 1_000_000_000;
 
 /** The name prefix of the directories that contain packs until they are validated. */
 const INCOMING_PREFIX = 'incoming-';
@@ -30,7 +30,7 @@ interface BranchUpdate {
 }
 
 /** This node's repositories of pushed branches. Changes to one app's must not run concurrently. */
-export interface Copies {
+export interface PushedRepositories {
   /** Returns the path of the app's repository. */
   pathOf(app: string): string;
   /** Whether the repository has the commit with its complete history. */
@@ -65,7 +65,10 @@ const ISOLATED_ENV = {
   ...gitConfigEnv({ 'core.hooksPath': '/dev/null', 'gc.autoDetach': 'false', 'gc.pruneExpire': 'now' }),
 };
 
-export function createCopies(root: string, { maxBytes = MOST }: { maxBytes?: number } = {}): Copies {
+export function createPushedRepositories(
+  root: string,
+  { maxBytes = MAX_PUSHED_BYTES }: { maxBytes?: number } = {},
+): PushedRepositories {
   function pathOf(app: string): string {
     if (/^[a-z0-9][\w.+-]*$/i.test(app)) return path.join(root, PUSHED_DIRECTORY, app);
     throw new CoveyError('invalid', `${JSON.stringify(app)} is not a valid name for a pushed app.`);
@@ -75,9 +78,9 @@ export function createCopies(root: string, { maxBytes = MOST }: { maxBytes?: num
     app: string,
     args: readonly string[],
     { signal, accept = [0], env = {} }: { signal: AbortSignal; accept?: number[]; env?: Environment },
-  ): Promise<RunOutcome> => {
+  ): Promise<CommandResult> => {
     const label = `git ${args[0]}`;
-    return run('git', args, {
+    return runCommand('git', args, {
       cwd: pathOf(app),
       env: { ...ISOLATED_ENV, ...env },
       signal,
@@ -118,11 +121,11 @@ export function createCopies(root: string, { maxBytes = MOST }: { maxBytes?: num
 
   async function has(app: string, commit: string, signal: AbortSignal): Promise<boolean> {
     assertCommit(commit);
-    return (await exists(pathOf(app))) && (await isAncestor(app, [commit, 'HEAD'], { signal }));
+    return (await pathExists(pathOf(app))) && (await isAncestor(app, [commit, 'HEAD'], { signal }));
   }
 
   async function latestCommit(app: string, signal: AbortSignal): Promise<string | undefined> {
-    if (!(await exists(pathOf(app)))) return undefined;
+    if (!(await pathExists(pathOf(app)))) return undefined;
     const { stdout } = await localGit(
       app,
       'git rev-parse',
@@ -175,7 +178,7 @@ export function createCopies(root: string, { maxBytes = MOST }: { maxBytes?: num
           env: { ...ISOLATED_ENV, ...env },
           knowsEnd: true,
         };
-        await feed('git', ['index-pack', '--stdin', '--fix-thin'], limitSize(app, pack), feedOptions);
+        await feedCommand('git', ['index-pack', '--stdin', '--fix-thin'], limitSize(app, pack), feedOptions);
         const listObjects = ['rev-list', '--objects', '--quiet', `${commit}^{commit}`, '--not', '--all'];
         const { exitCode, stderr } = await git(app, listObjects, { signal, env, accept: [0, 1, 128] });
         if (exitCode !== 0)
@@ -203,7 +206,7 @@ export function createCopies(root: string, { maxBytes = MOST }: { maxBytes?: num
       const hasBase = base !== '' && (await has(app, base, signal));
       yield* packOf(commit, hasBase ? base : '', { cwd: pathOf(app), env: ISOLATED_ENV, signal });
     },
-    remove: (app) => discard(root, pathOf(app)),
+    remove: (app) => removeDirAtomically(root, pathOf(app)),
   };
 }
 
@@ -214,11 +217,15 @@ const packOf = (
   base: string,
   options: { cwd: string; env: Environment; signal: AbortSignal },
 ) =>
-  outputOf('git', ['pack-objects', '--revs', '--stdout', '--thin', '--delta-base-offset', '--quiet'], {
-    ...options,
-    label: 'git pack-objects',
-    input: `${commit}\n${base === '' ? '' : `^${base}\n`}`,
-  });
+  streamCommandOutput(
+    'git',
+    ['pack-objects', '--revs', '--stdout', '--thin', '--delta-base-offset', '--quiet'],
+    {
+      ...options,
+      label: 'git pack-objects',
+      input: `${commit}\n${base === '' ? '' : `^${base}\n`}`,
+    },
+  );
 
 const tooLarge = (maxBytes: number) =>
   new CoveyError(
@@ -240,7 +247,7 @@ async function movePacks(from: string, to: string): Promise<void> {
   const names = await readdir(from);
   for (const name of names.toSorted((a, b) => Number(a.endsWith('.idx')) - Number(b.endsWith('.idx'))))
     await rename(path.join(from, name), path.join(to, name));
-  await syncFolder(to);
+  await syncDirectory(to);
 }
 
 async function sizeOf(dir: string): Promise<number> {

@@ -2,14 +2,14 @@ import { readdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { simpleGit } from 'simple-git';
-import { placeDeployment } from '../docker/folder.ts';
+import { createReleaseDir } from '../docker/folder.ts';
 import { baseEnvironment } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
-import { exists, readIfThere } from '../lib/files.ts';
+import { pathExists, readIfExists } from '../lib/files.ts';
 import { TRUST_ANY_OWNER } from '../lib/git-config.ts';
 import { joinSentences } from '../lib/output-block.ts';
-import { notAllowed } from './allowed.ts';
-import { type GitSettings, makeCallGit, unreadable } from './call.ts';
+import { repositoryDeniedError } from './allowed.ts';
+import { createCallGit, type GitSettings, unreadableRepositoryError } from './call.ts';
 import { assertBranch, assertCommit, assertRepo, redactUrl } from './names.ts';
 import { fetchTree } from './tree.ts';
 
@@ -63,13 +63,13 @@ export interface Git {
 
 const COMMIT_HASH = /^[0-9a-f]{40}([0-9a-f]{24})?$/;
 
-export function makeGit(settings: GitSettings = {}): Git {
+export function createGit(settings: GitSettings = {}): Git {
   const { allowFile = false } = settings;
   // If a firewall drops packets, only this timeout ends the wait, and each node that is tried adds
   // it. Listing the refs takes a second or two, even over slow SSH.
   const { resolveTimeoutMs = 20_000, checkoutTimeoutMs = 30 * 60_000 } = settings;
-  const git = makeCallGit(settings);
-  const localOnlyGit = makeCallGit({ ...settings, protocols: ['file'] });
+  const git = createCallGit(settings);
+  const localOnlyGit = createCallGit({ ...settings, protocols: ['file'] });
 
   async function resolve(repo: string, branch: string, { signal }: GitOptions = {}): Promise<string> {
     assertRepo(repo, { allowFile });
@@ -78,7 +78,7 @@ export function makeGit(settings: GitSettings = {}): Git {
     const [head, tag, peeled] = [`refs/heads/${branch}`, `refs/tags/${branch}`, `refs/tags/${branch}^{}`];
     const args = ['ls-remote', '--', repo, head, tag, peeled];
     const { stdout } = await git(args, { signal, timeoutMs: resolveTimeoutMs }).catch((error) => {
-      throw unreadable(`the repository ${redactUrl(repo)}`, error);
+      throw unreadableRepositoryError(`the repository ${redactUrl(repo)}`, error);
     });
     const refs = new Map(stdout.split('\n').map((line) => line.split('\t').reverse() as [string, string]));
     const commit = refs.get(head) ?? refs.get(peeled) ?? refs.get(tag);
@@ -96,14 +96,14 @@ export function makeGit(settings: GitSettings = {}): Git {
       assertBranch(branch);
       if (requested !== null) assertCommit(requested);
       const commit = requested ?? (await resolve(repo, branch, options));
-      if (await exists(path.join(dir, '.git'))) {
+      if (await pathExists(path.join(dir, '.git'))) {
         if ((await commitOf(dir)) === commit) return commit;
       }
-      if (options.allows?.(repo) === false) throw notAllowed(`the repository ${redactUrl(repo)}`);
+      if (options.allows?.(repo) === false) throw repositoryDeniedError(`the repository ${redactUrl(repo)}`);
       const copy = await options.copy?.();
       const source = { repo, branch, commit, ...(copy !== undefined && { copy }) };
       const fetchOptions = { ...options, timeoutMs: checkoutTimeoutMs };
-      await placeDeployment(dir, (staging) => fetchTree(git, source, staging, fetchOptions));
+      await createReleaseDir(dir, (staging) => fetchTree(git, source, staging, fetchOptions));
       return commit;
     },
     async restore(savedGitDir, { branch, commit }, dir, options = {}) {
@@ -116,7 +116,7 @@ export function makeGit(settings: GitSettings = {}): Git {
 
 async function commitOf(dir: string): Promise<string> {
   // Do not let git search upward: a directory inside another checkout is not a checkout.
-  if (!(await exists(path.join(dir, '.git'))))
+  if (!(await pathExists(path.join(dir, '.git'))))
     throw new CoveyError('not-found', `${dir} is not a git checkout.`);
   try {
     const config = Object.entries(TRUST_ANY_OWNER).map((setting) => setting.join('='));
@@ -136,7 +136,7 @@ const SHA256_CONFIG = `${SHA1_CONFIG.replace('0', '1')}[extensions]\n\tobjectfor
 /** Replaces the configuration and removes the hooks, where containers could have added commands. */
 async function resetSettings(gitDir: string): Promise<void> {
   const config = path.join(gitDir, 'config');
-  const isSha256 = /^\s*objectformat\s*=\s*sha256\s*$/im.test((await readIfThere(config)) ?? '');
+  const isSha256 = /^\s*objectformat\s*=\s*sha256\s*$/im.test((await readIfExists(config)) ?? '');
   for (const each of ['config', 'config.worktree', 'hooks', 'info'])
     await rm(path.join(gitDir, each), { recursive: true, force: true });
   await writeFile(config, isSha256 ? SHA256_CONFIG : SHA1_CONFIG);
@@ -145,10 +145,10 @@ async function resetSettings(gitDir: string): Promise<void> {
 
 /** Resets the submodules. A name may contain slashes, and may be a prefix of another name. */
 async function resetSubmodules(dir: string): Promise<void> {
-  if (!(await exists(dir))) return;
+  if (!(await pathExists(dir))) return;
   for (const entry of await readdir(dir, { withFileTypes: true })) {
     if (!entry.isDirectory()) continue;
     const each = path.join(dir, entry.name);
-    await ((await exists(path.join(each, 'HEAD'))) ? resetSettings(each) : resetSubmodules(each));
+    await ((await pathExists(path.join(each, 'HEAD'))) ? resetSettings(each) : resetSubmodules(each));
   }
 }

@@ -3,12 +3,12 @@ import { createReadStream } from 'node:fs';
 import { lstat, open, readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import type { RunOutcome } from '../lib/command.ts';
+import type { CommandResult } from '../lib/command.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
-import { exists } from '../lib/files.ts';
+import { pathExists } from '../lib/files.ts';
 
 /** Settings that make git check out Git LFS pointers instead of the files' contents. */
-export const withoutLfs = {
+export const LFS_DISABLED_CONFIG = {
   'filter.lfs.smudge': '',
   'filter.lfs.process': '',
   'filter.lfs.required': 'false',
@@ -31,7 +31,7 @@ const POINTER_PREFIX = 'version https://git-lfs.github.com/spec/';
 type CallGitWithConfig = (
   args: readonly string[],
   config?: Readonly<Record<string, string>>,
-) => Promise<RunOutcome>;
+) => Promise<CommandResult>;
 
 /**
  * Replaces the Git LFS pointers in `dir` with their contents.
@@ -80,9 +80,9 @@ export async function fetchLfs(git: CallGitWithConfig, dir: string, name: string
 }
 
 /** Moves the Git LFS objects into the release's `.git`, which is what nodes transfer. */
-export async function keepLfs(from: string, to: string): Promise<void> {
+export async function moveLfsObjects(from: string, to: string): Promise<void> {
   const [source, target] = [path.join(from, 'lfs'), path.join(to, 'lfs')];
-  if (!(await exists(path.join(source, 'objects')))) return;
+  if (!(await pathExists(path.join(source, 'objects')))) return;
   for (const each of await readdir(source))
     if (each !== 'objects') await rm(path.join(source, each), { recursive: true });
   await rename(source, target);
@@ -101,7 +101,7 @@ async function pointersIn(git: CallGitWithConfig, dir: string): Promise<string[]
 /**
  * Whether a file has the content that a pointer refers to. Git LFS would copy the file to check.
  */
-export async function isPointedTo(file: string, pointer: string): Promise<boolean> {
+export async function matchesLfsPointer(file: string, pointer: string): Promise<boolean> {
   const [, hash, size] = /^oid sha256:([0-9a-f]{64})\nsize (\d+)$/m.exec(pointer) ?? [];
   if (hash === undefined || !pointer.startsWith(POINTER_PREFIX)) return false;
   const stats = await lstat(file);

@@ -2,13 +2,13 @@ import { GitConstructError, type SimpleGit, simpleGit } from 'simple-git';
 import {
   abortError,
   baseEnvironment,
+  type CommandOptions,
   commandFailure,
   commandNotStarted,
   commandTimeout,
-  type RunOptions,
 } from '../lib/command.ts';
 
-interface LocalGitOptions extends Pick<RunOptions, 'accept' | 'env' | 'signal'> {
+interface LocalGitOptions extends Pick<CommandOptions, 'accept' | 'env' | 'signal'> {
   cwd: string;
   timeoutMs: number;
 }

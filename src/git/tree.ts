@@ -1,12 +1,17 @@
 import { chmod, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import type { RunOptions } from '../lib/command.ts';
+import type { CommandOptions } from '../lib/command.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
-import { exists } from '../lib/files.ts';
-import { assertAllowed, assertLfsAllowed, type UrlReference } from './allowed.ts';
-import { type CallGit, type CallOptions, type Fetched, unreadable } from './call.ts';
-import { fetchLfs, keepLfs, withoutLfs } from './lfs.ts';
+import { pathExists } from '../lib/files.ts';
+import { assertLfsAllowed, assertUrlsAllowed, type UrlReference } from './allowed.ts';
+import {
+  type CallGit,
+  type CallGitInRepository,
+  type RepositoryCallOptions,
+  unreadableRepositoryError,
+} from './call.ts';
+import { fetchLfs, LFS_DISABLED_CONFIG, moveLfsObjects } from './lfs.ts';
 import { redactUrl } from './names.ts';
 
 interface Source {
@@ -56,12 +61,13 @@ export async function fetchTree(
     onLine,
     allows,
     ...limits
-  }: Pick<RunOptions, 'signal' | 'onLine'> & {
+  }: Pick<CommandOptions, 'signal' | 'onLine'> & {
     timeoutMs: number;
     allows?: ((url: string) => boolean) | undefined;
   },
 ): Promise<void> {
-  const call = (args: readonly string[], options: CallOptions) => git(args, { ...options, ...limits });
+  const call = (args: readonly string[], options: RepositoryCallOptions) =>
+    git(args, { ...options, ...limits });
 
   async function fetchRepository(source: Source, subpath: string): Promise<void> {
     const { url, commit, branch = 'master', copy } = source;
@@ -73,7 +79,7 @@ export async function fetchTree(
     // Fetch into a temporary repository, because git stores timestamps and URLs with passwords.
     const scratch = path.join(gitDir, SCRATCH_DIRECTORY);
     const inScratch =
-      (objects: string): Fetched =>
+      (objects: string): CallGitInRepository =>
       (args, options = {}) =>
         call(args, {
           ...options,
@@ -91,18 +97,19 @@ export async function fetchTree(
             ...(copy !== undefined && { [`url.${pathToFileURL(copy).href}.insteadOf`]: url }),
             'remote.origin.url': url,
             'checkout.workers': '0',
-            ...withoutLfs,
+            ...LFS_DISABLED_CONFIG,
             // An allowed URL could redirect to one that is not allowed.
             ...(allows && source.branch === undefined && { 'http.followRedirects': 'false' }),
             ...options.config,
           },
         });
     const scratchGit = inScratch(path.join(scratch, 'objects'));
-    const releaseGit: Fetched = (args, options) => call(args, { ...REPRODUCIBLE, ...options, cwd: workTree });
+    const releaseGit: CallGitInRepository = (args, options) =>
+      call(args, { ...REPRODUCIBLE, ...options, cwd: workTree });
     await scratchGit(init);
     onLine?.(`Cloning into ${subpath || path.basename(dir)}`);
     await fetchCommit(scratchGit, source, onLine).catch((thrown) => {
-      throw unreadable(source.name, thrown);
+      throw unreadableRepositoryError(source.name, thrown);
     });
     await writeReleaseRepository(source, scratchGit, releaseGit, gitDir);
     // Check out from the release's own objects, because they are not compressed.
@@ -111,8 +118,8 @@ export async function fetchTree(
     await checkoutGit(['read-tree', '-u', '--reset', commit]);
     if (allows) await assertLfsAllowed(checkoutGit, commit, allows);
     await fetchLfs((args, config = {}) => checkoutGit(args, { config }), workTree, source.name);
-    await keepLfs(scratch, gitDir);
-    if (await exists(path.join(workTree, '.gitmodules'))) {
+    await moveLfsObjects(scratch, gitDir);
+    if (await pathExists(path.join(workTree, '.gitmodules'))) {
       const submodules = await submodulesOf(checkoutGit, source);
       const relative = submodules.find((each) => copy !== undefined && each.url.startsWith('covey:'));
       if (relative)
@@ -129,7 +136,7 @@ export async function fetchTree(
           text: modulePath,
           what: `the submodule ${modulePath} from`,
         }));
-        await assertAllowed(checkoutGit, { commit, file: '.gitmodules', named, allows });
+        await assertUrlsAllowed(checkoutGit, { commit, file: '.gitmodules', named, allows });
       }
       for (const { place: modulePath, ...submodule } of submodules)
         await fetchRepository(submodule, path.join(subpath, modulePath));
@@ -142,7 +149,7 @@ export async function fetchTree(
   await fetchRepository({ ...from, url: repo, name }, '');
   // Move the submodules' repositories to `.git/modules`, as git does. .dockerignore files and web
   // servers do not expect a `.git` directory in a submodule.
-  if (await exists(path.join(dir, '.gitmodules')))
+  if (await pathExists(path.join(dir, '.gitmodules')))
     await call(['submodule', 'absorbgitdirs'], { ...REPRODUCIBLE, cwd: dir });
 }
 
@@ -155,9 +162,9 @@ const NOT_SERVED_BY_HASH = /unadvertised object|not our ref|want \S+ not valid|c
  * progressively more of the history is fetched.
  */
 async function fetchCommit(
-  scratchGit: Fetched,
+  scratchGit: CallGitInRepository,
   { url, commit, branch, name }: Source,
-  onLine: RunOptions['onLine'],
+  onLine: CommandOptions['onLine'],
 ): Promise<void> {
   const byHash = [`+${commit}:refs/fetched/wanted`];
   const allRefs = ['+refs/heads/*:refs/fetched/*', '+refs/tags/*:refs/tags/*'];
@@ -208,7 +215,7 @@ async function fetchCommit(
 
 /** Returns a repository's submodules with their paths. Errors: `invalid` if one has no URL. */
 async function submodulesOf(
-  scratchGit: Fetched,
+  scratchGit: CallGitInRepository,
   { name, commit, kept: savedGitDir }: Source,
 ): Promise<(Source & { place: string })[]> {
   try {
@@ -254,8 +261,8 @@ async function submodulesOf(
 /** Fills the release's `.git` with the commit, its files, its branch and its tags. */
 async function writeReleaseRepository(
   { commit, branch }: Source,
-  scratchGit: Fetched,
-  releaseGit: Fetched,
+  scratchGit: CallGitInRepository,
+  releaseGit: CallGitInRepository,
   gitDir: string,
 ): Promise<void> {
   const listTags = [

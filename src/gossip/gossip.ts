@@ -1,10 +1,10 @@
 import { deltaFor, type NodeDelta } from './delta.ts';
-import { deltaBytes, entryBytes, type Stamp, stampBytes } from './node-state.ts';
-import type { Replica } from './replica.ts';
+import { deltaBytes, entryBytes, type GossipStamp, stampBytes } from './node-state.ts';
+import type { GossipReplica } from './replica.ts';
 
 /** The stamps of the node states that the sender has. */
-export interface Digest {
-  readonly stamps: readonly Stamp[];
+export interface GossipDigest {
+  readonly stamps: readonly GossipStamp[];
   /** False if not all stamps fit. The digest then has a different subset each time. */
   readonly whole: boolean;
 }
@@ -13,8 +13,8 @@ export interface Digest {
  * `syn` starts an exchange, and `deltas` finishes it with the entries that the reply requested.
  * `news` pushes recent changes, which the receiver forwards.
  */
-export type Request =
-  | { readonly kind: 'syn'; readonly digest: Digest }
+export type GossipRequestMessage =
+  | { readonly kind: 'syn'; readonly digest: GossipDigest }
   | { readonly kind: 'deltas'; readonly deltas: readonly NodeDelta[] }
   | { readonly kind: 'news'; readonly deltas: readonly NodeDelta[] };
 
@@ -22,18 +22,18 @@ export type Request =
  * The deltas that the requester is missing, and the responder's stamps for the nodes on which the
  * requester is ahead.
  */
-export interface Reply {
-  readonly want: readonly Stamp[];
+export interface GossipReplyMessage {
+  readonly want: readonly GossipStamp[];
   readonly deltas: readonly NodeDelta[];
 }
 
-export interface Transport {
+export interface GossipTransport {
   /** Returns the reply. The request may have arrived even if the call fails or is aborted. */
-  send(node: string, request: Request, signal: AbortSignal): Promise<Reply>;
+  send(node: string, request: GossipRequestMessage, signal: AbortSignal): Promise<GossipReplyMessage>;
 }
 
 /** The size limit, applied separately to a digest, a reply's stamps, and a message's deltas. */
-export const MESSAGE_LIMIT = 32 * 1024;
+export const MAX_GOSSIP_MESSAGE_BYTES = 32 * 1024;
 
 /** The share of that limit for news, which goes to several nodes. Exchanges deliver the rest. */
 const NEWS_SHARE = 0.5;
@@ -43,21 +43,21 @@ const NEWS_SHARE = 0.5;
  * create and process messages, so rounds can send them over any transport.
  */
 export interface Gossip {
-  syn(): Request;
+  syn(): GossipRequestMessage;
   /** Returns the changes since the last call, for other nodes to forward, or undefined if none. */
-  news(): Request | undefined;
-  receive(request: Request): Reply;
+  news(): GossipRequestMessage | undefined;
+  receive(request: GossipRequestMessage): GossipReplyMessage;
   /**
    * Processes a reply. Returns a request with the deltas that the other node still needs, if any.
    */
-  handleReply(reply: Reply): Request | undefined;
+  handleReply(reply: GossipReplyMessage): GossipRequestMessage | undefined;
 }
 
-export function createGossip(deps: { replica: Replica; random: Random; limit?: number }): Gossip {
-  const { replica, random, limit = MESSAGE_LIMIT } = deps;
+export function createGossip(deps: { replica: GossipReplica; random: Random; limit?: number }): Gossip {
+  const { replica, random, limit = MAX_GOSSIP_MESSAGE_BYTES } = deps;
 
   /** If not all stamps fit, starts at a random position, so that every node is included soon. */
-  function makeDigest(): Digest {
+  function makeDigest(): GossipDigest {
     const stamps = [...replica.states().values()].map(({ stamp }) => stamp);
     const fitting = withinLimit(stamps);
     if (fitting.length === stamps.length) return { stamps, whole: true };
@@ -65,15 +65,15 @@ export function createGossip(deps: { replica: Replica; random: Random; limit?: n
     return { stamps: withinLimit([...stamps.slice(start), ...stamps.slice(0, start)]), whole: false };
   }
 
-  let last: { revision: number; digest: Digest } | undefined;
+  let last: { revision: number; digest: GossipDigest } | undefined;
 
-  function digest(): Digest {
+  function digest(): GossipDigest {
     const revision = replica.revision();
     if (!last?.digest.whole || last.revision !== revision) last = { revision, digest: makeDigest() };
     return last.digest;
   }
 
-  function withinLimit(stamps: readonly Stamp[]): readonly Stamp[] {
+  function withinLimit(stamps: readonly GossipStamp[]): readonly GossipStamp[] {
     let remainingBytes = limit;
     const end = stamps.findIndex((stamp) => {
       remainingBytes -= stampBytes(stamp);
@@ -87,10 +87,10 @@ export function createGossip(deps: { replica: Replica; random: Random; limit?: n
    * delta is truncated, no node's changes delay another's, and a receiver that is far behind gets
    * different nodes from different senders.
    */
-  function deltasFor(outdated: readonly Stamp[], maxBytes = limit): NodeDelta[] {
+  function deltasFor(outdated: readonly GossipStamp[], maxBytes = limit): NodeDelta[] {
     const deltas: NodeDelta[] = [];
     let remainingBytes = maxBytes;
-    for (const theirs of sample(outdated, outdated.length, random)) {
+    for (const theirs of randomSample(outdated, outdated.length, random)) {
       const state = replica.states().get(theirs.node);
       const delta = state && deltaFor(state, theirs, remainingBytes);
       if (!delta) continue;
@@ -127,14 +127,14 @@ export function createGossip(deps: { replica: Replica; random: Random; limit?: n
   };
 }
 
-export interface Contact {
+export interface GossipContact {
   node: string;
   error?: unknown;
 }
 
-export interface RoundDeps {
+export interface GossipRoundDeps {
   gossip: Gossip;
-  transport: Transport;
+  transport: GossipTransport;
   random: Random;
 }
 
@@ -151,12 +151,12 @@ export function newsFanout(nodes: number): number {
 
 /** Runs an exchange with a random node, and with each node in `extraNodes`. Never rejects. */
 export async function exchangeRound(
-  { gossip, transport, random }: RoundDeps,
+  { gossip, transport, random }: GossipRoundDeps,
   others: readonly string[],
   signal: AbortSignal,
   extraNodes: readonly string[] = [],
-): Promise<Contact[]> {
-  const chosen = [...new Set([...sample(others, FANOUT, random), ...extraNodes])];
+): Promise<GossipContact[]> {
+  const chosen = [...new Set([...randomSample(others, FANOUT, random), ...extraNodes])];
   return Promise.all(
     chosen.map((node) => runExchange(gossip, transport, { node, request: gossip.syn() }, signal)),
   );
@@ -164,22 +164,22 @@ export async function exchangeRound(
 
 /** Pushes the changes since the last call, if any, to random nodes. Never rejects. */
 export async function newsRound(
-  { gossip, transport, random }: RoundDeps,
+  { gossip, transport, random }: GossipRoundDeps,
   others: readonly string[],
   signal: AbortSignal,
-): Promise<Contact[]> {
+): Promise<GossipContact[]> {
   const request = gossip.news();
   if (request === undefined) return [];
-  const chosen = sample(others, newsFanout(others.length + 1), random);
+  const chosen = randomSample(others, newsFanout(others.length + 1), random);
   return Promise.all(chosen.map((node) => runExchange(gossip, transport, { node, request }, signal)));
 }
 
 async function runExchange(
   gossip: Gossip,
-  transport: Transport,
-  { node, request }: { node: string; request: Request },
+  transport: GossipTransport,
+  { node, request }: { node: string; request: GossipRequestMessage },
   signal: AbortSignal,
-): Promise<Contact> {
+): Promise<GossipContact> {
   try {
     const followUp = gossip.handleReply(await transport.send(node, request, signal));
     if (followUp) await transport.send(node, followUp, signal);
@@ -194,7 +194,7 @@ async function runExchange(
 export type Random = () => number;
 
 /** Returns a uniform random sample of at most `count` items, in random order. */
-export function sample<T>(items: readonly T[], count: number, random: Random): T[] {
+export function randomSample<T>(items: readonly T[], count: number, random: Random): T[] {
   const rest = [...items];
   const size = Math.min(count, rest.length);
   for (let index = 0; index < size; index++) {

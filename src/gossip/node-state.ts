@@ -1,5 +1,5 @@
 /** One key that a node publishes about itself. */
-export interface Entry {
+export interface GossipEntry {
   readonly key: string;
   /** The number of the change that wrote the entry. A node counts from 1 in each incarnation. */
   readonly version: number;
@@ -9,28 +9,28 @@ export interface Entry {
 
 /** A copy of one node's state. It is immutable, so each change creates a new object. */
 export interface NodeState {
-  readonly stamp: Stamp;
+  readonly stamp: GossipStamp;
   /** One entry per key, in version order. */
-  readonly entries: readonly Entry[];
+  readonly entries: readonly GossipEntry[];
 }
 
 /** Returns the state with one key changed, or the same object if the key already has that value. */
-export function written(state: NodeState, key: string, value: string | undefined): NodeState {
+export function withGossipEntry(state: NodeState, key: string, value: string | undefined): NodeState {
   if (state.entries.find((entry) => entry.key === key)?.value === value) return state;
   const version = state.stamp.version + 1;
   return {
     stamp: { ...state.stamp, version },
-    entries: replaced(state.entries, [{ key, version, value }]),
+    entries: replaceGossipEntries(state.entries, [{ key, version, value }]),
   };
 }
 
 /** Returns the state without the tombstones up to `floor`. */
-export function collected(state: NodeState, floor: number): NodeState {
+export function withCollectedTombstones(state: NodeState, floor: number): NodeState {
   return { stamp: { ...state.stamp, floor }, entries: withoutTombstones(state.entries, floor) };
 }
 
 /** Returns the live entries as a new incarnation of the node, with versions renumbered from 1. */
-export function reborn({ stamp, entries }: NodeState, incarnation: number): NodeState {
+export function withNewIncarnation({ stamp, entries }: NodeState, incarnation: number): NodeState {
   const live = entries.filter(({ value }) => value !== undefined);
   return {
     stamp: { node: stamp.node, incarnation, version: live.length, floor: 0, goneAt: 0 },
@@ -39,24 +39,27 @@ export function reborn({ stamp, entries }: NodeState, incarnation: number): Node
 }
 
 /** Returns the state of an incarnation that has left, which has no entries. */
-export function departed({ stamp: { node, incarnation } }: NodeState, goneAt: number): NodeState {
+export function departedState({ stamp: { node, incarnation } }: NodeState, goneAt: number): NodeState {
   return { stamp: { node, incarnation, version: 0, floor: 0, goneAt }, entries: [] };
 }
 
 /** Adds or replaces entries. Every version in `later` must be above those in `entries`. */
-export function replaced(entries: readonly Entry[], later: readonly Entry[]): readonly Entry[] {
+export function replaceGossipEntries(
+  entries: readonly GossipEntry[],
+  later: readonly GossipEntry[],
+): readonly GossipEntry[] {
   if (entries.length === 0) return later;
   const keys = new Set(later.map(({ key }) => key));
   return [...entries.filter(({ key }) => !keys.has(key)), ...later];
 }
 
-export function withoutTombstones(entries: readonly Entry[], floor: number): readonly Entry[] {
-  const stays = ({ version, value }: Entry) => value !== undefined || version > floor;
+export function withoutTombstones(entries: readonly GossipEntry[], floor: number): readonly GossipEntry[] {
+  const stays = ({ version, value }: GossipEntry) => value !== undefined || version > floor;
   return entries.every(stays) ? entries : entries.filter(stays);
 }
 
 /** Describes how much of a node's state a copy has. A digest is a list of stamps. */
-export interface Stamp {
+export interface GossipStamp {
   readonly node: string;
   /** The run of the node: its start time in unix ms, or higher. 0 if the node is unknown. */
   readonly incarnation: number;
@@ -68,7 +71,7 @@ export interface Stamp {
   readonly goneAt: number;
 }
 
-export function unknown(node: string): Stamp {
+export function emptyStamp(node: string): GossipStamp {
   return { node, incarnation: 0, version: 0, floor: 0, goneAt: 0 };
 }
 
@@ -77,7 +80,7 @@ export function unknown(node: string): Stamp {
  * complete state arrives in chunks, because the chunks come from a state with those deletions
  * applied.
  */
-export function settled({ version, floor }: Stamp): number {
+export function deletionHorizon({ version, floor }: GossipStamp): number {
   return Math.max(version, floor);
 }
 
@@ -86,11 +89,11 @@ export function settled({ version, floor }: Stamp): number {
  * all copies converge. A departure is ahead of everything else in its incarnation, and behind the
  * next incarnation.
  */
-export function compareStamps(a: Stamp, b: Stamp): number {
+export function compareStamps(a: GossipStamp, b: GossipStamp): number {
   return (
     a.incarnation - b.incarnation ||
     a.goneAt - b.goneAt ||
-    settled(a) - settled(b) ||
+    deletionHorizon(a) - deletionHorizon(b) ||
     a.version - b.version ||
     a.floor - b.floor
   );
@@ -108,7 +111,7 @@ const lengthBytes = (length: number) => numberBytes(length) + length;
 const textBytes = (text: string) => lengthBytes(Buffer.byteLength(text));
 
 /** Returns the size of a stamp in a message (proto/covey/v1/peer.proto). */
-export function stampBytes({ node, incarnation, version, floor, goneAt }: Stamp): number {
+export function stampBytes({ node, incarnation, version, floor, goneAt }: GossipStamp): number {
   return lengthBytes(
     textBytes(node) +
       numberBytes(incarnation) +
@@ -118,11 +121,11 @@ export function stampBytes({ node, incarnation, version, floor, goneAt }: Stamp)
   );
 }
 
-export function entryBytes({ key, version, value }: Entry): number {
+export function entryBytes({ key, version, value }: GossipEntry): number {
   return lengthBytes(textBytes(key) + numberBytes(version) + (value === undefined ? 0 : textBytes(value)));
 }
 
 /** Returns the maximum size of a delta without its entries, assuming that it is under 2 MiB. */
-export function deltaBytes(stamp: Stamp): number {
+export function deltaBytes(stamp: GossipStamp): number {
   return 4 + stampBytes(stamp) + 2 * numberBytes(stamp.version);
 }

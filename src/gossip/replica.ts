@@ -1,24 +1,24 @@
 import { CoveyError } from '../lib/errors.ts';
-import { merge, type NodeDelta } from './delta.ts';
+import { mergeDelta, type NodeDelta } from './delta.ts';
 import {
-  collected,
   compareStamps,
-  departed,
-  type Entry,
+  departedState,
+  emptyStamp,
   entryBytes,
+  type GossipEntry,
+  type GossipStamp,
   type NodeState,
-  reborn,
-  type Stamp,
-  unknown,
-  written,
+  withCollectedTombstones,
+  withGossipEntry,
+  withNewIncarnation,
 } from './node-state.ts';
 
 /** Every entry must fit into a delta, so that none blocks the entries after it. */
-export const ENTRY_LIMIT = 8 * 1024;
+export const MAX_GOSSIP_ENTRY_BYTES = 8 * 1024;
 
 const INCARNATION_STEP = 1_000;
 
-export interface ReplicaOptions {
+export interface GossipReplicaOptions {
   node: string;
   /** The node's start time, in unix ms. */
   incarnation: number;
@@ -39,12 +39,12 @@ export interface ReplicaOptions {
  * where the other node is ahead.
  */
 interface Difference {
-  ahead: Stamp[];
-  behind: Stamp[];
+  ahead: GossipStamp[];
+  behind: GossipStamp[];
 }
 
 /** One node's copies of all node states. Only this node writes its own entries, through `write`. */
-export interface Replica {
+export interface GossipReplica {
   readonly node: string;
   states(): ReadonlyMap<string, NodeState>;
   /** Returns a counter that increases with each change of the states. */
@@ -58,28 +58,28 @@ export interface Replica {
   /** Marks another node as gone. If it is still running, it refutes that with a new incarnation. */
   remove(node: string): void;
   /** @param isComplete true if the other node has no state for nodes missing from `stamps` */
-  compare(stamps: readonly Stamp[], isComplete: boolean): Difference;
+  compare(stamps: readonly GossipStamp[], isComplete: boolean): Difference;
   /**
    * Merges the deltas. With `news`, `takeNews` also returns the changes. Returns the local stamps
    * of the nodes whose delta would leave a gap.
    */
-  apply(deltas: readonly NodeDelta[], options: { news: boolean }): Stamp[];
+  apply(deltas: readonly NodeDelta[], options: { news: boolean }): GossipStamp[];
   /**
    * Returns the nodes changed locally or by news since the last call, with their earlier stamps.
    */
-  takeNews(): Map<string, Stamp>;
+  takeNews(): Map<string, GossipStamp>;
   /** Garbage-collects expired tombstones and departed nodes. */
   collect(): void;
 }
 
-export function createReplica(options: ReplicaOptions): Replica {
+export function createGossipReplica(options: GossipReplicaOptions): GossipReplica {
   const { node: self, now } = options;
   const states = new Map<string, NodeState>();
-  let own: NodeState = { stamp: { ...unknown(self), incarnation: options.incarnation }, entries: [] };
+  let own: NodeState = { stamp: { ...emptyStamp(self), incarnation: options.incarnation }, entries: [] };
   states.set(self, own);
   /** This node's tombstones, oldest first. */
   let tombstones: { version: number; at: number }[] = [];
-  let news = new Map<string, Stamp>();
+  let news = new Map<string, GossipStamp>();
   let revision = 0;
 
   function store(state: NodeState): void {
@@ -88,7 +88,7 @@ export function createReplica(options: ReplicaOptions): Replica {
   }
 
   function markAsNews(node: string): void {
-    if (!news.has(node)) news.set(node, states.get(node)?.stamp ?? unknown(node));
+    if (!news.has(node)) news.set(node, states.get(node)?.stamp ?? emptyStamp(node));
   }
 
   function setOwnState(state: NodeState): void {
@@ -101,16 +101,18 @@ export function createReplica(options: ReplicaOptions): Replica {
    * Starts a new incarnation if another node has a stamp for this node that is ahead of its own: an
    * earlier run, or a departure.
    */
-  function refute(stamp: Stamp): void {
+  function refute(stamp: GossipStamp): void {
     if (own.stamp.goneAt > 0 || compareStamps(stamp, own.stamp) <= 0) return;
     // Add a random step, because a run that this node has not seen may have used the next number.
-    setOwnState(reborn(own, stamp.incarnation + 1 + Math.floor(options.random() * INCARNATION_STEP)));
+    setOwnState(
+      withNewIncarnation(own, stamp.incarnation + 1 + Math.floor(options.random() * INCARNATION_STEP)),
+    );
     tombstones = [];
   }
 
-  const isExpired = ({ goneAt }: Stamp) => goneAt > 0 && goneAt + options.keepGone <= now();
+  const isExpired = ({ goneAt }: GossipStamp) => goneAt > 0 && goneAt + options.keepGone <= now();
 
-  function compare(stamps: readonly Stamp[], isComplete: boolean): Difference {
+  function compare(stamps: readonly GossipStamp[], isComplete: boolean): Difference {
     const difference: Difference = { ahead: [], behind: [] };
     let matched = 0;
     for (const theirs of stamps) {
@@ -118,19 +120,19 @@ export function createReplica(options: ReplicaOptions): Replica {
       const mine = states.get(theirs.node)?.stamp;
       if (mine) matched += 1;
       if (isExpired(theirs)) continue;
-      const order = compareStamps(mine ?? unknown(theirs.node), theirs);
+      const order = compareStamps(mine ?? emptyStamp(theirs.node), theirs);
       if (order > 0) difference.ahead.push(theirs);
-      if (order < 0 && theirs.node !== self) difference.behind.push(mine ?? unknown(theirs.node));
+      if (order < 0 && theirs.node !== self) difference.behind.push(mine ?? emptyStamp(theirs.node));
     }
     if (isComplete && matched < states.size) {
       const named = new Set(stamps.map(({ node }) => node));
-      for (const node of states.keys()) if (!named.has(node)) difference.ahead.push(unknown(node));
+      for (const node of states.keys()) if (!named.has(node)) difference.ahead.push(emptyStamp(node));
     }
     return difference;
   }
 
-  function apply(deltas: readonly NodeDelta[], { news: isNews }: { news: boolean }): Stamp[] {
-    const gaps: Stamp[] = [];
+  function apply(deltas: readonly NodeDelta[], { news: isNews }: { news: boolean }): GossipStamp[] {
+    const gaps: GossipStamp[] = [];
     for (const delta of deltas) {
       const { node } = delta.stamp;
       if (node === self) {
@@ -139,10 +141,10 @@ export function createReplica(options: ReplicaOptions): Replica {
       }
       if (isExpired(delta.stamp)) continue;
       const local = states.get(node);
-      const merged = merge(local, delta);
+      const merged = mergeDelta(local, delta);
       if (merged === 'old') continue;
       if (merged === 'gap') {
-        gaps.push(local?.stamp ?? unknown(node));
+        gaps.push(local?.stamp ?? emptyStamp(node));
         continue;
       }
       if (isNews) markAsNews(node);
@@ -158,20 +160,20 @@ export function createReplica(options: ReplicaOptions): Replica {
     write: (key, value) => {
       // A node that has left publishes nothing.
       if (own.stamp.goneAt > 0) return;
-      const next = written(own, key, value);
+      const next = withGossipEntry(own, key, value);
       if (next === own) return;
       assertFits({ key, version: next.stamp.version, value });
       setOwnState(next);
       if (value === undefined) tombstones.push({ version: next.stamp.version, at: now() });
     },
     leave: () => {
-      if (own.stamp.goneAt === 0) setOwnState(departed(own, now()));
+      if (own.stamp.goneAt === 0) setOwnState(departedState(own, now()));
     },
     remove: (node) => {
       const state = states.get(node);
       if (node === self || state === undefined || state.stamp.goneAt > 0) return;
       markAsNews(node);
-      store(departed(state, now()));
+      store(departedState(state, now()));
     },
     compare,
     apply,
@@ -189,15 +191,15 @@ export function createReplica(options: ReplicaOptions): Replica {
       tombstones = tombstones.slice(last + 1);
       if (own.stamp.goneAt > 0) return;
       // This is not urgent, so it is left to the next exchange instead of being pushed as news.
-      own = collected(own, floor);
+      own = withCollectedTombstones(own, floor);
       store(own);
     },
   };
 }
 
-function assertFits(entry: Entry): void {
+function assertFits(entry: GossipEntry): void {
   const bytes = entryBytes(entry);
-  if (bytes <= ENTRY_LIMIT) return;
-  const message = `The gossip entry ${entry.key} has ${bytes} bytes, but the limit is ${ENTRY_LIMIT}.`;
+  if (bytes <= MAX_GOSSIP_ENTRY_BYTES) return;
+  const message = `The gossip entry ${entry.key} has ${bytes} bytes, but the limit is ${MAX_GOSSIP_ENTRY_BYTES}.`;
   throw new CoveyError('invalid', message, { hint: 'Split it into several keys.' });
 }

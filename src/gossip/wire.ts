@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
 import type { NodeDelta } from './delta.ts';
-import type { Reply, Request } from './gossip.ts';
+import type { GossipReplyMessage, GossipRequestMessage } from './gossip.ts';
 
 // Converts gossip messages to and from their gRPC form. Incoming messages are validated, so that no
 // peer can leave this node with a state that has gaps or entries out of order.
@@ -55,7 +55,7 @@ const request = z.union([
 const reply = z.object({ want: z.array(stamp), deltas: z.array(delta) });
 
 /** Parses a received `GossipRequest`. Errors: `invalid`. */
-export function parseRequest(wire: unknown): Request {
+export function parseGossipRequest(wire: unknown): GossipRequestMessage {
   const parsed = request.safeParse(wire);
   if (!parsed.success) throw malformed(parsed.error);
   const { data } = parsed;
@@ -64,7 +64,7 @@ export function parseRequest(wire: unknown): Request {
 }
 
 /** Parses a received `GossipReply`. Errors: `invalid`. */
-export function parseReply(wire: unknown): Reply {
+export function parseGossipReply(wire: unknown): GossipReplyMessage {
   const parsed = reply.safeParse(wire);
   if (!parsed.success) throw malformed(parsed.error);
   return parsed.data;
@@ -83,12 +83,12 @@ function malformed(error: z.ZodError): CoveyError {
 const clock = z.object({ timeMs: count.default(0) });
 
 /** Returns the sender's clock time from a `GossipReply` in unix ms, or 0 if it is missing. */
-export function timeIn(wire: unknown): number {
+export function gossipReplyTime(wire: unknown): number {
   return clock.safeParse(wire).data?.timeMs ?? 0;
 }
 
 /** Converts a request to a `GossipRequest`. */
-export function wireRequest(message: Request) {
+export function encodeGossipRequest(message: GossipRequestMessage) {
   if (message.kind === 'syn')
     return { syn: { stamps: [...message.digest.stamps], whole: message.digest.whole } };
   const encoded = { deltas: message.deltas.map(encodeDelta) };
@@ -96,7 +96,7 @@ export function wireRequest(message: Request) {
 }
 
 /** Converts a reply to a `GossipReply`. */
-export function wireReply(message: Reply) {
+export function encodeGossipReply(message: GossipReplyMessage) {
   return { want: [...message.want], deltas: message.deltas.map(encodeDelta) };
 }
 

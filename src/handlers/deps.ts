@@ -1,13 +1,13 @@
-import type { Pushed } from '../app/pushed.ts';
+import type { PushedBranch } from '../app/pushed.ts';
 import type { AppBackup } from '../backups/backup.ts';
 import type { ClusterBackups } from '../backups/cluster-data.ts';
 import type { BackupStore } from '../backups/store.ts';
 import type { Claims } from '../consul/claims.ts';
-import type { Events } from '../consul/events.ts';
+import type { ConsulEvents } from '../consul/events.ts';
 import type { EngineContext, EngineTimeouts } from '../engine/context.ts';
 import type { LoadsReply } from '../generated/covey/v1/LoadsReply.ts';
 import type { Vault } from '../secrets/vault.ts';
-import type { Entry } from '../volumes/look.ts';
+import type { VolumeEntry } from '../volumes/look.ts';
 import type { Membership } from './nodes/membership.ts';
 import type { Memory } from './status/memory.ts';
 import type { ProblemTimes } from './status/problem-times.ts';
@@ -17,7 +17,7 @@ export interface PushedHere {
   /** What one of them may have, in bytes. */
   most: number;
   /** Has the commit come here from another node, if it is not here. Errors: `unavailable`. */
-  obtain(app: string, pushed: Pushed, signal: AbortSignal): Promise<void>;
+  obtain(app: string, pushed: PushedBranch, signal: AbortSignal): Promise<void>;
   /** Adds a pack of git, then does `settle` before anything else is done with the app's copy. */
   add(
     app: string,
@@ -47,7 +47,7 @@ export interface Deps extends EngineContext {
   backups: Pick<BackupStore, 'find' | 'set'> & {
     list(app: string, signal: AbortSignal): Promise<AppBackup[]>;
     /** What is at a path of one, which begins with the full name of a volume: see `Restic`. */
-    look(id: string, path: string, signal: AbortSignal): AsyncIterable<Entry | Buffer>;
+    look(id: string, path: string, signal: AbortSignal): AsyncIterable<VolumeEntry | Buffer>;
     /** Of what Consul alone has. */
     own: ClusterBackups;
   };
@@ -64,7 +64,7 @@ export interface Deps extends EngineContext {
   /** The certificate of the cluster's authority, as PEM; empty: this peer has none. */
   authority: () => string;
   /** Consul's events, and what became of those that peers put down. */
-  events: Pick<Events, 'fire'> &
+  events: Pick<ConsulEvents, 'fire'> &
     Pick<Claims, 'list' | 'watch'> & {
       /** False: this peer acts on none. */
       enabled: boolean;

@@ -1,144 +1,155 @@
-import type { Handlers } from '../rpc/handler.ts';
-import { bindUser } from './access/bindings.ts';
-import { addToken, removeToken, tokens } from './access/tokens.ts';
-import { removeUser, setUser, users, whoAmI } from './access/users.ts';
-import { deploy } from './apps/deploy/handler.ts';
-import { destroy } from './apps/destroy.ts';
-import { follow } from './apps/follow.ts';
-import { maintenance } from './apps/maintenance.ts';
-import { migrate } from './apps/migrate.ts';
-import { plan } from './apps/plan.ts';
-import { push, pushedHere } from './apps/push.ts';
-import { rollback } from './apps/rollback.ts';
-import { backup } from './backups/backup.ts';
-import { backups } from './backups/backups.ts';
-import { backupCluster, restoreCluster } from './backups/cluster.ts';
-import { loadBackup, saveBackup, tryBackup } from './backups/here.ts';
-import { proveBackup } from './backups/prove.ts';
-import { restoreFromAny } from './backups/restore.ts';
-import { backupStore, setBackupStore } from './backups/store.ts';
-import { containerExec, exec } from './containers/exec.ts';
-import { containerLogs, logs } from './containers/logs.ts';
+import type { RpcHandlers } from '../rpc/handler.ts';
+import { bindUserHandler } from './access/bindings.ts';
+import { makeTokenHandler, removeTokenHandler, tokensHandler } from './access/tokens.ts';
+import { removeUserHandler, setUserHandler, usersHandler, whoAmIHandler } from './access/users.ts';
+import { deployHandler } from './apps/deploy/handler.ts';
+import { destroyHandler } from './apps/destroy.ts';
+import { followHandler } from './apps/follow.ts';
+import { maintenanceHandler } from './apps/maintenance.ts';
+import { migrateHandler } from './apps/migrate.ts';
+import { planHandler } from './apps/plan.ts';
+import { pushedHandler, pushHandler } from './apps/push.ts';
+import { rollbackHandler } from './apps/rollback.ts';
+import { backupHandler } from './backups/backup.ts';
+import { backupsHandler } from './backups/backups.ts';
+import { backupClusterHandler, restoreClusterHandler } from './backups/cluster.ts';
+import { loadBackupHandler, saveBackupHandler, tryBackupHandler } from './backups/here.ts';
+import { proveBackupHandler } from './backups/prove.ts';
+import { restoreHandler } from './backups/restore.ts';
+import { backupStoreHandler, setBackupStoreHandler } from './backups/store.ts';
+import { containerExecHandler, execHandler } from './containers/exec.ts';
+import { containerLogsHandler, logsHandler } from './containers/logs.ts';
 import type { Deps } from './deps.ts';
-import { certificates, internalRoot, rootCertificate } from './nodes/certificates.ts';
-import { doctor, doctorHere } from './nodes/doctor.ts';
-import { event, events } from './nodes/event.ts';
-import { forgetHere, leaveCluster, leaveHere, removeNode } from './nodes/leave.ts';
-import { nodes } from './nodes/list.ts';
-import { awaitGeneration, gossip, hello, type NodeDeps, observe } from './nodes/node.ts';
-import { createProgressLog, steps, stepsHere } from './operations/progress-log.ts';
-import { runStep, type StepDeps, undoStep } from './operations/run-step.ts';
-import { records, settleRecords } from './records/disputes.ts';
-import { type ReleaseDeps, release } from './releases/release.ts';
-import { releases } from './releases/releases.ts';
-import { secretKey } from './secrets/key.ts';
-import { removeSecret, rotateSecrets, secrets, setSecret } from './secrets/secrets.ts';
-import { app, apps } from './status/apps.ts';
-import { history } from './status/history.ts';
-import { outdated, outdatedHere } from './status/outdated.ts';
-import { render, renderHere } from './status/render.ts';
-import { status } from './status/status.ts';
-import { traffic, trafficHere } from './status/traffic.ts';
-import { watch } from './status/watch.ts';
-import { files, filesHere } from './volumes/files.ts';
-import { clone, snapshot } from './volumes/restore.ts';
-import { retentionHere } from './volumes/retention.ts';
-import { snapshots, snapshotsHere } from './volumes/snapshots.ts';
-import { volumes } from './volumes/volumes.ts';
+import { certificatesHandler, internalRootHandler, rootCertificateHandler } from './nodes/certificates.ts';
+import { doctorHandler, nodeDoctorHandler } from './nodes/doctor.ts';
+import { eventHandler, eventsHandler } from './nodes/event.ts';
+import { forgetHandler, leaveHandler, nodeLeaveHandler, removeNodeHandler } from './nodes/leave.ts';
+import { nodesHandler } from './nodes/list.ts';
+import {
+  awaitGenerationHandler,
+  gossipHandler,
+  helloHandler,
+  type NodeDeps,
+  observeHandler,
+} from './nodes/node.ts';
+import { createProgressLog, nodeStepsHandler, stepsHandler } from './operations/progress-log.ts';
+import { runStepHandler, type StepDeps, undoStepHandler } from './operations/run-step.ts';
+import { recordsHandler, settleRecordsHandler } from './records/disputes.ts';
+import { type ReleaseDeps, releaseHandler } from './releases/release.ts';
+import { releasesHandler } from './releases/releases.ts';
+import { secretKeyHandler } from './secrets/key.ts';
+import {
+  removeSecretHandler,
+  rotateSecretsHandler,
+  secretsHandler,
+  setSecretHandler,
+} from './secrets/secrets.ts';
+import { appHandler, appsHandler } from './status/apps.ts';
+import { historyHandler } from './status/history.ts';
+import { nodeOutdatedHandler, outdatedHandler } from './status/outdated.ts';
+import { nodeRenderHandler, renderHandler } from './status/render.ts';
+import { statusHandler } from './status/status.ts';
+import { nodeTrafficHandler, trafficHandler } from './status/traffic.ts';
+import { watchHandler } from './status/watch.ts';
+import { filesHandler, volumeFilesHandler } from './volumes/files.ts';
+import { cloneHandler, snapshotHandler } from './volumes/restore.ts';
+import { retentionHandler } from './volumes/retention.ts';
+import { nodeSnapshotsHandler, snapshotsHandler } from './volumes/snapshots.ts';
+import { volumesHandler } from './volumes/volumes.ts';
 
 /** Every operation that a peer answers. */
-export function handlers(cluster: Deps, node: NodeDeps, step: StepDeps, folders: ReleaseDeps): Handlers {
+export function handlers(cluster: Deps, node: NodeDeps, step: StepDeps, folders: ReleaseDeps): RpcHandlers {
   const progressLog = createProgressLog();
   // The others have no id that somebody else could ask by.
   const { withProgressLog: remembered } = progressLog;
   const operations = {
-    Deploy: remembered(deploy(cluster)),
-    Destroy: remembered(destroy(cluster)),
-    Migrate: remembered(migrate(cluster)),
-    Snapshot: snapshot(cluster),
-    Restore: restoreFromAny(cluster),
-    Rollback: remembered(rollback(cluster)),
-    Clone: clone(cluster),
+    Deploy: remembered(deployHandler(cluster)),
+    Destroy: remembered(destroyHandler(cluster)),
+    Migrate: remembered(migrateHandler(cluster)),
+    Snapshot: snapshotHandler(cluster),
+    Restore: restoreHandler(cluster),
+    Rollback: remembered(rollbackHandler(cluster)),
+    Clone: cloneHandler(cluster),
   };
   return {
     Cluster: {
       ...operations,
-      Plan: plan(operations),
-      Push: push(cluster),
-      Maintenance: maintenance(cluster),
-      Follow: follow(cluster),
-      Records: records(cluster),
-      SettleRecords: settleRecords(cluster),
-      Apps: apps(cluster),
-      App: app(cluster),
-      Nodes: nodes(cluster),
+      Plan: planHandler(operations),
+      Push: pushHandler(cluster),
+      Maintenance: maintenanceHandler(cluster),
+      Follow: followHandler(cluster),
+      Records: recordsHandler(cluster),
+      SettleRecords: settleRecordsHandler(cluster),
+      Apps: appsHandler(cluster),
+      App: appHandler(cluster),
+      Nodes: nodesHandler(cluster),
       Loads: async () => cluster.loads(),
-      Traffic: traffic(cluster),
-      Steps: steps(cluster),
-      Leave: leaveCluster(cluster),
-      RemoveNode: removeNode(cluster),
-      WhoAmI: whoAmI(cluster),
-      Users: users(cluster),
-      SetUser: setUser(cluster),
-      RemoveUser: removeUser(cluster),
-      BindUser: bindUser(cluster),
-      Tokens: tokens(cluster),
-      MakeToken: addToken(cluster),
-      RemoveToken: removeToken(cluster),
-      Status: status(cluster),
-      Watch: watch(cluster),
-      Volumes: volumes(cluster),
-      Snapshots: snapshots(cluster),
-      Releases: releases(cluster),
-      Outdated: outdated(cluster),
-      History: history(cluster),
-      Event: event(cluster),
-      Events: events(cluster),
-      Logs: logs(cluster),
-      Exec: exec(cluster),
-      Files: files(cluster),
-      Render: render(cluster),
-      RootCertificate: rootCertificate(cluster),
-      Doctor: doctor({ ...cluster, examine: node.examine }),
-      Secrets: secrets(cluster),
-      SetSecret: setSecret(cluster),
-      RemoveSecret: removeSecret(cluster),
-      RotateSecrets: rotateSecrets(cluster),
-      BackupStore: backupStore(cluster),
-      SetBackupStore: setBackupStore(cluster),
-      Backup: backup(cluster),
-      BackupCluster: backupCluster(cluster),
-      RestoreCluster: restoreCluster(cluster),
-      ProveBackup: proveBackup(cluster),
-      Backups: backups(cluster),
+      Traffic: trafficHandler(cluster),
+      Steps: stepsHandler(cluster),
+      Leave: leaveHandler(cluster),
+      RemoveNode: removeNodeHandler(cluster),
+      WhoAmI: whoAmIHandler(cluster),
+      Users: usersHandler(cluster),
+      SetUser: setUserHandler(cluster),
+      RemoveUser: removeUserHandler(cluster),
+      BindUser: bindUserHandler(cluster),
+      Tokens: tokensHandler(cluster),
+      MakeToken: makeTokenHandler(cluster),
+      RemoveToken: removeTokenHandler(cluster),
+      Status: statusHandler(cluster),
+      Watch: watchHandler(cluster),
+      Volumes: volumesHandler(cluster),
+      Snapshots: snapshotsHandler(cluster),
+      Releases: releasesHandler(cluster),
+      Outdated: outdatedHandler(cluster),
+      History: historyHandler(cluster),
+      Event: eventHandler(cluster),
+      Events: eventsHandler(cluster),
+      Logs: logsHandler(cluster),
+      Exec: execHandler(cluster),
+      Files: filesHandler(cluster),
+      Render: renderHandler(cluster),
+      RootCertificate: rootCertificateHandler(cluster),
+      Doctor: doctorHandler({ ...cluster, examine: node.examine }),
+      Secrets: secretsHandler(cluster),
+      SetSecret: setSecretHandler(cluster),
+      RemoveSecret: removeSecretHandler(cluster),
+      RotateSecrets: rotateSecretsHandler(cluster),
+      BackupStore: backupStoreHandler(cluster),
+      SetBackupStore: setBackupStoreHandler(cluster),
+      Backup: backupHandler(cluster),
+      BackupCluster: backupClusterHandler(cluster),
+      RestoreCluster: restoreClusterHandler(cluster),
+      ProveBackup: proveBackupHandler(cluster),
+      Backups: backupsHandler(cluster),
     },
     Peer: {
-      RunStep: runStep(step),
-      UndoStep: undoStep(step),
-      AwaitGeneration: awaitGeneration(node),
-      Release: release(folders),
-      Pushed: pushedHere(cluster),
-      Certificates: certificates(node.caddy),
-      InternalRoot: internalRoot(node.caddy),
-      Observe: observe(cluster),
-      Retention: retentionHere(node),
-      Snapshots: snapshotsHere(node),
-      Steps: stepsHere(progressLog),
-      Traffic: trafficHere(node),
-      Outdated: outdatedHere(node),
-      VolumeFiles: filesHere(node),
-      ContainerLogs: containerLogs(node),
-      ContainerExec: containerExec({ ...node, logger: cluster.logger }),
-      Render: renderHere(node),
-      Doctor: doctorHere(node),
-      Leave: leaveHere(node),
-      Forget: forgetHere(cluster),
-      Gossip: gossip(node),
-      Hello: hello(node),
-      SecretKey: secretKey(node.secretKeys),
-      SaveBackup: saveBackup(node.backups),
-      LoadBackup: loadBackup(node.backups),
-      TryBackup: tryBackup(node.tryBackup),
+      RunStep: runStepHandler(step),
+      UndoStep: undoStepHandler(step),
+      AwaitGeneration: awaitGenerationHandler(node),
+      Release: releaseHandler(folders),
+      Pushed: pushedHandler(cluster),
+      Certificates: certificatesHandler(node.caddy),
+      InternalRoot: internalRootHandler(node.caddy),
+      Observe: observeHandler(cluster),
+      Retention: retentionHandler(node),
+      Snapshots: nodeSnapshotsHandler(node),
+      Steps: nodeStepsHandler(progressLog),
+      Traffic: nodeTrafficHandler(node),
+      Outdated: nodeOutdatedHandler(node),
+      VolumeFiles: volumeFilesHandler(node),
+      ContainerLogs: containerLogsHandler(node),
+      ContainerExec: containerExecHandler({ ...node, logger: cluster.logger }),
+      Render: nodeRenderHandler(node),
+      Doctor: nodeDoctorHandler(node),
+      Leave: nodeLeaveHandler(node),
+      Forget: forgetHandler(cluster),
+      Gossip: gossipHandler(node),
+      Hello: helloHandler(node),
+      SecretKey: secretKeyHandler(node.secretKeys),
+      SaveBackup: saveBackupHandler(node.backups),
+      LoadBackup: loadBackupHandler(node.backups),
+      TryBackup: tryBackupHandler(node.tryBackup),
     },
   };
 }

@@ -1,8 +1,8 @@
 import { formatDuration } from '../lib/durations.ts';
-import { HEAD_START, SILENT_AFTER, UNGUARDED_AFTER } from './bounds.ts';
+import { FAILOVER_HEAD_START_MS, LEASE_OVERDUE_AFTER_MS, LEASE_UNGUARDED_AFTER_MS } from './bounds.ts';
 
 /** The facts from which a slave decides on an automatic failover. Durations are in milliseconds. */
-export interface Situation {
+export interface FailoverSituation {
   master: string;
   after: number;
   maxAge: number;
@@ -37,13 +37,13 @@ export interface Situation {
 }
 
 /** `wait`: the master is not lost, or not for long enough. `refuse`: an operator must decide. */
-export type Decision = { verdict: 'take over' } | { verdict: 'wait' | 'refuse'; why: string };
+export type FailoverDecision = { verdict: 'take over' } | { verdict: 'wait' | 'refuse'; why: string };
 
 /**
  * Decides whether the slave starts a failover. The operation's `fence` step then waits until the
  * lease has gone unrenewed for the full delay, and confirms that with Consul's leader.
  */
-export function decide(situation: Situation): Decision {
+export function decideFailover(situation: FailoverSituation): FailoverDecision {
   const { master, after, state, lease, reachedBy, unfinishedOn } = situation;
   if (!situation.isConsulReachable) return wait('Consul is unreachable');
   if (state === undefined) return wait(`${master} is not a Consul member`);
@@ -60,7 +60,7 @@ export function decide(situation: Situation): Decision {
     return refuse(
       `this node has not seen ${master} renew its lease: this node's peer started after the last renewal`,
     );
-  if (lease.seenAfter > UNGUARDED_AFTER)
+  if (lease.seenAfter > LEASE_UNGUARDED_AFTER_MS)
     return refuse(
       `${master} was still alive ${formatDuration(lease.seenAfter)} after its last lease renewal, ` +
         'so only its peer may have failed and the app may still be running there',
@@ -69,7 +69,7 @@ export function decide(situation: Situation): Decision {
     return refuse(`an unfinished operation has run steps on ${unfinishedOn}, which is unreachable`);
   const problems = replicaProblems(situation);
   if (problems.length > 0) return refuse(problems.join('; '));
-  if (lease.silentFor < after - HEAD_START)
+  if (lease.silentFor < after - FAILOVER_HEAD_START_MS)
     return wait(
       `${master} has been unreachable for ${formatDuration(lease.silentFor)} of the required ${formatDuration(after)}`,
     );
@@ -77,24 +77,31 @@ export function decide(situation: Situation): Decision {
 }
 
 /** Returns why the slave would not take over if the master were lost, apart from waiting times. */
-export function hindrance(situation: Situation): string | undefined {
+export function failoverObstacle(situation: FailoverSituation): string | undefined {
   const { state, after, lease } = situation;
-  if (state !== 'alive') return reasonOf(decide(situation));
+  if (state !== 'alive') return reasonOf(decideFailover(situation));
   if (lease?.covers && lease.guarded && isAbandoned(lease))
     return `${situation.master} is alive, but does not renew its lease`;
   const expiredLease = lease && { ...lease, hasChanged: true, seenAfter: 0, silentFor: after };
   return reasonOf(
-    decide({ ...situation, isConsulReachable: true, state: 'failed', reachedBy: [], lease: expiredLease }),
+    decideFailover({
+      ...situation,
+      isConsulReachable: true,
+      state: 'failed',
+      reachedBy: [],
+      lease: expiredLease,
+    }),
   );
 }
 
-const reasonOf = (decision: Decision) => (decision.verdict === 'refuse' ? decision.why : undefined);
+const reasonOf = (decision: FailoverDecision) => (decision.verdict === 'refuse' ? decision.why : undefined);
 
 /** Whether the lease has gone unrenewed for so long that a live holder must have lost its peer. */
-const isAbandoned = ({ silentFor }: { silentFor: number }) => silentFor > SILENT_AFTER + UNGUARDED_AFTER;
+const isAbandoned = ({ silentFor }: { silentFor: number }) =>
+  silentFor > LEASE_OVERDUE_AFTER_MS + LEASE_UNGUARDED_AFTER_MS;
 
 /** Returns one message for each replica that is missing or too old. */
-function replicaProblems({ volumes, maxAge }: Pick<Situation, 'volumes' | 'maxAge'>): string[] {
+function replicaProblems({ volumes, maxAge }: Pick<FailoverSituation, 'volumes' | 'maxAge'>): string[] {
   return volumes.flatMap(({ volume, age }) => {
     if (age === null) return [`volume ${volume} has no replica`];
     if (age === 'unknown')
@@ -110,5 +117,5 @@ function replicaProblems({ volumes, maxAge }: Pick<Situation, 'volumes' | 'maxAg
   });
 }
 
-const wait = (why: string): Decision => ({ verdict: 'wait', why });
-const refuse = (why: string): Decision => ({ verdict: 'refuse', why });
+const wait = (why: string): FailoverDecision => ({ verdict: 'wait', why });
+const refuse = (why: string): FailoverDecision => ({ verdict: 'refuse', why });

@@ -6,15 +6,15 @@ import { type Clock, startDeadline } from '../lib/clock.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { createLogFilter } from '../lib/log-filter.ts';
 import type { Logger } from '../lib/logger.ts';
-import { mayBeLost, openStateFile, type StateFile, written } from '../lib/state-file.ts';
+import { logFailedWrite, logStateLoss, openStateFile, type StateFile } from '../lib/state-file.ts';
 import {
-  FIRST_TRY,
-  graceAt,
-  LOOK_EVERY,
-  RENEW_EVERY,
-  RENEWAL_DEADLINE,
-  RETRY_RENEWAL,
-  STOP_AFTER,
+  LEASE_CHECK_INTERVAL_MS,
+  LEASE_RENEW_INTERVAL_MS,
+  LEASE_RENEW_RETRY_MS,
+  LEASE_RENEW_TIMEOUT_MS,
+  LEASE_STARTUP_GRACE_MS,
+  LEASE_STOP_AFTER_MS,
+  stopGraceSeconds,
 } from './bounds.ts';
 import type { StopApps } from './stopping.ts';
 import { formatLease, type Lease, leaseKey, parseLease } from './value.ts';
@@ -34,15 +34,15 @@ const storedLeaseSchema = z.object({
   guarded: z.boolean(),
 });
 
-export type LastLease = z.output<typeof storedLeaseSchema>;
+export type StoredLease = z.output<typeof storedLeaseSchema>;
 
-export type LeaseFile = StateFile<LastLease | null>;
+export type LeaseFile = StateFile<StoredLease | null>;
 
 export function openLeaseFile(directory: string, logger: Logger): Promise<LeaseFile> {
   return openStateFile(join(directory, 'lease.json'), {
     schema: storedLeaseSchema.nullable(),
     empty: null,
-    loss: mayBeLost(logger, 'apps with automatic failover are stopped unless Consul responds'),
+    loss: logStateLoss(logger, 'apps with automatic failover are stopped unless Consul responds'),
   });
 }
 
@@ -50,10 +50,10 @@ export function openLeaseFile(directory: string, logger: Logger): Promise<LeaseF
  * Restarts an app if that is allowed. Never throws. Resolves to true if the app was started or is
  * no longer this node's to start, and to false if it must be retried.
  */
-export type StartAgain = (app: string, signal: AbortSignal) => Promise<boolean>;
+export type RestartApp = (app: string, signal: AbortSignal) => Promise<boolean>;
 
 /** Stops apps when the lease is lost, and restarts them when it is regained. */
-export function createEnforcer(stop: StopApps, logger: Pick<Logger, 'error'>) {
+export function createLeaseEnforcer(stop: StopApps, logger: Pick<Logger, 'error'>) {
   /**
    * The apps to restart. This includes apps that were not running when the lease was lost, because
    * an operation may have stopped them and then been aborted.
@@ -67,7 +67,7 @@ export function createEnforcer(stop: StopApps, logger: Pick<Logger, 'error'>) {
 
   async function stopOnce(apps: readonly string[], ageMs: number): Promise<boolean> {
     leaseLost.abort(new CoveyError('unavailable', 'This node lost its lease for automatic failover.'));
-    const { ran, failed } = await stop(apps, { graceSeconds: graceAt(ageMs) });
+    const { ran, failed } = await stop(apps, { graceSeconds: stopGraceSeconds(ageMs) });
     unconfirmed = failed;
     for (const app of apps) toRestart.add(app);
     for (const app of ran)
@@ -92,7 +92,7 @@ export function createEnforcer(stop: StopApps, logger: Pick<Logger, 'error'>) {
      * Restarts the stopped apps one at a time. Call it while the lease is held. Apps that do not
      * start are retried in the next call.
      */
-    startAgain: async (start: StartAgain, signal: AbortSignal): Promise<void> => {
+    startAgain: async (start: RestartApp, signal: AbortSignal): Promise<void> => {
       if (leaseLost.signal.aborted) leaseLost = new AbortController();
       if (isStarting) return;
       isStarting = true;
@@ -100,7 +100,7 @@ export function createEnforcer(stop: StopApps, logger: Pick<Logger, 'error'>) {
       // An app that is still being stopped would be mistaken for a running one.
       await stopping;
       if (unconfirmed.length > 0)
-        ({ failed: unconfirmed } = await stop(unconfirmed, { graceSeconds: graceAt(0) }));
+        ({ failed: unconfirmed } = await stop(unconfirmed, { graceSeconds: stopGraceSeconds(0) }));
       for (const app of [...toRestart])
         if (!until.aborted && !unconfirmed.includes(app) && (await start(app, until))) toRestart.delete(app);
       isStarting = false;
@@ -110,7 +110,7 @@ export function createEnforcer(stop: StopApps, logger: Pick<Logger, 'error'>) {
 
 const MAX_EARLIER_INCARNATIONS = 100;
 
-export interface KeeperDeps {
+export interface LeaseKeeperDeps {
   node: string;
   kv: Pick<Kv, 'get' | 'transaction'>;
   stop: StopApps;
@@ -125,13 +125,13 @@ export interface KeeperDeps {
  * Renews this node's lease for its apps with automatic failover, and stops those apps if it cannot.
  * An app stays covered until Consul has accepted a lease that omits it.
  */
-export interface Keeper {
+export interface LeaseKeeper {
   /**
    * Connects the keeper to the app records.
    * @param apps returns this node's apps with automatic failover, or undefined if not yet known
    * @param start restarts the stopped apps once the lease is held again
    */
-  trackApps(apps: () => readonly string[] | undefined, start: StartAgain): void;
+  trackApps(apps: () => readonly string[] | undefined, start: RestartApp): void;
   /** Returns whether a lease in Consul may name the app, so that its slave may take it over. */
   covers(app: string): boolean;
   /**
@@ -148,7 +148,7 @@ export interface Keeper {
   close(): Promise<void>;
 }
 
-export function createKeeper(deps: KeeperDeps): Keeper {
+export function createLeaseKeeper(deps: LeaseKeeperDeps): LeaseKeeper {
   const { node, kv, file, boot, time, logger } = deps;
   const key = leaseKey(node);
   const incarnation = randomUUID();
@@ -162,12 +162,12 @@ export function createKeeper(deps: KeeperDeps): Keeper {
       ? []
       : [previousIncarnation, ...(previous?.earlier ?? [])].slice(0, MAX_EARLIER_INCARNATIONS);
   let desiredApps: () => readonly string[] | undefined = () => undefined;
-  let start: StartAgain = async () => false;
+  let start: RestartApp = async () => false;
   /** The apps that a lease in Consul may name, and that their slaves may therefore take over. */
   let covered = new Set(previous?.guarded ? previous.apps : []);
   let renewedAt = (isSameBoot ? previous?.renewedAt : null) ?? Number.NEGATIVE_INFINITY;
   /** Until this time, a starting peer tries to renew the lease before it stops any app. */
-  let graceUntil = isSameBoot ? time.now() + FIRST_TRY : Number.NEGATIVE_INFINITY;
+  let graceUntil = isSameBoot ? time.now() + LEASE_STARTUP_GRACE_MS : Number.NEGATIVE_INFINITY;
   /**
    * The previous incarnation's state is missing, and the lease has not been read from Consul yet.
    */
@@ -175,13 +175,13 @@ export function createKeeper(deps: KeeperDeps): Keeper {
   /** The lease's modifyIndex in Consul, or undefined if it must be read first. */
   let index: number | undefined;
   let counter = 0;
-  const enforcer = createEnforcer(deps.stop, logger);
+  const enforcer = createLeaseEnforcer(deps.stop, logger);
 
-  const isHeld = () => time.now() - renewedAt < STOP_AFTER;
+  const isHeld = () => time.now() - renewedAt < LEASE_STOP_AFTER_MS;
   const mustStop = () => covered.size > 0 && !isHeld() && time.now() >= graceUntil;
 
   const persist = (guarded: boolean) =>
-    written(
+    logFailedWrite(
       logger,
       file.set({
         boot,
@@ -198,7 +198,7 @@ export function createKeeper(deps: KeeperDeps): Keeper {
   async function enforceLoop(): Promise<void> {
     while (!signal.aborted) {
       if (mustStop()) await stopAll();
-      await time.sleep(LOOK_EVERY, signal);
+      await time.sleep(LEASE_CHECK_INTERVAL_MS, signal);
     }
   }
 
@@ -229,7 +229,7 @@ export function createKeeper(deps: KeeperDeps): Keeper {
     graceUntil = Number.NEGATIVE_INFINITY;
     while (!(await stopAll())) {
       signal.throwIfAborted();
-      await time.sleep(LOOK_EVERY, signal);
+      await time.sleep(LEASE_CHECK_INTERVAL_MS, signal);
     }
     return found.modifyIndex;
   }
@@ -276,7 +276,7 @@ export function createKeeper(deps: KeeperDeps): Keeper {
   async function syncLease(): Promise<boolean> {
     const isIdle = () => covered.size === 0 && (desiredApps() ?? []).length === 0;
     if (isIdle() && !isStateUnknown) return true;
-    const deadline = startDeadline(time, RENEWAL_DEADLINE, signal);
+    const deadline = startDeadline(time, LEASE_RENEW_TIMEOUT_MS, signal);
     try {
       if (isStateUnknown) index = await readLease(deadline.signal);
       if (isIdle()) return true;
@@ -304,7 +304,7 @@ export function createKeeper(deps: KeeperDeps): Keeper {
         if (isStateUnknown) covered = new Set([...covered, ...(desiredApps() ?? [])]);
       }
       if (done && (covered.size === 0 || isHeld())) void enforcer.startAgain(start, signal);
-      await time.sleep(done ? RENEW_EVERY : RETRY_RENEWAL, signal);
+      await time.sleep(done ? LEASE_RENEW_INTERVAL_MS : LEASE_RENEW_RETRY_MS, signal);
     }
   }
 
@@ -325,13 +325,13 @@ export function createKeeper(deps: KeeperDeps): Keeper {
     close: async () => {
       closing.abort(new CoveyError('cancelled', 'The peer is shutting down.'));
       if (covered.size === 0) return;
-      const deadline = startDeadline(time, RENEWAL_DEADLINE, new AbortController().signal);
+      const deadline = startDeadline(time, LEASE_RENEW_TIMEOUT_MS, new AbortController().signal);
       let isRecorded = false;
       // Retry, because a renewal that was in flight may change the index.
       while (!isRecorded && isHeld() && !deadline.signal.aborted) {
         // If all attempts fail, the apps are stopped below.
         isRecorded = await renew([...covered], false, deadline.signal).catch(() => false);
-        if (!isRecorded) await time.sleep(RETRY_RENEWAL, deadline.signal);
+        if (!isRecorded) await time.sleep(LEASE_RENEW_RETRY_MS, deadline.signal);
       }
       deadline.done();
       if (isRecorded) return;

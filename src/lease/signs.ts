@@ -12,7 +12,7 @@ interface Observation {
 }
 
 /** This node's current view of another node's lease. Durations are in milliseconds. */
-export interface SeenLease {
+export interface ObservedLease {
   lease: Lease;
   /**
    * The time since this node saw the last renewal, or since it first saw the lease if there was
@@ -29,14 +29,14 @@ export interface SeenLease {
 }
 
 /** Tracks the lease renewals and other signs of life of other nodes. */
-export interface Signs {
+export interface LeaseObserver {
   updateLeases(entries: readonly { key: string; value: string }[]): void;
   /** Records that the node was alive at the time `at`, and possibly later. */
   markAlive(node: string, at: number): void;
-  leaseOf(node: string): SeenLease | undefined;
+  leaseOf(node: string): ObservedLease | undefined;
 }
 
-export function createSigns(now: () => number): Signs {
+export function createLeaseObserver(now: () => number): LeaseObserver {
   const observations = new Map<string, Observation>();
   const observe = (node: string, value: string): void => {
     const lease = parseLease(value);

@@ -2,7 +2,7 @@ import { projectOf } from '../app/identity.ts';
 import type { Engine } from '../docker/engine.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
-import { STOP_DEADLINE } from './bounds.ts';
+import { LEASE_STOP_TIMEOUT_MS } from './bounds.ts';
 
 /**
  * Stops all containers of the apps in parallel. Never throws. Returns the apps that were running,
@@ -14,7 +14,7 @@ export type StopApps = (
 ) => Promise<{ ran: string[]; failed: string[] }>;
 
 /** Stops through Docker, so that the containers' restart policies do not start them again. */
-export function stoppingBy(
+export function createAppStopper(
   engine: Pick<Engine, 'containers' | 'stopContainer'>,
   logger: Pick<Logger, 'error'>,
 ): StopApps {
@@ -23,7 +23,7 @@ export function stoppingBy(
     const failed: string[] = [];
     await Promise.all(
       apps.map(async (app) => {
-        const timeout = AbortSignal.timeout(STOP_DEADLINE);
+        const timeout = AbortSignal.timeout(LEASE_STOP_TIMEOUT_MS);
         try {
           const containers = await engine.containers({ project: projectOf(app), signal: timeout });
           const running = containers.filter(({ state }) => !['created', 'exited', 'dead'].includes(state));

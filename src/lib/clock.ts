@@ -17,10 +17,10 @@ export const systemClock: Clock = { now: () => performance.now(), sleep };
 const sleepInBackground: Clock['sleep'] = (ms, signal) => sleep(ms, signal, { ref: false });
 
 /** Advances while the machine is suspended, so that a lease holder notices its expiry. */
-export const sinceBoot: Clock = { now: () => uptime() * 1000, sleep: sleepInBackground };
+export const sinceBootClock: Clock = { now: () => uptime() * 1000, sleep: sleepInBackground };
 
 /** Stops while the machine is suspended, because an observer cannot see renewals in that time. */
-export const whileAwake: Clock = { now: systemClock.now, sleep: sleepInBackground };
+export const whileAwakeClock: Clock = { now: systemClock.now, sleep: sleepInBackground };
 
 /**
  * Identifies the current boot. Readings of `sinceBootClock` are comparable only within one boot.

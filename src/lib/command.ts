@@ -4,7 +4,7 @@ import { execa, type Options, type Result } from 'execa';
 import { CoveyError } from './errors.ts';
 import { withOutput } from './output-block.ts';
 
-export interface RunOptions {
+export interface CommandOptions {
   cwd?: string;
   /**
    * Added to the base environment. The peer's own environment may contain tokens and is not passed
@@ -27,7 +27,7 @@ export interface RunOptions {
   label?: string;
 }
 
-export interface RunOutcome {
+export interface CommandResult {
   exitCode: number;
   stdout: string;
   stderr: string;
@@ -41,7 +41,7 @@ export const baseEnvironment: Readonly<Record<string, string>> = {
 };
 
 /** Quotes one word for a shell, for a command that a user pastes or that ssh sends. */
-export const quoted = (word: string): string =>
+export const shellQuote = (word: string): string =>
   /^[\w./:=@,+-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 
 const TAIL_LINES = 20;
@@ -58,11 +58,11 @@ const MAX_LINE_CHARACTERS = 1024 * 1024;
  * Errors: `unavailable` (the program is not installed), `cancelled`, `timeout`, and `failed` with
  * the last lines of the output.
  */
-export async function run(
+export async function runCommand(
   file: string,
   args: readonly string[],
-  options: RunOptions = {},
-): Promise<RunOutcome> {
+  options: CommandOptions = {},
+): Promise<CommandResult> {
   const {
     cwd,
     env,
@@ -106,7 +106,7 @@ export async function run(
   const [result] = await Promise.all([subprocess, reading]);
   return toResult(result, tail.join('\n'));
 
-  function toResult(result: ExitInfo, output: string): RunOutcome {
+  function toResult(result: ExitInfo, output: string): CommandResult {
     if (result.timedOut) throw commandTimeout(label, timeoutMs);
     if (result.isCanceled && signal) throw abortError(signal, label);
     if (result.code === 'ENOENT')
@@ -163,7 +163,7 @@ export const streamSettings = {
  * Throws unless a command that ran with `streamSettings` exited with 0. The errors are those of
  * `runCommand`, but a timeout can only come from the signal.
  */
-export function assertEndedWell(
+export function assertCommandSucceeded(
   result: Pick<Result, 'exitCode' | 'code' | 'signal' | 'stderr' | 'isCanceled'>,
   { file, label, signal }: { file: string; label: string; signal: AbortSignal },
 ): void {
@@ -194,7 +194,7 @@ const pipedSettings = ({ signal, cwd, env }: PipeOptions) => ({
  * Yields a command's stdout, with backpressure. The output is complete only if the iteration
  * finishes without an error. Errors: those of `assertCommandSucceeded`.
  */
-export async function* outputOf(
+export async function* streamCommandOutput(
   file: string,
   args: readonly string[],
   { input, ...piped }: PipeOptions & { input?: string },
@@ -209,10 +209,10 @@ export async function* outputOf(
     try {
       for await (const chunk of child.stdout) yield chunk as Uint8Array;
     } catch (thrown) {
-      assertEndedWell(await child, command); // The command's own error is more informative than a broken pipe.
+      assertCommandSucceeded(await child, command); // The command's own error is more informative than a broken pipe.
       throw thrown;
     }
-    assertEndedWell(await child, command);
+    assertCommandSucceeded(await child, command);
   } finally {
     child.kill();
     await child;
@@ -226,7 +226,7 @@ const CLOSED_PIPE_CODES = ['EPIPE', 'ERR_STREAM_PREMATURE_CLOSE'];
  * Streams `chunks` to a command's stdin, with backpressure, and waits for the command to exit. The
  * command is spawned synchronously. Errors: those of `chunks` and of `assertCommandSucceeded`.
  */
-export async function feed(
+export async function feedCommand(
   file: string,
   args: readonly string[],
   chunks: AsyncIterable<Uint8Array>,
@@ -244,11 +244,11 @@ export async function feed(
   const command = { ...piped, file };
   try {
     await pipeline(chunks, child.stdin, { signal });
-    assertEndedWell(await child, command);
+    assertCommandSucceeded(await child, command);
   } catch (thrown) {
     // If the command closed the pipe, its own result explains why.
     if (CLOSED_PIPE_CODES.includes(`${(thrown as NodeJS.ErrnoException).code}`)) {
-      assertEndedWell(await child, command);
+      assertCommandSucceeded(await child, command);
       if (isSelfDelimiting) return;
     }
     if (signal.aborted) throw abortError(signal, label);
@@ -273,7 +273,7 @@ export function commandFailure(
  * Calls `start` with umask 022, so that a command that it spawns creates files with the modes 644
  * and 755. A child process inherits the umask at the moment when it is spawned.
  */
-export function withUsualModes<T>(start: () => T): T {
+export function withDefaultUmask<T>(start: () => T): T {
   const previous = process.umask(0o022);
   try {
     return start();

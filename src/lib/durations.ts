@@ -70,7 +70,7 @@ export function formatDuration(milliseconds: number): string {
 }
 
 /** Formats an elapsed time in up to two units: `9 s`, `4 min 10 s`, `2 h 5 min`. */
-export function formatTook(milliseconds: number): string {
+export function formatElapsed(milliseconds: number): string {
   const seconds = Math.round(Math.max(0, milliseconds) / 1_000);
   const [hours, minutes] = [Math.floor(seconds / 3_600), Math.floor(seconds / 60) % 60];
   const parts = hours > 0 ? [hours, 'h', minutes, 'min'] : [minutes, 'min', seconds % 60, 's'];

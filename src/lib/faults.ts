@@ -1,7 +1,7 @@
 import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CoveyError } from './errors.ts';
-import { hasCode, readIfThere } from './files.ts';
+import { hasCode, readIfExists } from './files.ts';
 import { sleepOrThrow } from './sleep.ts';
 
 /**
@@ -38,10 +38,10 @@ export function faultsIn(stateDirectory: string): Faults {
         if (hasCode(thrown, 'ENOENT')) return;
         throw thrown;
       }
-      const fault = (await readIfThere(reached))?.trim();
+      const fault = (await readIfExists(reached))?.trim();
       if (fault === 'kill') process.kill(process.pid, 'SIGKILL');
       if (fault === 'wait') {
-        while ((await readIfThere(reached)) !== undefined) await sleepOrThrow(POLL_MS, signal);
+        while ((await readIfExists(reached)) !== undefined) await sleepOrThrow(POLL_MS, signal);
         return;
       }
       throw new CoveyError('failed', `The fault point ${point} was reached.`);

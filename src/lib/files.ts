@@ -4,7 +4,7 @@ import { basename, dirname, join } from 'node:path';
 import { CoveyError } from './errors.ts';
 
 /** Returns the result of a file operation, or undefined if the path does not exist. */
-export async function ifThere<T>(operation: Promise<T>): Promise<T | undefined> {
+export async function ifExists<T>(operation: Promise<T>): Promise<T | undefined> {
   try {
     return await operation;
   } catch (thrown) {
@@ -13,7 +13,7 @@ export async function ifThere<T>(operation: Promise<T>): Promise<T | undefined> 
   }
 }
 
-export async function exists(target: string): Promise<boolean> {
+export async function pathExists(target: string): Promise<boolean> {
   try {
     await access(target);
     return true;
@@ -26,7 +26,7 @@ export async function exists(target: string): Promise<boolean> {
 /**
  * Returns the text of a file, or undefined if it does not exist. Errors: `failed`, with the path.
  */
-export async function readIfThere(path: string): Promise<string | undefined> {
+export async function readIfExists(path: string): Promise<string | undefined> {
   try {
     return await readFile(path, 'utf8');
   } catch (cause) {
@@ -46,14 +46,14 @@ export async function writeIfChanged(
   text: string,
   { sync = false }: { sync?: boolean } = {},
 ): Promise<boolean> {
-  if ((await readIfThere(path)) === text) return false;
+  if ((await readIfExists(path)) === text) return false;
   const temporary = join(dirname(path), `.${basename(path)}.${randomUUID()}`);
   try {
     await mkdir(dirname(path), { recursive: true });
     // Without `flush`, a file system may persist the rename long before the content.
     await writeFile(temporary, text, { flush: true });
     await rename(temporary, path);
-    if (sync) await syncFolder(dirname(path));
+    if (sync) await syncDirectory(dirname(path));
   } catch (cause) {
     // A failed cleanup is ignored, because the write error is more informative.
     await rm(temporary, { force: true }).catch(() => undefined);
@@ -66,7 +66,7 @@ export async function writeIfChanged(
  * Writes a file atomically. Errors: `conflict` if the file exists, unless `overwrite` is set.
  * Without `overwrite`, only one of two concurrent writers succeeds.
  */
-export async function writeNew(
+export async function writeNewFile(
   path: string,
   text: string,
   { mode, overwrite }: { mode: number; overwrite: boolean },
@@ -93,7 +93,7 @@ export async function writeNew(
 }
 
 /** Flushes a directory's entries to disk. Flushing a file does not make its rename durable. */
-export async function syncFolder(path: string): Promise<void> {
+export async function syncDirectory(path: string): Promise<void> {
   const directory = await open(path);
   try {
     await directory.sync();
@@ -104,7 +104,7 @@ export async function syncFolder(path: string): Promise<void> {
 
 /** Returns the full paths of this process's mount points at or below `target`. */
 export async function mountPoints(target: string): Promise<string[]> {
-  const real = await ifThere(realpath(target));
+  const real = await ifExists(realpath(target));
   if (real === undefined) return [];
   const mounts = await readMounts();
   return mounts.map(({ point }) => point).filter((point) => point === real || point.startsWith(`${real}/`));
@@ -116,7 +116,7 @@ export async function mountPoints(target: string): Promise<string[]> {
  */
 export async function readMounts(): Promise<{ point: string; root: string }[]> {
   // The file exists only on Linux, but a peer runs nowhere else.
-  const mountInfo = await readIfThere('/proc/self/mountinfo');
+  const mountInfo = await readIfExists('/proc/self/mountinfo');
   return (mountInfo ?? '').split('\n').flatMap((line) => {
     const [, , , root, point] = line.split(' ').map(unescapeMount);
     return root === undefined || point === undefined ? [] : [{ point, root }];

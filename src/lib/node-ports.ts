@@ -38,7 +38,7 @@ const reservedPorts: readonly (readonly [port: number, owner: string])[] = [
  * none. Services on these ports trust any connection that comes from a node, so an app must not
  * point a proxy or a Consul check at them.
  */
-export function doorOf(port: number, last = port): string | undefined {
+export function reservedPortOwner(port: number, last = port): string | undefined {
   return reservedPorts.find(([reserved]) => reserved >= port && reserved <= last)?.[1];
 }
 
@@ -59,10 +59,10 @@ function portOfTarget(target: string): number | undefined {
  * Returns why the node's Consul agent may not run an app's check against `target`, or undefined if
  * it may. Only the port is checked, because any host name or form of address may lead to the node.
  */
-export function faultOfAsked(target: string): string | undefined {
+export function checkTargetProblem(target: string): string | undefined {
   const port = portOfTarget(target);
   if (port === undefined) return 'the address must be http://HOST/…, https://HOST/… or HOST:PORT';
-  const owner = doorOf(port);
+  const owner = reservedPortOwner(port);
   return owner === undefined
     ? undefined
     : `port ${port} is reserved on the node for ${owner}, so the app must use another port`;

@@ -1,6 +1,6 @@
 import type { z } from 'zod';
 import { asCoveyError, CoveyError } from './errors.ts';
-import { readIfThere, writeIfChanged } from './files.ts';
+import { readIfExists, writeIfChanged } from './files.ts';
 import type { Logger } from './logger.ts';
 
 /**
@@ -19,7 +19,7 @@ export interface StateFile<T> {
  * Is notified of an unreadable state file. The peer then starts with empty state, so that a damaged
  * file never keeps a node down.
  */
-export interface Loss {
+export interface StateLossHandler {
   unreadable(error: CoveyError): void;
 }
 
@@ -27,7 +27,7 @@ export interface Loss {
  * Returns a handler that logs the loss of a state file.
  * @param consequence completes the sentence "As a result, …"
  */
-export const mayBeLost = (logger: Pick<Logger, 'error'>, consequence: string): Loss => ({
+export const logStateLoss = (logger: Pick<Logger, 'error'>, consequence: string): StateLossHandler => ({
   unreadable: (error) => logger.error(`${error.message} As a result, ${consequence}`),
 });
 
@@ -37,7 +37,7 @@ export const mayBeLost = (logger: Pick<Logger, 'error'>, consequence: string): L
  */
 export async function openStateFile<T>(
   path: string,
-  options: { schema: z.ZodType<T>; empty: T; loss: Loss; sync?: boolean },
+  options: { schema: z.ZodType<T>; empty: T; loss: StateLossHandler; sync?: boolean },
 ): Promise<StateFile<T>> {
   let value = (await loadState(path, options)) ?? options.empty;
   let writing = Promise.resolve();
@@ -59,10 +59,10 @@ export async function openStateFile<T>(
 /** Returns the content of a state file, or undefined if it is missing or unreadable. */
 export async function loadState<T>(
   path: string,
-  { schema, loss }: { schema: z.ZodType<T>; loss: Loss },
+  { schema, loss }: { schema: z.ZodType<T>; loss: StateLossHandler },
 ): Promise<T | undefined> {
   try {
-    const text = await readIfThere(path);
+    const text = await readIfExists(path);
     return text === undefined ? undefined : parse(path, text, schema);
   } catch (thrown) {
     loss.unreadable(asCoveyError(thrown));
@@ -82,6 +82,6 @@ function parse<T>(path: string, text: string, schema: z.ZodType<T>): T {
  * Waits for a write and logs its failure. The value is still in memory, and only a restart loses
  * it.
  */
-export async function written(logger: Pick<Logger, 'error'>, writing: Promise<void>): Promise<void> {
+export async function logFailedWrite(logger: Pick<Logger, 'error'>, writing: Promise<void>): Promise<void> {
   await writing.catch((thrown) => logger.error(asCoveyError(thrown).message));
 }

@@ -1,18 +1,18 @@
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client';
-import { type Observer, OPERATION_KINDS } from '../engine/operations/log.ts';
-import type { Contact, Request } from '../gossip/gossip.ts';
+import { OPERATION_KINDS, type OperationObserver } from '../engine/operations/log.ts';
+import type { GossipContact, GossipRequestMessage } from '../gossip/gossip.ts';
 import type { WatchCall } from '../rpc/handler.ts';
-import { type Picture, showNode } from './node.ts';
+import { registerNodeGauges, type ScrapeState } from './node.ts';
 
-export interface Metrics {
+export interface PeerMetrics {
   registry: Registry;
   watchCall: WatchCall;
-  operations: Observer;
+  operations: OperationObserver;
   gossip: ReturnType<typeof countGossip>;
 }
 
 /** @param readState is called on each scrape */
-export function createMetrics(version: string, readState: () => Picture): Metrics {
+export function createMetrics(version: string, readState: () => ScrapeState): PeerMetrics {
   const registry = new Registry();
   // The metrics of the Node.js process: CPU, memory, garbage collection and event loop lag.
   collectDefaultMetrics({ register: registry });
@@ -25,7 +25,7 @@ export function createMetrics(version: string, readState: () => Picture): Metric
   const watchCall = countCalls(registry);
   const operations = countOperations(registry);
   const gossip = countGossip(registry);
-  showNode(registry, readState);
+  registerNodeGauges(registry, readState);
   return { registry, watchCall, operations, gossip };
 }
 
@@ -74,7 +74,7 @@ const OUTCOMES = ['done', 'failed', 'cancelled'] as const;
  * Counts and times the operations that this peer coordinates. There is no label for the app, whose
  * history is in Consul.
  */
-function countOperations(registry: Registry): Observer {
+function countOperations(registry: Registry): OperationObserver {
   const registers = [registry];
   const labelNames = ['kind', 'outcome'] as const;
   const running = new Gauge({
@@ -109,8 +109,8 @@ function countOperations(registry: Registry): Observer {
 }
 
 function countGossip(registry: Registry): {
-  conversations(contacts: readonly Contact[]): void;
-  heard(request: Pick<Request, 'kind'>): void;
+  conversations(contacts: readonly GossipContact[]): void;
+  heard(request: Pick<GossipRequestMessage, 'kind'>): void;
 } {
   const registers = [registry];
   const rounds = new Counter({
@@ -131,7 +131,8 @@ function countGossip(registry: Registry): {
     registers,
   });
   for (const outcome of ['answered', 'failed']) conversations.inc({ outcome }, 0);
-  for (const kind of ['syn', 'deltas', 'news'] satisfies Request['kind'][]) messages.inc({ kind }, 0);
+  for (const kind of ['syn', 'deltas', 'news'] satisfies GossipRequestMessage['kind'][])
+    messages.inc({ kind }, 0);
 
   return {
     conversations: (contacts) => {

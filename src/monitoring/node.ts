@@ -1,18 +1,18 @@
 import { Gauge, type Registry } from 'prom-client';
 import type { BackupHealth, MemberHealth } from '../handlers/status/protection.ts';
-import type { ServiceHere } from '../handlers/status/services.ts';
-import type { Told } from '../observed/told.ts';
-import type { Checks } from './server.ts';
+import type { LocalServiceState } from '../handlers/status/services.ts';
+import type { PublishedFacts } from '../observed/told.ts';
+import type { ReadinessChecks } from './server.ts';
 
 /** The state of a node at the time of a scrape. Times are in unix milliseconds. */
-export interface Picture {
+export interface ScrapeState {
   now: number;
   /**
    * The facts that the node publishes by gossip. The lists are empty until it has published any.
    */
-  facts: Told;
+  facts: PublishedFacts;
   /** The services that the records place on this node. Empty until it has published its state. */
-  services: readonly ServiceHere[];
+  services: readonly LocalServiceState[];
   /** The backup verification results of the apps whose master this node is. */
   verifications: readonly VerificationStatus[];
   /** The backups of the apps whose master this node is, and of Consul's data. */
@@ -39,7 +39,7 @@ export interface Picture {
   behindSince: number | undefined;
   /** When the node's certificate expires. Undefined without TLS. */
   certificateExpiresAt: number | undefined;
-  checks: Checks;
+  checks: ReadinessChecks;
 }
 
 interface VerificationStatus {
@@ -56,7 +56,7 @@ interface GaugeDefinition {
   name: string;
   help: string;
   labels?: readonly string[];
-  samples(state: Picture): Sample[];
+  samples(state: ScrapeState): Sample[];
 }
 
 const optionalSample = (value: number | undefined): Sample[] => (value === undefined ? [] : [[value]]);
@@ -67,12 +67,12 @@ function sumByLabels(samples: readonly Sample[]): Sample[] {
   return [...groups.values()].map((group) => [group.reduce((sum, [value]) => sum + value, 0), group[0]?.[1]]);
 }
 
-const replicatedVolumes = ({ facts }: Picture) =>
+const replicatedVolumes = ({ facts }: ScrapeState) =>
   facts.volumes
     .filter(({ replicatedTo, intervalMs }) => replicatedTo !== '' && intervalMs > 0)
     .map((volume) => ({ ...volume, labels: { app: volume.app, volume: volume.volume } }));
 
-const healthyQuorumMembers = ({ containers }: Told) =>
+const healthyQuorumMembers = ({ containers }: PublishedFacts) =>
   containers.flatMap(({ app, service, health, member }) =>
     member && health === 'healthy' ? [{ ...member, labels: { app, service } }] : [],
   );
@@ -138,7 +138,8 @@ const definitions: readonly GaugeDefinition[] = [
     name: 'covey_service_running',
     help: '1 if a service that should run on this node is running or has completed, or 0 if it has stopped or is missing.',
     labels: ['app', 'service'],
-    samples: ({ services }) => services.map(({ app, service, runs }): Sample => [Number(runs), { app, service }]),
+    samples: ({ services }) =>
+      services.map(({ app, service, runs }): Sample => [Number(runs), { app, service }]),
   },
   {
     name: 'covey_member_leads',
@@ -280,8 +281,7 @@ const definitions: readonly GaugeDefinition[] = [
     name: 'covey_peer_reached',
     help: "1 if this node can reach another node's peer by gossip, or 0 after two consecutive failures.",
     labels: ['peer'],
-    samples: ({ facts }) =>
-      facts.reach.map(({ node: peer, reached }): Sample => [Number(reached), { peer }]),
+    samples: ({ facts }) => facts.reach.map(({ node: peer, reached }): Sample => [Number(reached), { peer }]),
   },
   ...LOAD_GAUGES.map(
     ([name, help, key]): GaugeDefinition => ({
@@ -309,7 +309,7 @@ const definitions: readonly GaugeDefinition[] = [
  * Registers gauges that are reset on each scrape, so that the series of removed apps, volumes and
  * nodes disappear.
  */
-export function showNode(registry: Registry, readState: () => Picture): void {
+export function registerNodeGauges(registry: Registry, readState: () => ScrapeState): void {
   for (const { name, help, labels = [], samples: of } of definitions) {
     new Gauge({
       name,

@@ -4,11 +4,11 @@ import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { Registry } from 'prom-client';
-import { assertRole, METRICS } from '../access/rules.ts';
+import { assertRole, METRICS_ACCESS_RULE } from '../access/rules.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
-import type { Recognise } from '../rpc/handler.ts';
-import { identity, keysOf, type TlsMaterial } from '../rpc/tls.ts';
+import type { AuthenticateCaller } from '../rpc/handler.ts';
+import { certificateIdentity, type TlsMaterial, tlsOptionsOf } from '../rpc/tls.ts';
 
 export interface MonitoringServer {
   /** Undefined if the server is not listening. */
@@ -28,10 +28,10 @@ export async function serveMonitoring(options: {
   config: { metrics: { enabled: boolean; host: string; port: number }; insecure: boolean };
   tls: TlsMaterial | undefined;
   registry: Registry;
-  checks: () => Checks;
+  checks: () => ReadinessChecks;
   logger: Logger;
   /** Authenticates a client certificate. Without it, any certificate of the cluster has access. */
-  recognise?: Recognise | undefined;
+  recognise?: AuthenticateCaller | undefined;
 }): Promise<MonitoringServer> {
   const { config, registry, checks, logger, recognise } = options;
   const { enabled, port } = config.metrics;
@@ -47,8 +47,9 @@ export async function serveMonitoring(options: {
   const handleRequest = (request: IncomingMessage, response: ServerResponse) =>
     void respond(request, response, { registry, checks, logger, authorize });
   const httpsServer =
-    tls && createTlsServer({ ...keysOf(tls), requestCert: true, rejectUnauthorized: true }, handleRequest);
-  tls?.onChange?.(() => httpsServer?.setSecureContext(keysOf(tls)));
+    tls &&
+    createTlsServer({ ...tlsOptionsOf(tls), requestCert: true, rejectUnauthorized: true }, handleRequest);
+  tls?.onChange?.(() => httpsServer?.setSecureContext(tlsOptionsOf(tls)));
   const server = httpsServer ?? createServer(handleRequest);
   try {
     server.listen(port, host);
@@ -69,16 +70,16 @@ export async function serveMonitoring(options: {
 }
 
 /** @throws CoveyError `denied` if the client may not read metrics */
-function assertMayReadMetrics(socket: TLSSocket, recognise: Recognise): void {
-  const certificate = identity(socket.getPeerCertificate());
+function assertMayReadMetrics(socket: TLSSocket, recognise: AuthenticateCaller): void {
+  const certificate = certificateIdentity(socket.getPeerCertificate());
   if (certificate === undefined)
     throw new CoveyError('denied', 'The client certificate contains no name (CN) and role (OU).');
-  assertRole(METRICS, recognise({ certificate }));
+  assertRole(METRICS_ACCESS_RULE, recognise({ certificate }));
 }
 
 interface RespondDeps {
   registry: Registry;
-  checks: () => Checks;
+  checks: () => ReadinessChecks;
   logger: Logger;
   /** Throws if the client may not read metrics. */
   authorize: (socket: Socket) => void;
@@ -104,7 +105,7 @@ async function respond(
     else if (path === '/healthz') json(200, { healthy: true });
     else if (path === '/readyz') {
       const results = checks();
-      const ready = isReady(results);
+      const ready = isPeerReady(results);
       json(ready ? 200 : 503, { ready, checks: results });
     } else json(404, { error: 'Unknown path. Use /metrics, /healthz or /readyz.' });
   } catch (thrown) {
@@ -124,10 +125,10 @@ interface ReadinessCheck {
  * The readiness checks. `consul` does not affect readiness, because a peer keeps serving its cached
  * records without Consul.
  */
-export type Checks = Record<'grpc' | 'records' | 'proxies' | 'consul', ReadinessCheck>;
+export type ReadinessChecks = Record<'grpc' | 'records' | 'proxies' | 'consul', ReadinessCheck>;
 
 /** The state that the readiness checks evaluate. Times are in unix milliseconds. */
-export interface Condition {
+export interface ReadinessInput {
   now: number;
   isServing: boolean;
   hasRecords: boolean;
@@ -141,7 +142,7 @@ export interface Condition {
 /** Routes are applied within seconds. A longer delay means that a proxy is not responding. */
 const MAX_ROUTE_LAG_MS = 30_000;
 
-export function checksOf(input: Condition): Checks {
+export function evaluateReadiness(input: ReadinessInput): ReadinessChecks {
   const { now, isServing, hasRecords, hasApplied, behindSince, isConsulReachable: consulAnswers } = input;
   const lagMs = behindSince === undefined ? 0 : now - behindSince;
   const check = (ok: boolean, okMessage: string, failureMessage: string): ReadinessCheck => ({
@@ -174,4 +175,5 @@ export function checksOf(input: Condition): Checks {
   };
 }
 
-export const isReady = ({ grpc, records, proxies }: Checks): boolean => grpc.ok && records.ok && proxies.ok;
+export const isPeerReady = ({ grpc, records, proxies }: ReadinessChecks): boolean =>
+  grpc.ok && records.ok && proxies.ok;

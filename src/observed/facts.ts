@@ -107,7 +107,7 @@ const reachFact = z.object({ node: z.string(), reached: z.boolean(), since: z.nu
 /**
  * The schemas by the first part of an entry's key. Kinds with a second part can have many entries.
  */
-export const kinds = {
+export const factSchemas = {
   peer: peerFact,
   serving: servingFact,
   load: loadFact,
@@ -121,9 +121,9 @@ export const kinds = {
   reach: reachFact,
 } as const;
 
-export type Kind = keyof typeof kinds;
+export type FactKind = keyof typeof factSchemas;
 
-export type Fact<K extends Kind> = z.output<(typeof kinds)[K]>;
+export type Fact<K extends FactKind> = z.output<(typeof factSchemas)[K]>;
 
 /** Returns the gossip key of a fact. Omit `name` for a kind that has only one fact. */
-export const keyOf = (kind: Kind, name?: string) => (name === undefined ? kind : `${kind}/${name}`);
+export const factKeyOf = (kind: FactKind, name?: string) => (name === undefined ? kind : `${kind}/${name}`);

@@ -1,13 +1,14 @@
-import type { Entry, NodeState } from '../gossip/node-state.ts';
+import type { GossipEntry, NodeState } from '../gossip/node-state.ts';
 import { readJson } from '../lib/json.ts';
-import { type Fact, type Kind, keyOf, kinds } from './facts.ts';
+import { type Fact, type FactKind, factKeyOf, factSchemas } from './facts.ts';
 
 /** All facts that a node has published and that this version can parse, sorted by name. */
-export type Told = ReturnType<typeof parseFacts>;
+export type PublishedFacts = ReturnType<typeof parseFacts>;
 
 function parseFacts({ entries }: NodeState) {
   const sorted = entries.toSorted((a, b) => (a.key < b.key ? -1 : 1));
-  const all = <K extends Kind>(kind: K): Fact<K>[] => sorted.flatMap((entry) => parseFact(kind, entry) ?? []);
+  const all = <K extends FactKind>(kind: K): Fact<K>[] =>
+    sorted.flatMap((entry) => parseFact(kind, entry) ?? []);
   return {
     peer: all('peer')[0],
     serving: all('serving')[0],
@@ -24,32 +25,32 @@ function parseFacts({ entries }: NodeState) {
 }
 
 /** States are immutable, so each is parsed only once. */
-const cache = new WeakMap<NodeState, Told>();
+const cache = new WeakMap<NodeState, PublishedFacts>();
 
-export function toldBy(state: NodeState): Told {
+export function publishedFactsOf(state: NodeState): PublishedFacts {
   const facts = cache.get(state) ?? parseFacts(state);
   cache.set(state, facts);
   return facts;
 }
 
 /** Sets one of this node's gossip entries, or deletes it for undefined. */
-export type Write = (key: string, value: string | undefined) => void;
+export type WriteGossipEntry = (key: string, value: string | undefined) => void;
 
 /** Publishes all facts of one kind, by name, and deletes those that are no longer present. */
-export interface Teller {
-  publish<K extends Kind>(kind: K, facts: ReadonlyMap<string | undefined, Fact<K>>): void;
+export interface FactPublisher {
+  publish<K extends FactKind>(kind: K, facts: ReadonlyMap<string | undefined, Fact<K>>): void;
 }
 
-export function createTeller(write: Write): Teller {
-  const publishedKeys = new Map<Kind, Set<string>>();
+export function createFactPublisher(write: WriteGossipEntry): FactPublisher {
+  const publishedKeys = new Map<FactKind, Set<string>>();
   return {
     publish: (kind, facts) => {
       const before = publishedKeys.get(kind) ?? new Set();
       const current = new Set<string>();
       for (const [name, fact] of facts) {
-        const key = keyOf(kind, name);
+        const key = factKeyOf(kind, name);
         current.add(key);
-        write(key, JSON.stringify(kinds[kind].parse(fact)));
+        write(key, JSON.stringify(factSchemas[kind].parse(fact)));
       }
       publishedKeys.set(kind, current);
       for (const key of before) if (!current.has(key)) write(key, undefined);
@@ -58,7 +59,7 @@ export function createTeller(write: Write): Teller {
 }
 
 /** Parses an entry as a fact. Returns undefined if it has another kind or an unsupported format. */
-function parseFact<K extends Kind>(kind: K, { key, value }: Entry): Fact<K> | undefined {
+function parseFact<K extends FactKind>(kind: K, { key, value }: GossipEntry): Fact<K> | undefined {
   if (value === undefined || (key !== kind && !key.startsWith(`${kind}/`))) return undefined;
-  return readJson<unknown>(value, kinds[kind]) as Fact<K> | undefined;
+  return readJson<unknown>(value, factSchemas[kind]) as Fact<K> | undefined;
 }

@@ -1,29 +1,29 @@
 import { createWatched } from '../lib/watched.ts';
-import { type Occurrence, occurred } from './occurrence.ts';
+import { type ClusterEvent, createClusterEvent } from './occurrence.ts';
 
 /**
  * A queue of cluster events for one consumer. Above `maxSize`, it drops the oldest events and
  * reports their number as `watch.missed`.
  */
-export interface Backlog {
+export interface EventBacklog {
   /** Adds an event without blocking. */
-  push(event: Occurrence): void;
+  push(event: ClusterEvent): void;
   /**
    * Closes the queue. `items` still yields the queued events, and then throws `error` if there is
    * one.
    */
   end(error?: unknown): void;
-  items(): AsyncGenerator<Occurrence, void, undefined>;
+  items(): AsyncGenerator<ClusterEvent, void, undefined>;
 }
 
-export function createBacklog({ maxSize, now }: { maxSize: number; now: () => number }): Backlog {
-  const queue: Occurrence[] = [];
+export function createEventBacklog({ maxSize, now }: { maxSize: number; now: () => number }): EventBacklog {
+  const queue: ClusterEvent[] = [];
   const pushed = createWatched<void>(undefined);
   const closed = new AbortController();
   let failure: unknown;
   let missed = 0;
 
-  function* drain(): Generator<Occurrence> {
+  function* drain(): Generator<ClusterEvent> {
     while (queue.length > 0) {
       const count = missed;
       missed = 0;
@@ -54,7 +54,7 @@ export function createBacklog({ maxSize, now }: { maxSize: number; now: () => nu
   };
 }
 
-function missedEvent(count: number, at: number): Occurrence {
+function missedEvent(count: number, at: number): ClusterEvent {
   const text = `Dropped ${count} ${count === 1 ? 'event' : 'events'} because the client read too slowly.`;
-  return occurred('watch.missed', { at }, text, { count: `${count}` });
+  return createClusterEvent('watch.missed', { at }, text, { count: `${count}` });
 }

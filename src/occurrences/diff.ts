@@ -2,14 +2,21 @@ import type { ViewedApp } from '../cluster/view.ts';
 import type { ContainerStatus } from '../generated/covey/v1/ContainerStatus.ts';
 import { singleLine } from '../lib/output-block.ts';
 import { type Problem, problemKey, problemText } from '../lib/problem.ts';
-import { type Occurrence, occurred } from './occurrence.ts';
-import { hasTold, type Lost, lostNodes, present, replicaKey, type Seen } from './seen.ts';
+import { type ClusterEvent, createClusterEvent } from './occurrence.ts';
+import {
+  type ClusterObservation,
+  hasReportedState,
+  lostNodes,
+  type NodeLossCause,
+  presentMembers,
+  replicaKey,
+} from './seen.ts';
 
 /**
  * Returns the cluster events between two observations. Missing information is not treated as a
  * change.
  */
-export function diff(before: Seen, after: Seen): Occurrence[] {
+export function diffObservations(before: ClusterObservation, after: ClusterObservation): ClusterEvent[] {
   return [
     ...consulChanges(before, after),
     ...nodeChanges(before, after),
@@ -22,11 +29,14 @@ export function diff(before: Seen, after: Seen): Occurrence[] {
   ];
 }
 
-function problemChanges({ problems: before = [] }: Seen, { at, problems: after = [] }: Seen): Occurrence[] {
+function problemChanges(
+  { problems: before = [] }: ClusterObservation,
+  { at, problems: after = [] }: ClusterObservation,
+): ClusterEvent[] {
   const event = (name: 'problem.begun' | 'problem.ended', problem: Problem, text: string) => {
     const { app, node, kind, reason, volume = '', subject = '' } = problem;
     const subjectFields = { at, ...(app && { app }), ...(node && { node }) };
-    return occurred(name, subjectFields, text, { kind, reason, volume, subject });
+    return createClusterEvent(name, subjectFields, text, { kind, reason, volume, subject });
   };
   return [
     ...without(after, before).map((problem) => event('problem.begun', problem, problemText(problem))),
@@ -42,14 +52,17 @@ function without(problems: readonly Problem[], others: readonly Problem[]): Prob
   return problems.filter((problem) => !keys.has(problemKey(problem)));
 }
 
-function consulChanges(before: Seen, { at, self: node, consulAnswers }: Seen): Occurrence[] {
+function consulChanges(
+  before: ClusterObservation,
+  { at, self: node, consulAnswers }: ClusterObservation,
+): ClusterEvent[] {
   if (before.consulAnswers === consulAnswers) return [];
   if (consulAnswers)
-    return [occurred('consul.back', { at, node }, `Consul is reachable from ${node} again.`, {})];
+    return [createClusterEvent('consul.back', { at, node }, `Consul is reachable from ${node} again.`, {})];
   const text =
     `Consul is unreachable from ${node}, so that node cannot report changes to operations, ` +
     'records or members.';
-  return [occurred('consul.lost', { at, node }, text, {})];
+  return [createClusterEvent('consul.lost', { at, node }, text, {})];
 }
 
 interface Quarantine {
@@ -63,7 +76,7 @@ interface Quarantine {
  * Returns the quarantines by key. All nodes reject an unreadable record or swarm key, so it is
  * listed once, without a node.
  */
-function quarantinesIn({ nodes }: Seen): Map<string, Quarantine> {
+function quarantinesIn({ nodes }: ClusterObservation): Map<string, Quarantine> {
   const found = nodes.flatMap(({ name = '', quarantines = [] }) =>
     quarantines.map(({ app = '', part = '', error = '' }): Quarantine => {
       return { app, part, error, ...(part !== 'record' && part !== 'swarm' && { node: name }) };
@@ -72,12 +85,14 @@ function quarantinesIn({ nodes }: Seen): Map<string, Quarantine> {
   return new Map(found.map((each) => [[each.app, each.part, each.node ?? ''].join(' '), each]));
 }
 
-function quarantineChanges(before: Seen, after: Seen): Occurrence[] {
+function quarantineChanges(before: ClusterObservation, after: ClusterObservation): ClusterEvent[] {
   const { at } = after;
-  const withReportingNodes = (observation: Seen): Seen => ({
+  const withReportingNodes = (observation: ClusterObservation): ClusterObservation => ({
     ...observation,
     nodes: observation.nodes.filter(({ name }) =>
-      [before, after].every(({ nodes }) => nodes.some((node) => node.name === name && hasTold(node))),
+      [before, after].every(({ nodes }) =>
+        nodes.some((node) => node.name === name && hasReportedState(node)),
+      ),
     ),
   });
   const were = quarantinesIn(withReportingNodes(before));
@@ -88,27 +103,27 @@ function quarantineChanges(before: Seen, after: Seen): Occurrence[] {
   return [
     ...added.map(({ error, part, ...origin }) => {
       const text = `${origin.app} is quarantined${onNode(origin)} (${part}): ${singleLine(error)}`;
-      return occurred('quarantine.begun', { at, ...origin }, text, { part, error });
+      return createClusterEvent('quarantine.begun', { at, ...origin }, text, { part, error });
     }),
     ...removed.map(({ error: _, part, ...origin }) => {
       const text = `${origin.app} is no longer quarantined${onNode(origin)} (${part}).`;
-      return occurred('quarantine.ended', { at, ...origin }, text, { part });
+      return createClusterEvent('quarantine.ended', { at, ...origin }, text, { part });
     }),
   ];
 }
 
-function replicaChanges(before: Seen, after: Seen): Occurrence[] {
+function replicaChanges(before: ClusterObservation, after: ClusterObservation): ClusterEvent[] {
   const were = new Map(before.replicas.map((each) => [replicaKey(each), each.state]));
-  return after.replicas.flatMap((each): Occurrence[] => {
+  return after.replicas.flatMap((each): ClusterEvent[] => {
     const { app, volume, master, slave, state, text } = each;
     const was = were.get(replicaKey(each)) ?? 'unknown';
     if (state === was || state === 'unknown') return [];
     const origin = { at: after.at, app, node: master };
     const details = { volume, slave };
-    if (state !== 'well') return [occurred(`replication.${state}`, origin, text, details)];
+    if (state !== 'well') return [createClusterEvent(`replication.${state}`, origin, text, details)];
     if (was === 'unknown') return [];
     return [
-      occurred(
+      createClusterEvent(
         'replication.well',
         origin,
         `Replication of volume ${volume} to ${slave} has recovered.`,
@@ -118,10 +133,10 @@ function replicaChanges(before: Seen, after: Seen): Occurrence[] {
   });
 }
 
-function divergedData(before: Seen, after: Seen): Occurrence[] {
+function divergedData(before: ClusterObservation, after: ClusterObservation): ClusterEvent[] {
   return after.nodes.flatMap((node) => {
     const old = before.nodes.find(({ name }) => name === node.name);
-    if (old === undefined || !hasTold(old) || !hasTold(node)) return [];
+    if (old === undefined || !hasReportedState(old) || !hasReportedState(node)) return [];
     const were = new Set((old.volumes ?? []).flatMap(({ diverged = [] }) => diverged));
     return (node.volumes ?? []).flatMap(({ app = '', volume = '', diverged = [] }) =>
       diverged
@@ -129,13 +144,16 @@ function divergedData(before: Seen, after: Seen): Occurrence[] {
         .map((snapshot) => {
           const { name = '' } = node;
           const text = `${name} has data of ${app} that the master does not have, saved as snapshot ${snapshot}.`;
-          return occurred('data.diverged', { at: after.at, app, node: name }, text, { volume, snapshot });
+          return createClusterEvent('data.diverged', { at: after.at, app, node: name }, text, {
+            volume,
+            snapshot,
+          });
         }),
     );
   });
 }
 
-function appChanges(before: Seen, after: Seen): Occurrence[] {
+function appChanges(before: ClusterObservation, after: ClusterObservation): ClusterEvent[] {
   const { at } = after;
   if (before.view === undefined || after.view === undefined) return [];
   const were = new Map(before.view.apps.map((app) => [app.name, app]));
@@ -149,10 +167,12 @@ function appChanges(before: Seen, after: Seen): Occurrence[] {
   const exited = [...maintenanceBefore].filter((app) => !maintenanceAfter.has(app));
   return [
     ...after.view.apps.flatMap((app) => recordEvents(were.get(app.name), app, { at, isLost })),
-    ...gone.map((app) => occurred('app.gone', { at, app }, `${app} was removed.`, {})),
-    ...entered.map((app) => occurred('maintenance.on', { at, app }, `${app} is in maintenance.`, {})),
+    ...gone.map((app) => createClusterEvent('app.gone', { at, app }, `${app} was removed.`, {})),
+    ...entered.map((app) =>
+      createClusterEvent('maintenance.on', { at, app }, `${app} is in maintenance.`, {}),
+    ),
     ...exited.map((app) =>
-      occurred('maintenance.off', { at, app }, `${app} is no longer in maintenance.`, {}),
+      createClusterEvent('maintenance.off', { at, app }, `${app} is no longer in maintenance.`, {}),
     ),
   ];
 }
@@ -161,7 +181,7 @@ function recordEvents(
   before: ViewedApp | undefined,
   after: ViewedApp,
   { at, isLost }: { at: number; isLost: (node: string) => boolean },
-): Occurrence[] {
+): ClusterEvent[] {
   const { name: app, index } = after;
   if (before?.index === index) return [];
   const was = before && 'record' in before ? before.record : undefined;
@@ -178,7 +198,9 @@ function recordEvents(
   // compared.
   if (!isRelease)
     return [
-      occurred('app.changed', { at, app }, `The record of ${app} changed.`, { generation: `${index}` }),
+      createClusterEvent('app.changed', { at, app }, `The record of ${app} changed.`, {
+        generation: `${index}`,
+      }),
     ];
   const { master, slave, commit = '', deploy_id: deployId = '' } = is;
   const details = {
@@ -194,7 +216,7 @@ function recordEvents(
   const origin = { at, app, node: master };
   if (was !== undefined && was.master !== master && isLost(was.master))
     return [
-      occurred(
+      createClusterEvent(
         'app.takeover',
         origin,
         `${app} failed over from ${was.master} and now runs ${where}.`,
@@ -202,7 +224,7 @@ function recordEvents(
       ),
     ];
   const from = was === undefined || was.master === master ? '' : ` It previously ran on ${was.master}.`;
-  return [occurred('app.deployed', origin, `${app} was deployed ${where}.${from}`, details)];
+  return [createClusterEvent('app.deployed', origin, `${app} was deployed ${where}.${from}`, details)];
 }
 
 /**
@@ -215,7 +237,7 @@ const UNREACHABLE_REPORT_MS = 15_000;
  * Returns the events for nodes that joined, left, were lost, came back, lost contact or changed
  * their version.
  */
-function nodeChanges(before: Seen, after: Seen): Occurrence[] {
+function nodeChanges(before: ClusterObservation, after: ClusterObservation): ClusterEvent[] {
   return [
     ...membershipChanges(before, after),
     ...reachabilityChanges(before, after),
@@ -223,50 +245,56 @@ function nodeChanges(before: Seen, after: Seen): Occurrence[] {
   ];
 }
 
-function membershipChanges(before: Seen, after: Seen): Occurrence[] {
+function membershipChanges(before: ClusterObservation, after: ClusterObservation): ClusterEvent[] {
   if (before.members === undefined) return [];
   const { at } = after;
-  const were = new Set(present(before).map(({ name }) => name));
-  const are = new Map(present(after).map((member) => [member.name, member]));
+  const were = new Set(presentMembers(before).map(({ name }) => name));
+  const are = new Map(presentMembers(after).map((member) => [member.name, member]));
   const joined = [...are.values()].filter(({ name }) => !were.has(name));
   const left = [...were].filter((name) => !are.has(name));
   return [
     ...joined.map(({ name: node, address }) =>
-      occurred('node.joined', { at, node }, `${node} (${address}) joined the cluster.`, { address }),
+      createClusterEvent('node.joined', { at, node }, `${node} (${address}) joined the cluster.`, {
+        address,
+      }),
     ),
-    ...left.map((node) => occurred('node.left', { at, node }, `${node} left the cluster.`, {})),
+    ...left.map((node) => createClusterEvent('node.left', { at, node }, `${node} left the cluster.`, {})),
   ];
 }
 
-function reachabilityChanges(before: Seen, after: Seen): Occurrence[] {
+function reachabilityChanges(before: ClusterObservation, after: ClusterObservation): ClusterEvent[] {
   const { at } = after;
   const were = lostNodes(before);
   const are = lostNodes(after);
   const previousNodes = new Set([
     ...before.nodes.map(({ name = '' }) => name),
-    ...present(before).map(nameOf),
+    ...presentMembers(before).map(nameOf),
   ]);
-  const currentMembers = new Set(present(after).map(nameOf));
+  const currentMembers = new Set(presentMembers(after).map(nameOf));
   const lost = [...are].filter(([node]) => previousNodes.has(node) && !were.has(node));
   const back = [...were.keys()].filter((node) => currentMembers.has(node) && !are.has(node));
   const wasCut = new Set(unreachablePairs(before, were).map(pairKey));
   const cut = unreachablePairs(after, are).filter((pair) => !wasCut.has(pairKey(pair)));
   const reached = reachPairs(after).filter((pair) => pair.reached && wasCut.has(pairKey(pair)));
   return [
-    ...lost.map(([node, cause]) => occurred('node.lost', { at, node }, reasonOf(node, cause), { cause })),
-    ...back.map((node) => occurred('node.back', { at, node }, `${node} is reachable again.`, {})),
+    ...lost.map(([node, cause]) =>
+      createClusterEvent('node.lost', { at, node }, reasonOf(node, cause), { cause }),
+    ),
+    ...back.map((node) => createClusterEvent('node.back', { at, node }, `${node} is reachable again.`, {})),
     ...cut.map(({ from, to }) =>
-      occurred('reach.lost', { at, node: from }, `${from} cannot reach the peer of ${to}.`, { to }),
+      createClusterEvent('reach.lost', { at, node: from }, `${from} cannot reach the peer of ${to}.`, { to }),
     ),
     ...reached.map(({ from, to }) =>
-      occurred('reach.back', { at, node: from }, `${from} can reach the peer of ${to} again.`, { to }),
+      createClusterEvent('reach.back', { at, node: from }, `${from} can reach the peer of ${to} again.`, {
+        to,
+      }),
     ),
   ];
 }
 
 const nameOf = ({ name }: { name: string }) => name;
 
-const reasonOf = (node: string, cause: Lost): string =>
+const reasonOf = (node: string, cause: NodeLossCause): string =>
   cause === 'consul'
     ? `${node} is lost: Consul reports it as failed.`
     : `${node} is lost: no node can reach its peer.`;
@@ -280,7 +308,7 @@ interface Pair {
 
 const pairKey = ({ from, to }: Pair): string => `${from} ${to}`;
 
-function reachPairs({ nodes }: Seen): Pair[] {
+function reachPairs({ nodes }: ClusterObservation): Pair[] {
   return nodes.flatMap(({ name: from = '', reach = [] }) =>
     reach.map(({ node: to = '', reached = false, since }) => {
       return { from, to, reached, since: Number(since ?? 0) };
@@ -292,8 +320,8 @@ function reachPairs({ nodes }: Seen): Pair[] {
  * Returns the broken connections between nodes that are both up. The reports of a lost node are
  * stale.
  */
-function unreachablePairs(observation: Seen, lost: ReadonlyMap<string, Lost>): Pair[] {
-  const here = new Set(present(observation).map(nameOf));
+function unreachablePairs(observation: ClusterObservation, lost: ReadonlyMap<string, NodeLossCause>): Pair[] {
+  const here = new Set(presentMembers(observation).map(nameOf));
   return reachPairs(observation).filter(
     ({ from, to, reached, since }) =>
       !reached &&
@@ -304,13 +332,13 @@ function unreachablePairs(observation: Seen, lost: ReadonlyMap<string, Lost>): P
   );
 }
 
-function versionChanges(before: Seen, after: Seen): Occurrence[] {
+function versionChanges(before: ClusterObservation, after: ClusterObservation): ClusterEvent[] {
   const were = new Map(before.nodes.map(({ name, version = '' }) => [name, version]));
-  return after.nodes.flatMap(({ name: node = '', version = '' }): Occurrence[] => {
+  return after.nodes.flatMap(({ name: node = '', version = '' }): ClusterEvent[] => {
     const was = were.get(node) ?? '';
     if (was === '' || version === '' || was === version) return [];
     const text = `The peer of ${node} now runs version ${version} (previously ${was}).`;
-    return [occurred('node.version', { at: after.at, node }, text, { version, before: was })];
+    return [createClusterEvent('node.version', { at: after.at, node }, text, { version, before: was })];
   });
 }
 
@@ -320,10 +348,10 @@ interface NodeContainer {
 }
 
 /** Returns the events for the containers of apps on each node. */
-function containerChanges(before: Seen, after: Seen): Occurrence[] {
+function containerChanges(before: ClusterObservation, after: ClusterObservation): ClusterEvent[] {
   return after.nodes.flatMap((node) => {
     const old = before.nodes.find(({ name }) => name === node.name);
-    if (old === undefined || !hasTold(old) || !hasTold(node)) return [];
+    if (old === undefined || !hasReportedState(old) || !hasReportedState(node)) return [];
     const { name = '' } = node;
     const were = new Map((old.containers ?? []).map((each) => [each.name, each]));
     const are = new Set((node.containers ?? []).map((each) => each.name));
@@ -364,24 +392,31 @@ function containerEvents(
   before: ContainerStatus | undefined,
   nodeContainer: NodeContainer,
   at: number,
-): Occurrence[] {
+): ClusterEvent[] {
   const { container, node } = nodeContainer;
   const { app, name, service, state, health, restarts } = container;
   const origin = { at, app, node };
   const details = { container: name, service, state };
   const was = before ?? { state: '', health: '', restarts: 0 };
-  const found: Occurrence[] = [];
+  const found: ClusterEvent[] = [];
   if (restarts > (was.restarts ?? 0)) {
     const text = `Docker restarted container ${name} of ${app} on ${node} (restart count: ${restarts}).`;
-    found.push(occurred('container.restarted', origin, text, { ...details, restarts: `${restarts}` }));
+    found.push(
+      createClusterEvent('container.restarted', origin, text, { ...details, restarts: `${restarts}` }),
+    );
   } else if (isUp(container) && (!isUp(was) || restarts < (was.restarts ?? 0)))
     found.push(
-      occurred('container.started', origin, `Container ${name} of ${app} started on ${node}.`, details),
+      createClusterEvent(
+        'container.started',
+        origin,
+        `Container ${name} of ${app} started on ${node}.`,
+        details,
+      ),
     );
   else if (isUp(was) && !isUp(container)) found.push(diedEvent(nodeContainer, at));
   if (health !== was.health && isUp(container) && (health === 'unhealthy' || health === 'healthy'))
     found.push(
-      occurred(
+      createClusterEvent(
         `container.${health}`,
         origin,
         `Container ${name} of ${app} on ${node} is ${health}.`,
@@ -391,8 +426,8 @@ function containerEvents(
   return found;
 }
 
-function diedEvent({ node, container }: NodeContainer, at: number): Occurrence {
+function diedEvent({ node, container }: NodeContainer, at: number): ClusterEvent {
   const { app, name, service, state } = container;
   const text = `Container ${name} of ${app} is no longer running on ${node} (${state}).`;
-  return occurred('container.died', { at, app, node }, text, { container: name, service, state });
+  return createClusterEvent('container.died', { at, app, node }, text, { container: name, service, state });
 }

@@ -3,7 +3,7 @@ import { CoveyError } from '../lib/errors.ts';
 /**
  * The kinds of cluster events and their descriptions. docs/guides/webhooks.md has the same list.
  */
-export const kinds = {
+export const CLUSTER_EVENT_KINDS = {
   'node.joined': 'A node joined the cluster',
   'node.left': 'A node left the cluster permanently',
   'node.lost': 'Consul reports a node as failed, or no node has reached its peer for 5 seconds',
@@ -43,7 +43,7 @@ export const kinds = {
   'watch.missed': 'Only in `covey watch`: the client read too slowly, and the oldest events were dropped',
 } as const;
 
-export type Kind = keyof typeof kinds;
+export type ClusterEventKind = keyof typeof CLUSTER_EVENT_KINDS;
 
 type NoDetails = Record<never, string>;
 /** `state` is the container's Docker state, or "removed". */
@@ -115,8 +115,8 @@ interface Details {
   'watch.missed': { count: string };
 }
 
-export type Occurrence = {
-  [K in Kind]: {
+export type ClusterEvent = {
+  [K in ClusterEventKind]: {
     kind: K;
     /**
      * When the event was observed, in Unix milliseconds. For an operation, when it actually
@@ -130,29 +130,29 @@ export type Occurrence = {
     text: string;
     details: Details[K];
   };
-}[Kind];
+}[ClusterEventKind];
 
-export function occurred<K extends Kind>(
+export function createClusterEvent<K extends ClusterEventKind>(
   kind: K,
-  origin: Pick<Occurrence, 'at' | 'app' | 'node'>,
+  origin: Pick<ClusterEvent, 'at' | 'app' | 'node'>,
   text: string,
   details: Details[K],
-): Occurrence {
-  return { kind, ...origin, text, details } as Occurrence;
+): ClusterEvent {
+  return { kind, ...origin, text, details } as ClusterEvent;
 }
 
 /** A filter for cluster events. An empty field matches everything. */
-export interface Wanted {
+export interface ClusterEventFilter {
   app: string;
   node: string;
-  kinds: ReadonlySet<Kind>;
+  kinds: ReadonlySet<ClusterEventKind>;
 }
 
-const allKinds = Object.keys(kinds) as Kind[];
+const allKinds = Object.keys(CLUSTER_EVENT_KINDS) as ClusterEventKind[];
 const groupOf = (kind: string): string => kind.split('.')[0] ?? '';
 
 /** Resolves names and prefixes, such as `container`, to kinds of events. Errors: `invalid`. */
-export function readKinds(names: readonly string[]): Set<Kind> {
+export function parseEventKinds(names: readonly string[]): Set<ClusterEventKind> {
   return new Set(
     names.flatMap((name) => {
       const found = allKinds.filter((kind) => kind === name || groupOf(kind) === name);
@@ -165,7 +165,7 @@ export function readKinds(names: readonly string[]): Set<Kind> {
 }
 
 /** Whether the event matches the filter. The `watch.…` events always match. */
-export function isWanted(filter: Wanted, { kind, app, node }: Occurrence): boolean {
+export function matchesEventFilter(filter: ClusterEventFilter, { kind, app, node }: ClusterEvent): boolean {
   if (groupOf(kind) === 'watch') return true;
   return (
     (filter.app === '' || filter.app === app) &&

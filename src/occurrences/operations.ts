@@ -4,7 +4,7 @@ import { JOURNAL_PREFIX, OPERATIONS_PREFIX } from '../app/keys.ts';
 import type { KvEntry } from '../consul/kv.ts';
 import { readJson } from '../lib/json.ts';
 import { singleLine } from '../lib/output-block.ts';
-import { type Occurrence, occurred } from './occurrence.ts';
+import { type ClusterEvent, createClusterEvent } from './occurrence.ts';
 
 type Entry = Pick<KvEntry, 'key' | 'value'>;
 
@@ -32,20 +32,24 @@ interface StartedOperation {
  * Returns the events for the operations that started between two reads of the journal keys in
  * Consul.
  */
-export function beginnings(before: readonly Entry[], after: readonly Entry[], at: number): Occurrence[] {
+export function diffStartedOperations(
+  before: readonly Entry[],
+  after: readonly Entry[],
+  at: number,
+): ClusterEvent[] {
   const were = new Set(before.flatMap(readJournal).map(keyOf));
   return after
     .flatMap(readJournal)
     .filter((each) => !were.has(keyOf(each)))
-    .map((each) => started(each, each.begun || at));
+    .map((each) => operationStartedEvent(each, each.begun || at));
 }
 
-export function started(
+export function operationStartedEvent(
   { app, operation, id, by, coordinator }: Omit<StartedOperation, 'begun'>,
   at: number,
-): Occurrence {
+): ClusterEvent {
   const text = `Operation "${operation}" of ${app} started on ${coordinator}${requestedBy(by)}.`;
-  return occurred('operation.started', { at, app, node: coordinator }, text, { operation, id, by });
+  return createClusterEvent('operation.started', { at, app, node: coordinator }, text, { operation, id, by });
 }
 
 const keyOf = ({ app, id }: StartedOperation): string => `${app} ${id}`;
@@ -58,7 +62,7 @@ const requestedBy = (by: string): string => (by === '' ? '' : `, requested by ${
  */
 const UNREPORTED_OPERATIONS = ['leave', 'recover', 'follow'];
 
-export const isTold = (operation: string): boolean => !UNREPORTED_OPERATIONS.includes(operation);
+export const isReportedOperation = (operation: string): boolean => !UNREPORTED_OPERATIONS.includes(operation);
 
 /** Returns nothing for an unreadable journal. `covey status` and the next operation report it. */
 function readJournal({ key, value }: Entry): StartedOperation[] {
@@ -67,14 +71,18 @@ function readJournal({ key, value }: Entry): StartedOperation[] {
   const { operation, requestId, coordinator, draft } = parsed;
   const app = key.slice(JOURNAL_PREFIX.length);
   const summary = draft ?? { operation, by: '', begun: 0 };
-  return isTold(summary.operation) ? [{ app, id: requestId, coordinator, ...summary }] : [];
+  return isReportedOperation(summary.operation) ? [{ app, id: requestId, coordinator, ...summary }] : [];
 }
 
 /**
  * Returns the events for the operations that finished or were recovered between two reads of the
  * history keys in Consul.
  */
-export function endings(before: readonly Entry[], after: readonly Entry[], at: number): Occurrence[] {
+export function diffFinishedOperations(
+  before: readonly Entry[],
+  after: readonly Entry[],
+  at: number,
+): ClusterEvent[] {
   const were = new Map(before.map((entry) => [entry.key, entry]));
   return after.flatMap((entry) => {
     const old = were.get(entry.key);
@@ -109,16 +117,16 @@ function historyEvents(
   before: PastOperation | undefined,
   past: PastOperation,
   at: number,
-): Occurrence[] {
+): ClusterEvent[] {
   const { operation, id, by, coordinator: node, begun: startedAt, error, outcome } = past;
   if (before !== undefined) {
     if (!before.pending || past.pending) return [];
     const text = `The interrupted operation "${operation}" of ${app} was ${outcome === 'done' ? 'completed' : 'undone'}.`;
     const origin = { at, app, node: past.endedBy ?? node };
-    return [occurred('operation.settled', origin, text, { operation, id, outcome })];
+    return [createClusterEvent('operation.settled', origin, text, { operation, id, outcome })];
   }
   const finished = { app, operation, id, by, coordinator: node, outcome, elapsedMs: past.ended - startedAt };
-  return [ended({ ...finished, error: error?.message }, past.ended)];
+  return [operationFinishedEvent({ ...finished, error: error?.message }, past.ended)];
 }
 
 interface FinishedOperation extends Omit<StartedOperation, 'begun'> {
@@ -127,12 +135,13 @@ interface FinishedOperation extends Omit<StartedOperation, 'begun'> {
   error?: string | undefined;
 }
 
-export function ended(finished: FinishedOperation, at: number): Occurrence {
+export function operationFinishedEvent(finished: FinishedOperation, at: number): ClusterEvent {
   const { app, operation, id, by, coordinator: node, outcome, error = '' } = finished;
   const origin = { at, app, node };
   const details = { operation, id, by, elapsedMs: `${finished.elapsedMs}` };
   const subject = `Operation "${operation}" of ${app}`;
-  if (outcome === 'done') return occurred('operation.done', origin, `${subject} succeeded.`, details);
+  if (outcome === 'done')
+    return createClusterEvent('operation.done', origin, `${subject} succeeded.`, details);
   const text = outcome === 'cancelled' ? 'was cancelled.' : `failed: ${singleLine(error)}`;
-  return occurred(`operation.${outcome}`, origin, `${subject} ${text}`, { ...details, error });
+  return createClusterEvent(`operation.${outcome}`, origin, `${subject} ${text}`, { ...details, error });
 }

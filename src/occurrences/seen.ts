@@ -1,11 +1,11 @@
-import type { View } from '../cluster/view.ts';
+import type { ClusterView } from '../cluster/view.ts';
 import type { Member } from '../consul/members.ts';
 import type { NodeStatus } from '../generated/covey/v1/NodeStatus.ts';
 import type { Problem } from '../lib/problem.ts';
-import type { Occurrence } from './occurrence.ts';
+import type { ClusterEvent } from './occurrence.ts';
 
 /** The state of a volume's replica. It is `unknown` while the master does not report it. */
-export interface Replica {
+export interface ObservedReplica {
   app: string;
   volume: string;
   master: string;
@@ -16,15 +16,15 @@ export interface Replica {
 }
 
 /** The cluster as one node observes it at one moment. */
-export interface Seen {
+export interface ClusterObservation {
   at: number;
   self: string;
   consulAnswers: boolean;
   /** Undefined until the members are first loaded. */
   members: readonly Member[] | undefined;
-  view: Pick<View, 'apps' | 'maintenance'> | undefined;
+  view: Pick<ClusterView, 'apps' | 'maintenance'> | undefined;
   nodes: readonly NodeStatus[];
-  replicas: readonly Replica[];
+  replicas: readonly ObservedReplica[];
   /** The problems of `covey status` that are not transient. */
   problems?: readonly Problem[];
 }
@@ -33,17 +33,17 @@ export interface Seen {
  * Whether the node has reported its state. A peer that has just started has not, so nothing on it
  * can be considered gone.
  */
-export const hasTold = ({ generation }: NodeStatus): boolean => generation !== undefined;
+export const hasReportedState = ({ generation }: NodeStatus): boolean => generation !== undefined;
 
 /** Fills in the information that `now` is missing from the previous observation. */
-export function carriedOver(before: Seen, now: Seen): Seen {
+export function fillFromPrevious(before: ClusterObservation, now: ClusterObservation): ClusterObservation {
   const states = new Map(before.replicas.map((each) => [replicaKey(each), each]));
   return {
     ...now,
     members: now.members ?? before.members,
     view: now.view ?? before.view,
     nodes: now.nodes.map((node) => {
-      if (hasTold(node)) return node;
+      if (hasReportedState(node)) return node;
       const last = before.nodes.find(({ name }) => name === node.name);
       if (last === undefined) return node;
       const { name, reachable, reach, error, version } = node;
@@ -56,10 +56,10 @@ export function carriedOver(before: Seen, now: Seen): Seen {
 }
 
 /** Identifies a replica. The same volume with another master or slave is a different replica. */
-export const replicaKey = ({ app, volume, master, slave }: Replica): string =>
+export const replicaKey = ({ app, volume, master, slave }: ObservedReplica): string =>
   [app, volume, master, slave].join(' ');
 
-export type Lost = 'consul' | 'peer';
+export type NodeLossCause = 'consul' | 'peer';
 
 /**
  * How long a peer must be unreachable from all nodes before its node is considered lost. A node
@@ -73,9 +73,14 @@ const LOST_AFTER_MS = 5_000;
  * @param timeoutMs defaults to the value for reported events. 0 includes the nodes that may turn
  * out to be lost.
  */
-export function lostNodes(observation: Seen, timeoutMs = LOST_AFTER_MS): ReadonlyMap<string, Lost> {
-  const failed = present(observation).filter(({ state }) => state === 'failed' && observation.consulAnswers);
-  const lost = new Map<string, Lost>(failed.map(({ name }) => [name, 'consul']));
+export function lostNodes(
+  observation: ClusterObservation,
+  timeoutMs = LOST_AFTER_MS,
+): ReadonlyMap<string, NodeLossCause> {
+  const failed = presentMembers(observation).filter(
+    ({ state }) => state === 'failed' && observation.consulAnswers,
+  );
+  const lost = new Map<string, NodeLossCause>(failed.map(({ name }) => [name, 'consul']));
   // A node that has never reported a version may have no peer at all.
   for (const { name = '', version } of observation.nodes) {
     if (lost.has(name) || !version || name === observation.self) continue;
@@ -93,7 +98,7 @@ export function lostNodes(observation: Seen, timeoutMs = LOST_AFTER_MS): Readonl
   return lost;
 }
 
-export const present = ({ members = [] }: Pick<Seen, 'members'>): Member[] =>
+export const presentMembers = ({ members = [] }: Pick<ClusterObservation, 'members'>): Member[] =>
   members.filter(({ state }) => state !== 'left');
 
 /**
@@ -106,13 +111,13 @@ const SELF_REPORTED = ['container.', 'replication.', 'data.', 'reach.', 'consul.
  * Whether this node sends an event, which all nodes observe, to the webhooks. The sender is the
  * affected node for `SELF_REPORTED` events, and otherwise the first reachable node by name.
  */
-export function isSender(observation: Seen, { kind, node }: Occurrence): boolean {
+export function isWebhookSender(observation: ClusterObservation, { kind, node }: ClusterEvent): boolean {
   if (node !== undefined && SELF_REPORTED.some((group) => kind.startsWith(group)))
     return node === observation.self;
   // Also skip nodes that may be lost. If such a node were the sender, the event might never be
   // sent.
   const lost = lostNodes(observation, 0);
-  const [first] = present(observation)
+  const [first] = presentMembers(observation)
     .map(({ name }) => name)
     .filter((name) => !lost.has(name) && !(kind.startsWith('node.') && name === node))
     .toSorted();

@@ -1,28 +1,28 @@
 import { join } from 'node:path';
 import { z } from 'zod';
 import {
-  nextEnd,
-  type Recognised,
-  readPeople,
-  recognise,
-  recogniseNamed,
-  type Shown,
+  type AuthenticatedCaller,
+  authenticateCaller,
+  authenticateSignedIn,
+  type CallerCredentials,
+  nextTokenExpiry,
+  parseAccessData,
 } from '../access/recognise.ts';
 import { TOKEN_PREFIX, USER_PREFIX } from '../app/keys.ts';
 import type { Kv, KvEntry } from '../consul/kv.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { sleep } from '../lib/sleep.ts';
-import { mayBeLost, openStateFile, written } from '../lib/state-file.ts';
+import { logFailedWrite, logStateLoss, openStateFile } from '../lib/state-file.ts';
 
 /** Authenticates callers against the current users and tokens. The peer uses it on each call. */
 export interface NodeAccess {
-  recognise(credentials: Shown): Recognised;
+  recognise(credentials: CallerCredentials): AuthenticatedCaller;
   /**
    * Authenticates a user who has signed in with the identity provider.
    * @throws CoveyError the errors of `authenticateSignedIn`
    */
-  authenticateSignedIn(user: Parameters<typeof recogniseNamed>[1]): Recognised;
+  authenticateSignedIn(user: Parameters<typeof authenticateSignedIn>[1]): AuthenticatedCaller;
   /** Returns whether any token exists. */
   takesTokens(): boolean;
   /** Calls `listener` after each change to the users or tokens, and when a token expires. */
@@ -59,12 +59,12 @@ export async function startAccess(deps: {
   const file = await openStateFile(join(deps.state, 'access.json'), {
     schema: accessFileSchema,
     empty: { tokens: {} },
-    loss: mayBeLost(logger, 'only node certificates are accepted until Consul responds'),
+    loss: logStateLoss(logger, 'only node certificates are accepted until Consul responds'),
     sync: true,
   });
   const parseStored = () => {
     const { users = {}, tokens } = file.value();
-    return readPeople({ users, tokens });
+    return parseAccessData({ users, tokens });
   };
   let accessData = parseStored();
   const accessDataIfLoaded = () => (file.value().users === undefined ? undefined : accessData);
@@ -76,7 +76,7 @@ export async function startAccess(deps: {
     for (const listener of listeners) listener();
     clearTimeout(timer);
     const now = Date.now();
-    const expiresAt = nextEnd(accessData, now);
+    const expiresAt = nextTokenExpiry(accessData, now);
     if (expiresAt !== undefined && !signal.aborted)
       timer = setTimeout(notifyListeners, Math.min(expiresAt - now, MAX_TIMER_DELAY_MS));
   }
@@ -96,7 +96,7 @@ export async function startAccess(deps: {
         const writing = file.set({ ...file.value(), [part]: current });
         accessData = parseStored();
         notifyListeners();
-        await written(logger, writing);
+        await logFailedWrite(logger, writing);
       }
       loaded[part].resolve();
     }
@@ -125,8 +125,8 @@ export async function startAccess(deps: {
   notifyListeners();
 
   return {
-    recognise: (credentials) => recognise(accessDataIfLoaded(), credentials, Date.now()),
-    authenticateSignedIn: (user) => recogniseNamed(accessDataIfLoaded(), user),
+    recognise: (credentials) => authenticateCaller(accessDataIfLoaded(), credentials, Date.now()),
+    authenticateSignedIn: (user) => authenticateSignedIn(accessDataIfLoaded(), user),
     takesTokens: () => accessData.tokens.size > 0,
     onRightsChanged: (listener) => listeners.push(listener),
     done,

@@ -1,4 +1,4 @@
-import type { Members } from '../consul/members.ts';
+import type { ConsulMembers } from '../consul/members.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 
@@ -21,7 +21,9 @@ export function assertSameAddress(advertised: string, configured: string): void 
  * Returns a function that resolves a member's name to its IP address. The result is never cached,
  * because a node may come back with another address.
  */
-export function addressBook(members: Pick<Members, 'list'>): (node: string) => Promise<string | undefined> {
+export function createAddressResolver(
+  members: Pick<ConsulMembers, 'list'>,
+): (node: string) => Promise<string | undefined> {
   return async (node) => (await members.list()).find((member) => member.name === node)?.address;
 }
 
@@ -29,8 +31,8 @@ export function addressBook(members: Pick<Members, 'list'>): (node: string) => P
  * Compares the configured address, if any, with Consul's. Only logs a warning if Consul does not
  * respond.
  */
-export async function checkAddress(
-  members: Pick<Members, 'self'>,
+export async function checkConfiguredAddress(
+  members: Pick<ConsulMembers, 'self'>,
   configured: string | undefined,
   { logger, signal }: { logger: Logger; signal: AbortSignal },
 ): Promise<void> {

@@ -6,7 +6,7 @@ const DEFAULT_RANGE: BackoffRange = { first: 5_000, longest: 10 * 60_000 };
  * Tracks when failed work may be retried. The delay starts short, because most causes are
  * transient, and doubles with each failure. Work whose version has changed is due immediately.
  */
-export interface BackOff {
+export interface BackoffTracker {
   /** @param version the version of the work's input. Failures of other versions are ignored. */
   isDue(key: string, version: number): boolean;
   remainingMs(key: string, version: number): number;
@@ -21,14 +21,14 @@ export interface BackOff {
 }
 
 /** @param now a monotonic clock in milliseconds, which tests replace */
-export function createBackOff(now: () => number = () => performance.now()): BackOff {
+export function createBackoffTracker(now: () => number = () => performance.now()): BackoffTracker {
   /** `last` is the delay after the last failure, or 0 after a success. */
   const attempts = new Map<string, { version: number; last: number; until: number }>();
   const attemptOf = (key: string, version: number) => {
     const attempt = attempts.get(key);
     return attempt?.version === version ? attempt : undefined;
   };
-  const remainingMs: BackOff['remainingMs'] = (key, version) =>
+  const remainingMs: BackoffTracker['remainingMs'] = (key, version) =>
     Math.max(0, (attemptOf(key, version)?.until ?? 0) - now());
   return {
     remainingMs,

@@ -1,15 +1,15 @@
 import { join } from 'node:path';
-import { backupsOf } from '../backups/backup.ts';
+import { appBackupsOf } from '../backups/backup.ts';
 import { createClusterBackups } from '../backups/cluster-data.ts';
-import { type Contents, type ContentsDeps, createContents } from '../backups/contents.ts';
-import { BACKUPS, type KnownBackups, knownBackups } from '../backups/last.ts';
+import { type BackupContents, type BackupContentsDeps, createBackupContents } from '../backups/contents.ts';
+import { BACKUP_KEYS_PREFIX, type BackupState, parseBackupState } from '../backups/last.ts';
 import { createRestic, type Restic } from '../backups/restic.ts';
-import { createRetention } from '../backups/retention.ts';
+import { createBackupRetention } from '../backups/retention.ts';
 import { type BackupStore, clusterTag, createBackupStore } from '../backups/store.ts';
 import { createUpkeep, type RunUpkeep } from '../backups/upkeep.ts';
 import type { Config } from '../config/schema.ts';
 import type { Kv } from '../consul/kv.ts';
-import { sshCommand } from '../git/call.ts';
+import { gitSshCommand } from '../git/call.ts';
 import type { Deps } from '../handlers/deps.ts';
 import { createWatched, type Watched } from '../lib/watched.ts';
 import type { Vault } from '../secrets/vault.ts';
@@ -19,7 +19,7 @@ const TMPFS_DIR = '/dev/shm';
 
 export interface NodeBackups {
   /** Backs up and restores the data on this node. */
-  here: Contents;
+  here: BackupContents;
   /** The backup operations that any node can run. */
   cluster: Deps['backups'];
   /** The restic client that `here` and `cluster` share. */
@@ -28,14 +28,14 @@ export interface NodeBackups {
   /** Checks or prunes the repository. */
   upkeep: RunUpkeep;
   /** The backup state in Consul. Undefined until it has been read. */
-  state: Watched<KnownBackups | undefined>;
+  state: Watched<BackupState | undefined>;
   run(signal: AbortSignal): Promise<void>;
 }
 
 export function createNodeBackups({
   config,
   ...deps
-}: Pick<ContentsDeps, 'store' | 'certificates' | 'engine' | 'registry' | 'doubt'> & {
+}: Pick<BackupContentsDeps, 'store' | 'certificates' | 'engine' | 'registry' | 'doubt'> & {
   config: Config;
   kv: Kv;
   vault: Vault;
@@ -44,15 +44,15 @@ export function createNodeBackups({
   const workDir = join(deps.store.root, 'backups');
   const restic = createRestic({
     workDir,
-    ssh: () => sshCommand(git.ssh),
+    ssh: () => gitSshCommand(git.ssh),
     isClockWrong: () => deps.doubt([]) !== null,
   });
   const backupStore = createBackupStore({ ...deps, node, restic, workDir });
-  const state = createWatched<KnownBackups | undefined>(undefined);
+  const state = createWatched<BackupState | undefined>(undefined);
   return {
     restic,
     backupStore,
-    here: createContents({ ...deps, node, deployRoot, restic, backupStore, memory: TMPFS_DIR }),
+    here: createBackupContents({ ...deps, node, deployRoot, restic, backupStore, memory: TMPFS_DIR }),
     cluster: {
       find: backupStore.find,
       set: backupStore.set,
@@ -61,7 +61,7 @@ export function createNodeBackups({
         const { settings, repository } = await backupStore.open(signal);
         const tag = clusterTag(settings);
         const snapshots = await restic.list(repository, signal, app === '' ? tag : `${app},${tag}`);
-        return backupsOf(snapshots, settings);
+        return appBackupsOf(snapshots, settings);
       },
       async *look(id, path, signal) {
         const { repository } = await backupStore.open(signal);
@@ -73,11 +73,12 @@ export function createNodeBackups({
       kv: deps.kv,
       restic,
       backupStore,
-      retention: createRetention({ ...deps, restic, backupStore }),
+      retention: createBackupRetention({ ...deps, restic, backupStore }),
     }),
     state,
     run: async (signal) => {
-      for await (const { entries } of deps.kv.watch(BACKUPS, signal)) state.set(knownBackups(entries));
+      for await (const { entries } of deps.kv.watch(BACKUP_KEYS_PREFIX, signal))
+        state.set(parseBackupState(entries));
     },
   };
 }

@@ -3,8 +3,8 @@ import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import type { Config } from '../config/schema.ts';
 import type { ConsulClient } from '../consul/client.ts';
-import { createMembers, leaderOf } from '../consul/members.ts';
-import { ifThere, writeIfChanged } from '../lib/files.ts';
+import { consulLeaderAddress, createConsulMembers } from '../consul/members.ts';
+import { ifExists, writeIfChanged } from '../lib/files.ts';
 import type { Logger } from '../lib/logger.ts';
 import { poll } from '../lib/retry.ts';
 
@@ -21,12 +21,12 @@ export async function updateJoinConfig(
   directory: string,
   signal: AbortSignal,
 ): Promise<void> {
-  const leader = await leaderOf(consul, signal);
+  const leader = await consulLeaderAddress(consul, signal);
   const { body } = await consul.call((o) => consul.raw.status.peers(o), { signal });
   const servers = z.array(z.string()).parse(body);
   // Before the first election, and while a server replays the Raft log, the list is not current.
   if (leader === undefined || !servers.includes(leader)) return;
-  const self = await createMembers(consul).self(signal);
+  const self = await createConsulMembers(consul).self(signal);
   const others = servers
     .map((server) => server.slice(0, server.lastIndexOf(':')))
     .filter((address) => address !== self.address)
@@ -44,7 +44,7 @@ export async function maintainJoinConfig(
 ): Promise<void> {
   const directory = join(dirname(deps.config.consul.tokenFile), 'cluster');
   // docker-compose.yml mounts it. Without it, this peer uses a Consul that covey does not run.
-  if ((await ifThere(stat(directory))) === undefined) return;
+  if ((await ifExists(stat(directory))) === undefined) return;
   await poll(
     () => updateJoinConfig(deps.consul, directory, signal),
     {

@@ -1,12 +1,12 @@
 import type { Config } from '../config/schema.ts';
 import { claimSessionName, createClaims } from '../consul/claims.ts';
 import { type ConsulClient, createConsulClient } from '../consul/client.ts';
-import { createEvents } from '../consul/events.ts';
+import { createConsulEvents } from '../consul/events.ts';
 import { createKv } from '../consul/kv.ts';
 import { createLocks, lockSessionName } from '../consul/lock.ts';
-import { createMembers } from '../consul/members.ts';
-import { openPlace } from '../consul/places.ts';
-import { createRegistration } from '../consul/registration.ts';
+import { createConsulMembers } from '../consul/members.ts';
+import { ensurePrefixToken } from '../consul/places.ts';
+import { createServiceRegistry } from '../consul/registration.ts';
 import { destroySessions } from '../consul/session.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -23,11 +23,11 @@ export function createNodeConsul({ consul, node }: Pick<Config, 'consul' | 'node
      */
     urgentKv: createKv({ ...client, call: (run, options) => client.call(run, { ...options, urgent: true }) }),
     locks: createLocks(client),
-    members: createMembers(client),
+    members: createConsulMembers(client),
     claims: createClaims(client, node),
-    events: createEvents(client),
-    registration: createRegistration(client),
-    openPlace: (name: string, signal: AbortSignal) => openPlace(client, name, signal),
+    events: createConsulEvents(client),
+    registration: createServiceRegistry(client),
+    openPlace: (name: string, signal: AbortSignal) => ensurePrefixToken(client, name, signal),
   };
 }
 
@@ -35,7 +35,7 @@ export function createNodeConsul({ consul, node }: Pick<Config, 'consul' | 'node
  * Destroys the sessions of a previous peer on this node, so that its locks and claims are released
  * now and not after their TTL.
  */
-export async function freeSessions(
+export async function destroyStaleSessions(
   client: ConsulClient,
   node: string,
   { logger, signal }: { logger: Logger; signal: AbortSignal },

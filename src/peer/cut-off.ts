@@ -9,7 +9,11 @@ const POLL_INTERVAL_MS = 2_000;
  * Returns the mounted paths that the host may recreate while the peer runs. For example, Docker
  * recreates its socket when it restarts with `live-restore`.
  */
-export const sharedPaths = ({ docker, driver, run }: Pick<Config, 'docker' | 'driver' | 'run'>): string[] => {
+export const hostMountedPaths = ({
+  docker,
+  driver,
+  run,
+}: Pick<Config, 'docker' | 'driver' | 'run'>): string[] => {
   return [docker.socket, driver.pluginDir, run];
 };
 
@@ -18,7 +22,7 @@ export const sharedPaths = ({ docker, driver, run }: Pick<Config, 'docker' | 'dr
  * mount keeps pointing to the old file, and only a restart of the container mounts the new one.
  * Returns undefined if the signal aborts first.
  */
-export async function untilCutOff(
+export async function waitForStaleMount(
   paths: readonly string[],
   signal: AbortSignal,
   intervalMs = POLL_INTERVAL_MS,
@@ -43,7 +47,7 @@ export async function untilCutOff(
  * Exits the process after `ms` if it is still running. Docker kills a container that it is
  * stopping, but nothing kills a peer that hangs after deciding to stop.
  */
-export function endWithin(ms: number): void {
+export function exitWithin(ms: number): void {
   setTimeout(() => process.exit(), ms).unref();
 }
 

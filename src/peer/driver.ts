@@ -2,14 +2,14 @@ import type { Config } from '../config/schema.ts';
 import type { MountGuard } from '../engine/guards/mounts.ts';
 import { CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
-import { toldBy } from '../observed/told.ts';
-import { serveDriver, volumeDriver } from '../volumes/driver.ts';
-import { lastOf } from '../volumes/snapshot-name.ts';
-import type { Store } from '../volumes/store.ts';
+import { publishedFactsOf } from '../observed/told.ts';
+import { createVolumeDriver, serveVolumeDriver } from '../volumes/driver.ts';
+import { lastVolumeStateOf } from '../volumes/snapshot-name.ts';
+import type { VolumeStore } from '../volumes/store.ts';
 import type { NodeGossip } from './gossip/gossip.ts';
 
 interface CreateCheckDeps {
-  store: Pick<Store, 'list' | 'snapshots'>;
+  store: Pick<VolumeStore, 'list' | 'snapshots'>;
   mounts: Pick<MountGuard, 'ownerHere'>;
   /**
    * Returns whether an operation is running, or has run, one of the app's scripts here. A script
@@ -20,7 +20,7 @@ interface CreateCheckDeps {
   replicaOn(volume: string): string | undefined;
 }
 
-export function startDriver(
+export function startVolumeDriver(
   { driver, node }: Pick<Config, 'driver' | 'node'>,
   {
     store,
@@ -29,20 +29,21 @@ export function startDriver(
     gossip,
     logger,
   }: Pick<CreateCheckDeps, 'remakes'> & {
-    store: Store;
+    store: VolumeStore;
     mounts: MountGuard;
     gossip: Pick<NodeGossip, 'states'>;
     logger: Logger;
   },
-): ReturnType<typeof serveDriver> {
+): ReturnType<typeof serveVolumeDriver> {
   const replicaOn = (volume: string) =>
     [...gossip.states()].find(
       ([name, state]) =>
-        name !== node && toldBy(state).volumes.some((each) => each.volume === volume && each.newest),
+        name !== node &&
+        publishedFactsOf(state).volumes.some((each) => each.volume === volume && each.newest),
     )?.[0];
-  const mayMount = mountsAsGuarded(store, mounts);
-  const mayCreate = createsAsGuarded({ store, mounts, remakes, replicaOn }, driver.name);
-  return serveDriver(driver.name, volumeDriver({ store, log: logger, mayMount, mayCreate }), {
+  const mayMount = createMountCheck(store, mounts);
+  const mayCreate = createVolumeCreationCheck({ store, mounts, remakes, replicaOn }, driver.name);
+  return serveVolumeDriver(driver.name, createVolumeDriver({ store, log: logger, mayMount, mayCreate }), {
     folder: driver.pluginDir,
   });
 }
@@ -51,8 +52,8 @@ export function startDriver(
  * Returns the driver's check for a mount. It rejects the volumes that the mount guard rejects, and
  * a provisional volume unless the step that created it has allowed the mount.
  */
-export function mountsAsGuarded(
-  store: Pick<Store, 'provisional'>,
+export function createMountCheck(
+  store: Pick<VolumeStore, 'provisional'>,
   mounts: Pick<MountGuard, 'refusal' | 'allows'>,
 ) {
   return async (volume: string): Promise<void> => {
@@ -75,7 +76,10 @@ export function mountsAsGuarded(
  * the records list for an app, because the app would start with empty data and no deploy would
  * notice. A volume that has neither a snapshot nor a replica never existed, so it may be created.
  */
-export function createsAsGuarded({ store, mounts, remakes, replicaOn }: CreateCheckDeps, driver: string) {
+export function createVolumeCreationCheck(
+  { store, mounts, remakes, replicaOn }: CreateCheckDeps,
+  driver: string,
+) {
   return async (volume: string): Promise<void> => {
     const app = mounts.ownerHere(volume);
     const emptyHint =
@@ -92,7 +96,7 @@ export function createsAsGuarded({ store, mounts, remakes, replicaOn }: CreateCh
     if (app === undefined || remakes(app.name)) return;
     const snapshots = await store.snapshots();
     const latestSnapshot = (name: string) =>
-      lastOf(snapshots.filter((each) => each.volume === name && each.subvolume.readonly))?.name;
+      lastVolumeStateOf(snapshots.filter((each) => each.volume === name && each.subvolume.readonly))?.name;
     const replica = replicaOn(volume);
     if (latestSnapshot(volume) === undefined && replica === undefined) return;
     const existing = await store.list();

@@ -1,17 +1,17 @@
 import { appsOfEvent, type EventRequest, readEvent } from '../app/event.ts';
-import { type ClaimRecord, type Claims, inOrder } from '../consul/claims.ts';
-import type { ConsulEvent, Events } from '../consul/events.ts';
+import { type ClaimRecord, type Claims, compareClaims } from '../consul/claims.ts';
+import type { ConsulEvent, ConsulEvents } from '../consul/events.ts';
 import type { Progress } from '../generated/covey/v1/Progress.ts';
 import { asCoveyError, type ErrorCode } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { sleepOrThrow } from '../lib/sleep.ts';
-import type { Handlers } from '../rpc/handler.ts';
+import type { RpcHandlers } from '../rpc/handler.ts';
 
-export interface BridgeDeps {
+export interface EventBridgeDeps {
   node: string;
-  events: Events;
+  events: ConsulEvents;
   claims: Claims;
-  cluster: Pick<Handlers['Cluster'], 'Deploy' | 'Destroy' | 'Migrate'>;
+  cluster: Pick<RpcHandlers['Cluster'], 'Deploy' | 'Destroy' | 'Migrate'>;
   logger: Logger;
   /** The delay before an event is retried after a transient error, in milliseconds. */
   retryDelayMs: number;
@@ -22,7 +22,7 @@ export interface BridgeDeps {
  * Turns Consul events into operations. Every peer enqueues the valid events that it receives. The
  * first peer to claim an event runs it, with the event's ID as the request ID.
  */
-export async function bridgeEvents(deps: BridgeDeps): Promise<void> {
+export async function runEventBridge(deps: EventBridgeDeps): Promise<void> {
   const { events, claims, logger, signal } = deps;
   await claims.markHistoryDone(await events.list(signal), signal);
   const callbacks = {
@@ -47,7 +47,7 @@ export async function bridgeEvents(deps: BridgeDeps): Promise<void> {
  * Returns a function that receives all claim records after each change and processes the first
  * unfinished event of each app.
  */
-function createDispatcher(deps: BridgeDeps): (records: readonly ClaimRecord[]) => void {
+function createDispatcher(deps: EventBridgeDeps): (records: readonly ClaimRecord[]) => void {
   const { logger, signal } = deps;
   const running = new Set<string>();
   /**
@@ -102,7 +102,7 @@ function firstOfEachApp(records: readonly ClaimRecord[]): ClaimRecord[] {
   const seen = new Set<string>();
   return records
     .filter((record) => record.state !== 'done' && record.state !== 'failed')
-    .toSorted((a, b) => Number(a.state === 'queued') - Number(b.state === 'queued') || inOrder(a, b))
+    .toSorted((a, b) => Number(a.state === 'queued') - Number(b.state === 'queued') || compareClaims(a, b))
     .filter((record) => {
       const apps = appsIn(record);
       const isFirst = apps.every((app) => !seen.has(app));
@@ -118,7 +118,7 @@ function appsIn({ id, event }: ClaimRecord): string[] {
 }
 
 async function processEvent(
-  { claims, cluster, logger, retryDelayMs, signal }: BridgeDeps,
+  { claims, cluster, logger, retryDelayMs, signal }: EventBridgeDeps,
   record: ClaimRecord,
 ): Promise<void> {
   if (!record.event) return;
@@ -161,10 +161,10 @@ const DISRUPTIVE_STEP = /^(stop|script|start|beside)[@-]/;
 const MAX_ATTEMPTS = 15;
 
 function startOperation(
-  cluster: BridgeDeps['cluster'],
+  cluster: EventBridgeDeps['cluster'],
   request: EventRequest,
   requestId: string,
-  call: Parameters<Handlers['Cluster']['Deploy']>[1],
+  call: Parameters<RpcHandlers['Cluster']['Deploy']>[1],
 ): AsyncIterable<Progress> {
   const { repo, branch } = request.payload;
   const common = { repo, branch, wait: true, planOnly: false, requestId };

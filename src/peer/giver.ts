@@ -2,7 +2,7 @@ import type { Readable } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Caller } from '../rpc/handler.ts';
-import { createLink, type Link } from '../volumes/transfer/link.ts';
+import { createTransferLink, type TransferLink } from '../volumes/transfer/link.ts';
 
 /**
  * Returns a stream handler for the source side (S) of the image and release protocols in
@@ -11,13 +11,13 @@ import { createLink, type Link } from '../volumes/transfer/link.ts';
  * @param subject names the data in the error message, such as "images"
  * @param send runs the protocol and returns the number of bytes sent
  */
-export function createGiver(
+export function createTransferSource(
   subject: string,
-  options: Pick<Parameters<typeof createLink>[1], 'times' | 'pace'>,
-  send: (link: Link) => Promise<number>,
+  options: Pick<Parameters<typeof createTransferLink>[1], 'times' | 'pace'>,
+  send: (link: TransferLink) => Promise<number>,
 ) {
   return async (socket: TLSSocket, caller: Caller, signal: AbortSignal): Promise<{ bytes: number }> => {
-    const link = createLink(socket, { other: caller.name, signal, ...options });
+    const link = createTransferLink(socket, { other: caller.name, signal, ...options });
     try {
       if (caller.role !== 'peer') {
         throw new CoveyError(
@@ -43,7 +43,11 @@ export function createGiver(
  * Sends all of `source`, then its size, and waits for the receiver to confirm. Returns the number
  * of bytes. Errors: those of `sendAll`.
  */
-export async function giveAll(link: Link, source: Readable, unpacks: boolean | undefined): Promise<number> {
+export async function sendAndConfirm(
+  link: TransferLink,
+  source: Readable,
+  unpacks: boolean | undefined,
+): Promise<number> {
   let bytes = 0;
   const onBytes = (count: number) => {
     bytes += count;

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
-import { loadCaller } from '../config/caller.ts';
+import { loadCliEnvironment } from '../config/caller.ts';
 import { loadConfig } from '../config/load.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { createLogger } from '../lib/logger.ts';
-import { endWithin, sharedPaths, untilCutOff } from './cut-off.ts';
+import { exitWithin, hostMountedPaths, waitForStaleMount } from './cut-off.ts';
 import { startPeer } from './peer.ts';
 import { clearStartFailure, recordStartFailure } from './start-failure.ts';
 
@@ -20,7 +20,7 @@ async function main(): Promise<void> {
   const stopping = Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')]);
   const finished = new AbortController();
   // Watch from the start, because Docker may restart while the peer is still starting.
-  const staleMount = untilCutOff(sharedPaths(config), finished.signal);
+  const staleMount = waitForStaleMount(hostMountedPaths(config), finished.signal);
   try {
     const peer = await startPeer(config, logger).catch(async (thrown: unknown) => {
       await recordStartFailure(config.state, asCoveyError(thrown));
@@ -31,7 +31,7 @@ async function main(): Promise<void> {
     if (reason) {
       logger.error({ hint: reason.hint }, reason.message);
       process.exitCode = 1;
-      endWithin(STOP_TIMEOUT_MS);
+      exitWithin(STOP_TIMEOUT_MS);
     }
     logger.info('Stopping the peer');
     await peer.stop();
@@ -50,7 +50,7 @@ async function configOrExit() {
   } catch (thrown) {
     const error = asCoveyError(thrown);
     process.stderr.write(`${error.message}\n${error.hint ?? ''}\n`);
-    await recordStartFailure(loadCaller().stateDir, error);
+    await recordStartFailure(loadCliEnvironment().stateDir, error);
     process.exit(EX_CONFIG);
   }
 }

@@ -1,11 +1,11 @@
-import type { Member, Members } from '../consul/members.ts';
+import type { ConsulMembers, Member } from '../consul/members.ts';
 import type { Engine } from '../docker/engine.ts';
 import type { Membership } from '../handlers/nodes/membership.ts';
 import type { Logger } from '../lib/logger.ts';
 import { poll } from '../lib/retry.ts';
-import { written } from '../lib/state-file.ts';
-import type { Replicas } from '../volumes/replicas.ts';
-import type { Pins } from '../volumes/transfer/pins.ts';
+import { logFailedWrite } from '../lib/state-file.ts';
+import type { ReplicationStates } from '../volumes/replicas.ts';
+import type { SnapshotPins } from '../volumes/transfer/pins.ts';
 import type { NodeGossip } from './gossip/gossip.ts';
 
 /**
@@ -14,7 +14,7 @@ import type { NodeGossip } from './gossip/gossip.ts';
  * removes the container afterwards. Its volume is retained.
  */
 export function createMembership(deps: {
-  members: Pick<Members, 'leave' | 'forceLeave'>;
+  members: Pick<ConsulMembers, 'leave' | 'forceLeave'>;
   engine: Pick<Engine, 'container' | 'setRestartPolicy' | 'removeContainer'>;
   gossip: Pick<NodeGossip, 'leave'>;
   container: string;
@@ -43,10 +43,10 @@ export function createMembership(deps: {
   };
 }
 
-export interface ForgetLeft {
+export interface DepartedNodeCleanupDeps {
   members: () => Promise<Member[]>;
-  pins: Pick<Pins, 'peers' | 'forget'>;
-  replicas: Pick<Replicas, 'peers' | 'forget'>;
+  pins: Pick<SnapshotPins, 'peers' | 'forget'>;
+  replicas: Pick<ReplicationStates, 'peers' | 'forget'>;
   logger: Logger;
   every?: number;
   /**
@@ -62,8 +62,8 @@ export interface ForgetLeft {
  * Unpins the snapshots shared with nodes that have left the cluster permanently, so that a purge
  * treats them like any other. Runs until the signal aborts.
  */
-export async function forgetLeft(
-  { members, pins, replicas, logger, ...times }: ForgetLeft,
+export async function runDepartedNodeCleanup(
+  { members, pins, replicas, logger, ...times }: DepartedNodeCleanupDeps,
   signal: AbortSignal,
 ): Promise<void> {
   const { every: intervalMs = 60_000, after: graceMs = 3_600_000, now = () => performance.now() } = times;
@@ -80,8 +80,8 @@ export async function forgetLeft(
       missingSince.set(node, since);
       if (now() < since + graceMs) continue;
       logger.info({ node }, 'No longer retaining the snapshots shared with a node that has left the cluster');
-      await written(logger, pins.forget({ peer: node }));
-      await written(logger, replicas.forget(node));
+      await logFailedWrite(logger, pins.forget({ peer: node }));
+      await logFailedWrite(logger, replicas.forget(node));
     }
   }
 

@@ -1,28 +1,28 @@
 import { failedUpdateIn } from '../app/cron-runs.ts';
 import { CRON_PREFIX } from '../app/keys.ts';
-import { recordedIn, recordOf, type View } from '../cluster/view.ts';
+import { type ClusterView, recordedAppsIn, recordOf } from '../cluster/view.ts';
 import type { Config } from '../config/schema.ts';
 import type { Kv } from '../consul/kv.ts';
-import { type NodeState, unknown } from '../gossip/node-state.ts';
-import { ifHeard } from '../handlers/status/happen.ts';
+import { emptyStamp, type NodeState } from '../gossip/node-state.ts';
+import { ifAvailable } from '../handlers/status/happen.ts';
 import type { Memory } from '../handlers/status/memory.ts';
 import { hasLostSlave } from '../handlers/status/outages.ts';
 import { backupHealth, memberHealth } from '../handlers/status/protection.ts';
-import { servicesHere } from '../handlers/status/services.ts';
+import { localServiceStates } from '../handlers/status/services.ts';
 import type { Logger } from '../lib/logger.ts';
 import { poll } from '../lib/retry.ts';
-import { createMetrics, type Metrics } from '../monitoring/metrics.ts';
-import type { Picture } from '../monitoring/node.ts';
-import { checksOf, type MonitoringServer, serveMonitoring } from '../monitoring/server.ts';
-import { toldBy } from '../observed/told.ts';
-import type { Recognise } from '../rpc/handler.ts';
-import type { Served } from '../rpc/server.ts';
+import { createMetrics, type PeerMetrics } from '../monitoring/metrics.ts';
+import type { ScrapeState } from '../monitoring/node.ts';
+import { evaluateReadiness, type MonitoringServer, serveMonitoring } from '../monitoring/server.ts';
+import { publishedFactsOf } from '../observed/told.ts';
+import type { AuthenticateCaller } from '../rpc/handler.ts';
+import type { RpcServer } from '../rpc/server.ts';
 import type { TlsMaterial } from '../rpc/tls.ts';
-import { servedCertificate } from './certificates/served.ts';
-import { createSiteMonitor } from './certificates/site-monitor.ts';
+import { probeServedCertificate } from './certificates/served.ts';
+import { createSiteCertificateMonitor } from './certificates/site-monitor.ts';
 import type { NodeGossip } from './gossip/gossip.ts';
-import type { Proxies } from './proxies/proxies.ts';
-import { pathsOf } from './proxies/settings.ts';
+import type { NodeProxies } from './proxies/proxies.ts';
+import { proxyPathsOf } from './proxies/settings.ts';
 
 /**
  * The components whose state is exported. They are created after the counters that they use, so
@@ -30,40 +30,40 @@ import { pathsOf } from './proxies/settings.ts';
  */
 interface MonitoredComponents {
   gossip: Pick<NodeGossip, 'states' | 'consulAnswers' | 'publish'>;
-  proxies: Pick<Proxies, 'view' | 'progress'>;
-  server: Pick<Served, 'isServing'>;
+  proxies: Pick<NodeProxies, 'view' | 'progress'>;
+  server: Pick<RpcServer, 'isServing'>;
   memory: Pick<Memory, 'nodes' | 'backups' | 'consulHasLeader'>;
   kv: Pick<Kv, 'get'>;
-  recognise?: Recognise;
+  recognise?: AuthenticateCaller;
 }
 
-export interface Monitoring extends Omit<Metrics, 'registry'> {
+export interface PeerMonitoring extends Omit<PeerMetrics, 'registry'> {
   /** Also starts the periodic checks of site certificates and updates, which `close` stops. */
   serve(components: MonitoredComponents): Promise<MonitoringServer>;
 }
 
-const EMPTY_NODE_STATE: NodeState = { stamp: unknown(''), entries: [] };
+const EMPTY_NODE_STATE: NodeState = { stamp: emptyStamp(''), entries: [] };
 
 const SCAN_INTERVAL_MS = 60_000;
 
-export function createMonitoring(deps: {
+export function createPeerMonitoring(deps: {
   config: Pick<Config, 'node' | 'metrics' | 'insecure' | 'state' | 'run'>;
   tls: TlsMaterial | undefined;
   version: string;
   logger: Logger;
-}): Monitoring {
+}): PeerMonitoring {
   const { config, tls, version, logger } = deps;
   let components: MonitoredComponents | undefined;
-  let siteCertificates: Picture['siteCertificates'] = [];
-  let updates: Picture['updates'] = [];
-  const sockets = { directory: config.run, link: pathsOf(config).haproxy.caddyHttps };
-  const checkSites = createSiteMonitor({
+  let siteCertificates: ScrapeState['siteCertificates'] = [];
+  let updates: ScrapeState['updates'] = [];
+  const sockets = { directory: config.run, link: proxyPathsOf(config).haproxy.caddyHttps };
+  const checkSites = createSiteCertificateMonitor({
     node: config.node,
-    probe: (host, signal) => servedCertificate(sockets, host, signal),
+    probe: (host, signal) => probeServedCertificate(sockets, host, signal),
     logger,
   });
-  const ownApps = (view: View | undefined) =>
-    view ? recordedIn(view).filter(({ record }) => record.master === config.node) : [];
+  const ownApps = (view: ClusterView | undefined) =>
+    view ? recordedAppsIn(view).filter(({ record }) => record.master === config.node) : [];
 
   async function scan({ gossip, proxies, kv }: MonitoredComponents, signal: AbortSignal): Promise<void> {
     const view = proxies.view();
@@ -94,13 +94,13 @@ export function createMonitoring(deps: {
     );
   }
 
-  function readState(): Picture {
+  function readState(): ScrapeState {
     const now = Date.now();
     const state = components?.gossip.states().get(config.node);
     const view = components?.proxies.view();
     const progress = components?.proxies.progress();
     const behindSince = progress?.behindSince;
-    const facts = toldBy(state ?? EMPTY_NODE_STATE);
+    const facts = publishedFactsOf(state ?? EMPTY_NODE_STATE);
     const backups = components?.memory.backups();
     return {
       now,
@@ -117,21 +117,21 @@ export function createMonitoring(deps: {
         return backupHealth(backups, ownApps(view), now);
       },
       get quorumMembers() {
-        const nodes = ifHeard(() => components?.memory.nodes());
-        return view && nodes ? memberHealth(recordedIn(view), nodes) : [];
+        const nodes = ifAvailable(() => components?.memory.nodes());
+        return view && nodes ? memberHealth(recordedAppsIn(view), nodes) : [];
       },
       get appsWithLostSlave() {
         return ownApps(view).flatMap(({ name, record }) => (hasLostSlave(record) ? [name] : []));
       },
       // The node's containers are unknown until it has published the generation that it serves.
-      services: facts.serving && view ? servicesHere(config.node, view.apps, facts.containers) : [],
+      services: facts.serving && view ? localServiceStates(config.node, view.apps, facts.containers) : [],
       verifications: [...(backups?.proofs ?? [])].flatMap(([app, { good, failed }]) =>
         recordOf(view, app)?.master === config.node ? [{ app, good, isFailing: Boolean(failed) }] : [],
       ),
       newestRecord: view && Math.max(0, ...view.apps.map(({ index }) => index)),
       behindSince,
       certificateExpiresAt: tls?.notAfter.getTime(),
-      checks: checksOf({
+      checks: evaluateReadiness({
         now,
         isServing: components?.server.isServing() ?? false,
         hasRecords: view !== undefined,

@@ -3,13 +3,13 @@ import { asCoveyError } from '../lib/errors.ts';
 import { joinSentences, singleLine } from '../lib/output-block.ts';
 
 /** The input for querying other nodes for data that only peers have, such as a key. */
-export interface Asking {
+export interface OtherNodesDeps {
   node: string;
   members: () => Promise<Member[]>;
 }
 
 /** Returns the names of the other live nodes. */
-export async function liveOthers({ node, members }: Asking): Promise<string[]> {
+export async function listOtherLiveNodes({ node, members }: OtherNodesDeps): Promise<string[]> {
   return (await members()).flatMap(({ name, state }) => (state === 'alive' && name !== node ? [name] : []));
 }
 
@@ -17,13 +17,13 @@ export async function liveOthers({ node, members }: Asking): Promise<string[]> {
  * Calls `fetchFrom` for one live node after another, starting with `first`. Returns the first
  * result as `given`, or the reasons why every node failed as `why`.
  */
-export async function askOthers<T>(
-  deps: Asking,
+export async function fetchFromAnyNode<T>(
+  deps: OtherNodesDeps,
   first: string,
   fetchFrom: (node: string) => Promise<T>,
   signal: AbortSignal,
 ): Promise<{ given: T } | { why: string }> {
-  const others = await liveOthers(deps);
+  const others = await listOtherLiveNodes(deps);
   const problems: string[] = [];
   for (const name of others.toSorted((a, b) => Number(b === first) - Number(a === first))) {
     try {
@@ -37,4 +37,4 @@ export async function askOthers<T>(
 }
 
 /** The `poll` interval for data from other nodes, and the first retry delay, in milliseconds. */
-export const LOOKS = { again: 60_000, first: 1_000 };
+export const PEER_POLL_TIMES_MS = { again: 60_000, first: 1_000 };

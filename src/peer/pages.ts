@@ -3,17 +3,22 @@ import { createServer } from 'node:http';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { readToken } from '../access/token.ts';
-import { HOOKS } from '../handlers/apps/follow.ts';
+import { WEBHOOK_PATH_PREFIX } from '../handlers/apps/follow.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
-import { type Connection, connect } from '../rpc/connection.ts';
+import { connectToPeer, type PeerConnection } from '../rpc/connection.ts';
 import type { Admission } from '../rpc/handler.ts';
-import { warnSeldom } from '../rpc/listener.ts';
-import { createStrangers, strangersPatience } from '../rpc/strangers.ts';
-import { createAnswers, type Guests, type Pages, readPages } from '../ui/answers.ts';
-import { createDesk, type Desk } from '../ui/desk.ts';
-import type { AnswerHook } from './follow/hooks.ts';
-import { addressOf, createAttempts } from './login/attempts.ts';
+import { createThrottledWarn } from '../rpc/listener.ts';
+import { createUnauthenticatedTracker, UNAUTHENTICATED_LIMITS } from '../rpc/strangers.ts';
+import {
+  createUiRequestHandler,
+  type PublicUiHandlers,
+  readWebAssets,
+  type WebAssets,
+} from '../ui/answers.ts';
+import { createUiSession, type UiSession } from '../ui/desk.ts';
+import type { HandleGitWebhook } from './follow/hooks.ts';
+import { clientAddressOf, createLoginAttemptLimiter } from './login/attempts.ts';
 
 const ASSETS_DIR = new URL('../../dist/web/', import.meta.url);
 
@@ -24,7 +29,7 @@ const SESSION_IDLE_TIMEOUT_MS = 60 * 60_000;
 const CLOSE_TIMEOUT_MS = 1_000;
 
 /** Serves the web UI to browsers on the peer's gRPC port. */
-export interface NodePages {
+export interface WebUiServer {
   /** Takes ownership of a browser's connection. */
   accept(socket: TLSSocket): void;
   close(): Promise<void>;
@@ -32,8 +37,8 @@ export interface NodePages {
 
 /** The session of one token, shared by all pages that are open with it. */
 interface TokenSession {
-  desk: Desk;
-  connection: Connection;
+  desk: UiSession;
+  connection: PeerConnection;
   /** Aborts when the token's access is revoked. */
   revoked: AbortController;
   /** The number of requests that are using the session. */
@@ -47,39 +52,39 @@ interface TokenSession {
  * CLI, because the peer calls its own API with that token. Nothing is loaded until the first
  * browser connects.
  */
-export function createNodePages(deps: {
+export function createWebUiServer(deps: {
   node: string;
   ca: () => string;
   /** Returns the address of this peer's gRPC server, once that is listening. */
   listens: () => { host: string; port: number };
   access: Required<Pick<Admission, 'recognise' | 'onRightsChanged'>>;
-  guests?: Guests;
+  guests?: PublicUiHandlers;
   /** Returns whether an address belongs to a node of the cluster. */
   isOwn?: (address: string) => boolean;
   /** Ends the session of the token with this ID. */
   signOut?: (id: string, signal: AbortSignal) => Promise<void>;
   logger: Logger;
-  answerHook: AnswerHook;
+  answerHook: HandleGitWebhook;
   folder?: URL;
-  patience?: typeof strangersPatience;
-}): NodePages {
+  patience?: typeof UNAUTHENTICATED_LIMITS;
+}): WebUiServer {
   const { node, ca, listens, access, logger, answerHook } = deps;
-  const { folder: assetsDir = ASSETS_DIR, patience: limits = strangersPatience } = deps;
+  const { folder: assetsDir = ASSETS_DIR, patience: limits = UNAUTHENTICATED_LIMITS } = deps;
   const { guests = {}, isOwn: isNodeAddress = () => false, signOut = async () => undefined } = deps;
-  const attempts = createAttempts();
-  const warn = warnSeldom(logger);
+  const attempts = createLoginAttemptLimiter();
+  const warn = createThrottledWarn(logger);
   const closing = new AbortController();
   const sessions = new Map<string, TokenSession>();
   const sockets = new Set<Socket>();
   const responding = new Set<Socket>();
   // Browsers open connections that they never use.
-  const unauthenticated = createStrangers<Socket>(limits, (socket) => socket.destroy());
-  let assets: Promise<Pages> | undefined;
+  const unauthenticated = createUnauthenticatedTracker<Socket>(limits, (socket) => socket.destroy());
+  let assets: Promise<WebAssets> | undefined;
 
   function openSession(token: string): TokenSession {
     const tls = { ca: ca(), cert: '', key: '', token };
-    const connection = connect({ ...listens(), name: node }, { tls });
-    const desk = createDesk({ connection: async () => connection, discard: () => undefined });
+    const connection = connectToPeer({ ...listens(), name: node }, { tls });
+    const desk = createUiSession({ connection: async () => connection, discard: () => undefined });
     return { desk, connection, revoked: new AbortController(), activeRequests: 0 };
   }
 
@@ -112,9 +117,9 @@ export function createNodePages(deps: {
     }
   });
 
-  const handleUiRequest = createAnswers({
+  const handleUiRequest = createUiRequestHandler({
     assets: () => {
-      assets ??= readPages(assetsDir);
+      assets ??= readWebAssets(assetsDir);
       assets.catch(() => {
         assets = undefined;
       });
@@ -122,7 +127,7 @@ export function createNodePages(deps: {
     },
     authenticate: (token, request) => {
       const { socket } = request;
-      const clientAddress = addressOf(request, isNodeAddress);
+      const clientAddress = clientAddressOf(request, isNodeAddress);
       try {
         // An existing session is not locked out by failed attempts from the same address.
         if (!sessions.has(token)) attempts.assertAllowed(clientAddress);
@@ -172,7 +177,8 @@ export function createNodePages(deps: {
       responding.delete(socket);
       if (closing.signal.aborted) socket.end();
     });
-    if (request.url?.startsWith(HOOKS)) answerHook(request, response, () => unauthenticated.untrack(socket));
+    if (request.url?.startsWith(WEBHOOK_PATH_PREFIX))
+      answerHook(request, response, () => unauthenticated.untrack(socket));
     else handleUiRequest(request, response);
   });
 

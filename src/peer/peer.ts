@@ -1,22 +1,22 @@
 import { CRON_PREFIX, FOLLOW_PREFIX, lockKey, MAINTENANCE_PREFIX } from '../app/keys.ts';
-import { withKnown } from '../cluster/gate.ts';
-import { createServed } from '../cluster/served.ts';
-import type { Sources, View } from '../cluster/view.ts';
+import { withLastKnownRecords } from '../cluster/gate.ts';
+import { createServedRoutes } from '../cluster/served.ts';
+import type { ClusterView, ViewSources } from '../cluster/view.ts';
 import type { Config } from '../config/schema.ts';
-import { pack } from '../docker/archive.ts';
-import { makeCompose } from '../docker/compose/compose.ts';
-import { type Container, makeEngine } from '../docker/engine.ts';
-import { deploymentsOf, sweepDeployments } from '../docker/folder.ts';
+import { createTarStream } from '../docker/archive.ts';
+import { createCompose } from '../docker/compose/compose.ts';
+import { type Container, createDockerEngine } from '../docker/engine.ts';
+import { listReleaseDirs, sweepReleaseDirs } from '../docker/folder.ts';
 import { createRegistry } from '../docker/images/registry.ts';
 import {
   certificateSteps,
+  checkoutSteps,
   cleanupSteps,
   containerSteps,
   createActions,
   imageSteps,
   proxySteps,
   registrationSteps,
-  releaseSteps,
   surveySteps,
   tenantSteps,
   transferSteps,
@@ -24,77 +24,77 @@ import {
 } from '../engine/actions/table.ts';
 import { openFences } from '../engine/guards/fences.ts';
 import { createMountGuard } from '../engine/guards/mounts.ts';
-import { createTurns } from '../engine/guards/turns.ts';
+import { createStepTurns } from '../engine/guards/turns.ts';
 import { joinObservers } from '../engine/operations/log.ts';
 import { remotePerformer } from '../engine/operations/remote-steps.ts';
-import { createCopies } from '../git/copies.ts';
-import { makeGit } from '../git/git.ts';
-import { putAwayOf } from '../git/put-away.ts';
-import { guard as guardCalls } from '../handlers/access/guard.ts';
-import { createSessions } from '../handlers/access/sessions.ts';
+import { createPushedRepositories } from '../git/copies.ts';
+import { createGit } from '../git/git.ts';
+import { listArchivedReleases } from '../git/put-away.ts';
+import { guardClusterHandlers } from '../handlers/access/guard.ts';
+import { createLoginSessions } from '../handlers/access/sessions.ts';
 import type { Deps } from '../handlers/deps.ts';
 import type { ReleaseDeps } from '../handlers/releases/release.ts';
 import { createProblemTimes } from '../handlers/status/problem-times.ts';
 import { handlers } from '../handlers/table.ts';
-import { stoppingBy } from '../lease/stopping.ts';
+import { createAppStopper } from '../lease/stopping.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { faultsIn } from '../lib/faults.ts';
 import type { Logger } from '../lib/logger.ts';
 import { version } from '../lib/version.ts';
 import { createWatched } from '../lib/watched.ts';
 import { isLoopback } from '../monitoring/server.ts';
-import { toldBy } from '../observed/told.ts';
-import { createChannels } from '../rpc/channels.ts';
+import { publishedFactsOf } from '../observed/told.ts';
+import { createPeerChannels } from '../rpc/channels.ts';
 import { createPeerClients } from '../rpc/peer-client.ts';
 import { clusterMethods } from '../rpc/proto.ts';
-import { serve } from '../rpc/server.ts';
+import { serveRpc } from '../rpc/server.ts';
 import { openLiveTls } from '../rpc/tls.ts';
-import { lookAt } from '../volumes/look.ts';
-import { clockDoubt, createPurger, openPurgeTimes } from '../volumes/purge.ts';
-import { openReplicas } from '../volumes/replicas.ts';
-import { openStore, type Snapshot } from '../volumes/store.ts';
+import { readVolumePath } from '../volumes/look.ts';
+import { createPurger, findClockProblem, openPurgeTimes } from '../volumes/purge.ts';
+import { openReplicationStates } from '../volumes/replicas.ts';
+import { openVolumeStore, type VolumeSnapshot } from '../volumes/store.ts';
 import { startAccess } from './access.ts';
-import { addressBook, checkAddress } from './address.ts';
+import { checkConfiguredAddress, createAddressResolver } from './address.ts';
 import { createNodeBackups } from './backups.ts';
-import { createCertificates } from './certificates/certificates.ts';
-import { heldCertificates } from './certificates/held.ts';
+import { createSiteCertificates } from './certificates/certificates.ts';
+import { createCertificateLister } from './certificates/held.ts';
 import { tlsPathsOf } from './certificates/renewal.ts';
 import { closeAll } from './close-all.ts';
-import { createNodeConsul, freeSessions } from './consul.ts';
-import { dockerDisk } from './doctor/disk.ts';
-import { examiner, tended } from './doctor/examiner.ts';
-import { allListeners, ports } from './doctor/ports.ts';
-import { startDriver } from './driver.ts';
-import { createFollows } from './follow/follows.ts';
-import { createHooks } from './follow/hooks.ts';
-import { updateByClock } from './follow/update.ts';
+import { createNodeConsul, destroyStaleSessions } from './consul.ts';
+import { readDockerDisk } from './doctor/disk.ts';
+import { createNodeCheckRunner, periodicNodeChecks } from './doctor/examiner.ts';
+import { createPortSource, listHostListeners } from './doctor/ports.ts';
+import { startVolumeDriver } from './driver.ts';
+import { createFollowWatcher } from './follow/follows.ts';
+import { createGitWebhookHandler } from './follow/hooks.ts';
+import { createScheduledUpdate } from './follow/update.ts';
 import { createNodeGossip } from './gossip/gossip.ts';
-import { createMemory } from './gossip/memory.ts';
-import { createObserving } from './gossip/observing.ts';
-import { createPastLoads } from './gossip/past-loads.ts';
-import { createAppsPast } from './gossip/past-use.ts';
-import { imageRegainer, startImageTransfers } from './images/images.ts';
-import { createImageChecks } from './images/newest.ts';
-import { outdatedOn } from './images/outdated.ts';
-import { createLogin } from './login/login.ts';
+import { createClusterMemory } from './gossip/memory.ts';
+import { createNodeObserver } from './gossip/observing.ts';
+import { createLoadHistory } from './gossip/past-loads.ts';
+import { createAppUsageHistory } from './gossip/past-use.ts';
+import { createMissingImageFetcher, startImageTransfers } from './images/images.ts';
+import { createRegistryQueries } from './images/newest.ts';
+import { createOutdatedCheck } from './images/outdated.ts';
+import { createSignInEndpoints } from './login/login.ts';
 import { createMembership } from './membership.ts';
-import { createMonitoring } from './monitoring.ts';
-import { createNodePages } from './pages.ts';
-import { createProofs } from './proofs/proofs.ts';
+import { createPeerMonitoring } from './monitoring.ts';
+import { createWebUiServer } from './pages.ts';
+import { createBackupVerifier } from './proofs/proofs.ts';
 import { bindAddressChecks } from './proxies/bind-addresses.ts';
 import { startProxies } from './proxies/proxies.ts';
-import { createTraffic } from './proxies/traffic.ts';
-import { createUncommitted } from './reconcile/uncommitted.ts';
-import { createPushed } from './releases/pushed.ts';
+import { createTrafficCounter } from './proxies/traffic.ts';
+import { createUncommittedGuard } from './reconcile/uncommitted.ts';
+import { createPushedCommits } from './releases/pushed.ts';
 import { startReleaseTransfers } from './releases/releases.ts';
-import { commands } from './schedule/commands.ts';
-import { createSecrets } from './secrets/secrets.ts';
+import { cronJobs } from './schedule/commands.ts';
+import { createNodeSecrets } from './secrets/secrets.ts';
 import { startLease } from './takeover/lease.ts';
 import { startTasks } from './tasks.ts';
 import { createTenantNetworks } from './tenants/networks.ts';
-import { createTenants } from './tenants/tenants.ts';
-import { startTransfers } from './transfers/transfers.ts';
-import { createWebhooks, usableHooks } from './webhooks/webhooks.ts';
+import { createNodeTenants } from './tenants/tenants.ts';
+import { startVolumeTransfers } from './transfers/transfers.ts';
+import { createWebhooks, loadUsableWebhooks } from './webhooks/webhooks.ts';
 
 /** Longest waits of the handlers, in milliseconds. */
 const BOUNDS = { acknowledge: 15_000, hold: 5_000, observe: 3_000, examine: 8_000, undo: 10 * 60_000 };
@@ -109,18 +109,18 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
   const { signal } = closing;
   const { node } = config;
   const tls = config.tls.enabled ? await openLiveTls({ paths: tlsPathsOf(config), node, logger }) : undefined;
-  const monitoring = createMonitoring({ config, tls, version, logger });
-  const hooks = await usableHooks(config.webhooks, logger);
+  const monitoring = createPeerMonitoring({ config, tls, version, logger });
+  const hooks = await loadUsableWebhooks(config.webhooks, logger);
 
   const nodeConsul = createNodeConsul(config);
   const { client: consul, urgentKv, locks, members, claims, events, registration } = nodeConsul;
-  let sources: Sources | undefined;
-  const kv = withKnown(
+  let sources: ViewSources | undefined;
+  const kv = withLastKnownRecords(
     nodeConsul.kv,
     () => sources?.apps ?? [],
     () => sources,
   );
-  const engine = makeEngine({ socket: config.docker.socket });
+  const engine = createDockerEngine({ socket: config.docker.socket });
   const networks = createTenantNetworks({
     engine,
     caddy: config.caddyContainer,
@@ -128,12 +128,12 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
     logger,
   });
   const lease = await startLease({ config, kv: urgentKv, engine, logger });
-  const store = await openStore(config.store);
-  await sweepDeployments(config.deploy);
+  const store = await openVolumeStore(config.store);
+  await sweepReleaseDirs(config.deploy);
 
-  await freeSessions(consul, node, { logger, signal });
-  await checkAddress(members, config.address, { logger, signal });
-  const channels = createChannels({ tls });
+  await destroyStaleSessions(consul, node, { logger, signal });
+  await checkConfiguredAddress(members, config.address, { logger, signal });
+  const channels = createPeerChannels({ tls });
   const { port } = config.listen;
   /** Set when anything has changed that this node knows of the cluster. */
   const changed = createWatched<void>(undefined);
@@ -147,21 +147,21 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
     counter: monitoring.gossip,
     onClock: () => observing.volumes(),
   });
-  const replicas = await openReplicas(config.state, logger, () => observing.volumes());
-  const served = createServed();
+  const replicas = await openReplicationStates(config.state, logger, () => observing.volumes());
+  const served = createServedRoutes();
   const volumes = createWatched<void>(undefined);
   /** All of the machine. */
   const containers = createWatched<readonly Container[]>([]);
-  const view = createWatched<View | undefined>(undefined);
-  const tenants = createTenants({ kv, engine, networks, containers, view: view.get, logger });
-  const clock = commands({ node, kv, engine, logger, update: (...about) => update(...about) });
+  const view = createWatched<ClusterView | undefined>(undefined);
+  const tenants = createNodeTenants({ kv, engine, networks, containers, view: view.get, logger });
+  const clock = cronJobs({ node, kv, engine, logger, update: (...about) => update(...about) });
   const ofApps = [
     ...tenants.disks.checks,
     ...networks.checks,
     ...clock.checks,
     ...bindAddressChecks(view.get),
   ];
-  const observing = createObserving({
+  const observing = createNodeObserver({
     node,
     publish: gossip.publish,
     served,
@@ -175,7 +175,7 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
     container: (name, until) => engine.container(name, { signal: until }),
     tenants: tenants.disks.measured,
     checks: [
-      ...tended({ config, tls, store, engine: { containers: async () => containers.get() } }),
+      ...periodicNodeChecks({ config, tls, store, engine: { containers: async () => containers.get() } }),
       ...ofApps,
     ],
   });
@@ -209,25 +209,25 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
   });
   const mounts = createMountGuard(node, view.get, lease.keeper.forbids);
   const reaches = (other: string) => gossip.contacts().get(other)?.reached ?? false;
-  const stop = stoppingBy(engine, logger);
-  const uncommitted = createUncommitted({ node, kv, reaches, stop, logger, view: view.get });
+  const stop = createAppStopper(engine, logger);
+  const uncommitted = createUncommittedGuard({ node, kv, reaches, stop, logger, view: view.get });
   const { recreatesVolumes: remakes } = uncommitted;
-  const driver = await startDriver(config, { store, mounts, remakes, gossip, logger });
+  const driver = await startVolumeDriver(config, { store, mounts, remakes, gossip, logger });
 
-  const address = addressBook(members);
+  const address = createAddressResolver(members);
   const peer = createPeerClients({ channels, port, address });
   const about = { config, encrypted: tls !== undefined, channels, port, address };
-  const certificates = createCertificates({ ...about, kv, members, proxies, logger });
-  const secrets = createSecrets({ ...about, kv, members, view: view.get, engine, changes, logger });
+  const certificates = createSiteCertificates({ ...about, kv, members, proxies, logger });
+  const secrets = createNodeSecrets({ ...about, kv, members, view: view.get, engine, changes, logger });
   const { config: dockerConfig, socket } = config.docker;
-  const compose = makeCompose({
+  const compose = createCompose({
     dockerConfig,
     socket,
     secrets: secrets.files,
     joinNetwork: networks.join,
   });
   const registry = createRegistry({ dockerConfig, socket });
-  const queries = createImageChecks(registry, { dockerConfig, socket }, logger, signal);
+  const queries = createRegistryQueries(registry, { dockerConfig, socket }, logger, signal);
   const { vault } = secrets;
   const { storage } = certificates.here;
   const backups = createNodeBackups({
@@ -247,26 +247,26 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
   });
   const faults = faultsIn(config.state);
   const purgeTimes = await openPurgeTimes(config.state, logger);
-  const transfers = await startTransfers({ config, store, fences, kv, address, tls, logger });
+  const transfers = await startVolumeTransfers({ config, store, fences, kv, address, tls, logger });
   const { pins, guard, pace } = transfers;
-  const doubt = (volume: string, snapshots: readonly Snapshot[], standing = gossip.clock()) =>
-    clockDoubt({ standing, snapshots, dueAt: purgeTimes.of(volume), now: Date.now() });
+  const doubt = (volume: string, snapshots: readonly VolumeSnapshot[], standing = gossip.clock()) =>
+    findClockProblem({ standing, snapshots, dueAt: purgeTimes.of(volume), now: Date.now() });
   const purger = createPurger({ store, pins, replicas, guard, doubt });
   const kept: ReleaseDeps = {
-    deployments: (app) => deploymentsOf(config.deploy, app),
-    putAway: (app) => putAwayOf(config.deploy, app),
-    pack,
+    deployments: (app) => listReleaseDirs(config.deploy, app),
+    putAway: (app) => listArchivedReleases(config.deploy, app),
+    pack: createTarStream,
   };
   const releases = startReleaseTransfers({ releases: kept, channels, port, address, tls, pace, logger });
   const images = startImageTransfers({ engine, port, address, tls, pace, logger });
   const takeImages = tls && images.take;
-  const regainImage = imageRegainer({ node, members, take: takeImages, logger });
-  const copies = createCopies(config.deploy);
-  const pushed = createPushed({ node, kv, copies, channels, port, address, logger });
-  const git = pushed.wrapGit(makeGit({ sshFolder: config.git.ssh }));
+  const regainImage = createMissingImageFetcher({ node, members, take: takeImages, logger });
+  const copies = createPushedRepositories(config.deploy);
+  const pushed = createPushedCommits({ node, kv, copies, channels, port, address, logger });
+  const git = pushed.wrapGit(createGit({ sshFolder: config.git.ssh }));
   const { deploy: deployRoot, health, cutover } = config;
   const actions = createActions([
-    releaseSteps.bind({
+    checkoutSteps.bind({
       git,
       takeRelease: releases.take,
       compose,
@@ -282,9 +282,9 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
       driver: config.driver.name,
       balance: proxies.balance,
       host: {
-        listeners: allListeners,
-        haproxySockets: (until) => ports({ config, engine }).socketsOf('haproxy', until),
-        dockerDisk: () => dockerDisk(engine),
+        listeners: listHostListeners,
+        haproxySockets: (until) => createPortSource({ config, engine }).socketsOf('haproxy', until),
+        dockerDisk: () => readDockerDisk(engine),
         missingSecrets: secrets.files.missing,
       },
     }),
@@ -317,7 +317,7 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
     transferSteps.bind({ store, handOff: transfers.handOff, isPinned: transfers.isPinned }),
     cleanupSteps.bind({ engine, store, registration, deployRoot, isShared: transfers.isShared }),
   ]);
-  const proofs = createProofs({
+  const proofs = createBackupVerifier({
     node,
     deployRoot: config.deploy,
     engine,
@@ -331,8 +331,8 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
     logger,
     edge: { address: '127.0.0.1', http: 80, https: 443 },
   });
-  const follows = createFollows({ kv: nodeConsul.kv, changed, logger });
-  const memory = createMemory({
+  const follows = createFollowWatcher({ kv: nodeConsul.kv, changed, logger });
+  const memory = createClusterMemory({
     node,
     gossip,
     view: view.get,
@@ -341,10 +341,10 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
     follows: follows.get,
     backups: backups.state.get,
   });
-  const pastLoads = createPastLoads({ node, ...gossip });
+  const pastLoads = createLoadHistory({ node, ...gossip });
   const caddy = () => containers.get().find(({ name }) => name === config.caddyContainer);
-  const traffic = createTraffic({ caddy, engine, logger });
-  const appsPast = createAppsPast({
+  const traffic = createTrafficCounter({ caddy, engine, logger });
+  const appsPast = createAppUsageHistory({
     node,
     engine,
     containers: containers.get,
@@ -352,7 +352,7 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
     logger,
     volumes: () => {
       const own = gossip.states().get(node);
-      return own ? toldBy(own).volumes : [];
+      return own ? publishedFactsOf(own).volumes : [];
     },
   });
   const problemTimes = createProblemTimes();
@@ -384,7 +384,14 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
     observer: joinObservers([monitoring.operations, webhooks], logger),
     events: { ...claims, fire: events.fire, enabled: config.events },
   };
-  const outdated = outdatedOn({ node, view: view.get, kv, engine, deployRoot: config.deploy, ...queries });
+  const outdated = createOutdatedCheck({
+    node,
+    view: view.get,
+    kv,
+    engine,
+    deployRoot: config.deploy,
+    ...queries,
+  });
   const unguarded = handlers(
     cluster,
     {
@@ -394,12 +401,12 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
       served,
       view: view.get,
       show: proxies.show,
-      examine: examiner({ config, tls, engine, compose, store, consul, members, peer, certificates }, [
-        ...ofApps,
-        secrets.files.check,
-      ]),
+      examine: createNodeCheckRunner(
+        { config, tls, engine, compose, store, consul, members, peer, certificates },
+        [...ofApps, secrets.files.check],
+      ),
       store,
-      lookAt,
+      lookAt: readVolumePath,
       deployRoot: config.deploy,
       purger,
       kv,
@@ -411,22 +418,22 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
       tryBackup: proofs.verify,
       sites: (app) => ({ ...traffic.of(app), past: appsPast.of(app) }),
       outdated,
-      held: heldCertificates({ view: view.get, storage }),
+      held: createCertificateLister({ view: view.get, storage }),
     },
-    { actions, fences, faults, turns: createTurns(), watch: uncommitted.step },
+    { actions, fences, faults, turns: createStepTurns(), watch: uncommitted.step },
     kept,
   );
   const table = {
     ...unguarded,
-    Cluster: guardCalls(unguarded.Cluster, { kv, memory, methods: clusterMethods }),
+    Cluster: guardClusterHandlers(unguarded.Cluster, { kv, memory, methods: clusterMethods }),
   };
   const protocols = { ...transfers.protocols, ...images.protocols, ...releases.protocols };
   const known = await startAccess({ state: config.state, kv: nodeConsul.kv, logger, signal });
   // Where people sign in by a provider, the first comes before there is any token.
   const access = { ...known, takesTokens: () => config.login.issuer !== undefined || known.takesTokens() };
-  const sessions = createSessions(cluster);
+  const sessions = createLoginSessions(cluster);
   const { recognise } = access;
-  const update = updateByClock({
+  const update = createScheduledUpdate({
     kv,
     engine,
     outdated,
@@ -435,7 +442,7 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
     deploy: table.Cluster.Deploy,
   });
   const { watchCall } = monitoring;
-  const answerHook = createHooks({
+  const answerHook = createGitWebhookHandler({
     kv,
     vault: secrets.vault,
     follows,
@@ -444,20 +451,20 @@ export async function startPeer(config: Config, logger: Logger): Promise<Running
     signal,
   });
   const takesWebhooks = () => [...follows.get().values()].some(({ webhook }) => webhook !== undefined);
-  const pages = createNodePages({
+  const pages = createWebUiServer({
     node,
     logger,
     access,
     answerHook,
     ca: () => tls?.ca ?? '',
     listens: () => ({ host: config.listen.host ?? '127.0.0.1', port: server.port }),
-    guests: createLogin({ settings: config.login, access, sessions, logger }),
+    guests: createSignInEndpoints({ settings: config.login, access, sessions, logger }),
     isOwn: (address) =>
       isLoopback(address) || (view.get()?.members.some((member) => member.address === address) ?? false),
     signOut: sessions.end,
   });
   const onBrowser = pages.accept;
-  const server = await serve({
+  const server = await serveRpc({
     config,
     tls,
     handlers: table,

@@ -1,8 +1,8 @@
-import { checksOf } from '../app/definition/checks.ts';
+import { appChecksOf } from '../app/definition/checks.ts';
 import { lockKey } from '../app/keys.ts';
-import { recordOf, type View } from '../cluster/view.ts';
+import { type ClusterView, recordOf } from '../cluster/view.ts';
 import type { Locks } from '../consul/lock.ts';
-import type { Registration } from '../consul/registration.ts';
+import type { ServiceRegistry } from '../consul/registration.ts';
 import { registerChecks } from '../engine/actions/routes.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -15,13 +15,13 @@ const POLL_INTERVAL_MS = 60_000;
  * or without one. Once the cluster requires tokens, the agent cannot sync such checks to the
  * servers. Runs until the signal aborts.
  */
-export async function tendRegistrations(
+export async function reconcileRegistrations(
   deps: {
     node: string;
-    registration: Registration;
+    registration: ServiceRegistry;
     internalCertificates: boolean;
     locks: Pick<Locks, 'holder'>;
-    view: () => View | undefined;
+    view: () => ClusterView | undefined;
     logger: Logger;
     every?: number;
   },
@@ -37,7 +37,7 @@ export async function tendRegistrations(
       const record = recordOf(view(), app);
       if (record?.master !== node) continue;
       try {
-        await registerChecks(deps, app, checksOf(record), signal);
+        await registerChecks(deps, app, appChecksOf(record), signal);
         logger.info({ app }, "Registered the app's checks in Consul again with the current token");
       } catch (thrown) {
         if (signal.aborted) return;

@@ -1,7 +1,7 @@
 import { rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { asCoveyError, type CoveyError } from '../lib/errors.ts';
-import { ifThere, writeNew } from '../lib/files.ts';
+import { ifExists, writeNewFile } from '../lib/files.ts';
 import { redactText } from '../lib/redact.ts';
 
 /** `covey doctor` reads this file when the peer on its node is unreachable. */
@@ -16,8 +16,8 @@ export async function recordStartFailure(stateDir: string, error: CoveyError): P
   };
   try {
     // Outside a node, as during the image build, the directory does not exist.
-    if ((await ifThere(stat(stateDir))) === undefined) return;
-    await writeNew(fileIn(stateDir), `${JSON.stringify(failure)}\n`, { mode: 0o600, overwrite: true });
+    if ((await ifExists(stat(stateDir))) === undefined) return;
+    await writeNewFile(fileIn(stateDir), `${JSON.stringify(failure)}\n`, { mode: 0o600, overwrite: true });
   } catch (thrown) {
     process.stderr.write(`${asCoveyError(thrown).message}\n`);
   }

@@ -1,70 +1,70 @@
 import { randomUUID } from 'node:crypto';
-import type { View } from '../cluster/view.ts';
+import type { ClusterView } from '../cluster/view.ts';
 import type { Config } from '../config/schema.ts';
 import type { Claims } from '../consul/claims.ts';
 import type { ConsulClient } from '../consul/client.ts';
-import type { Events } from '../consul/events.ts';
+import type { ConsulEvents } from '../consul/events.ts';
 import type { Locks } from '../consul/lock.ts';
-import type { Members } from '../consul/members.ts';
-import type { Registration } from '../consul/registration.ts';
+import type { ConsulMembers } from '../consul/members.ts';
+import type { ServiceRegistry } from '../consul/registration.ts';
 import type { Compose } from '../docker/compose/compose.ts';
 import type { Container, Engine } from '../docker/engine.ts';
-import { readDeployments } from '../docker/folder.ts';
+import { scanReleaseDirs } from '../docker/folder.ts';
 import type { RegainImage } from '../engine/actions/containers.ts';
-import { operateByItself } from '../engine/operations/operation.ts';
-import { recoverAbandoned } from '../engine/operations/recover.ts';
+import { runAutomaticOperation } from '../engine/operations/operation.ts';
+import { recoverAbandonedOperations } from '../engine/operations/recover.ts';
 import type { Git } from '../git/git.ts';
-import { takeOverByItself } from '../handlers/apps/deploy/handler.ts';
-import { followRelease, releaseArchitecture, standBy } from '../handlers/apps/follow-release.ts';
-import { leave } from '../handlers/apps/leave.ts';
-import { backUp } from '../handlers/backups/backup.ts';
+import { failOverAutomatically } from '../handlers/apps/deploy/handler.ts';
+import { catchUpServices, releaseArchitecture, syncSlaveRelease } from '../handlers/apps/follow-release.ts';
+import { removeLeftovers } from '../handlers/apps/leave.ts';
+import { backUpApp } from '../handlers/backups/backup.ts';
 import { backUpCluster } from '../handlers/backups/cluster.ts';
-import { prove } from '../handlers/backups/prove.ts';
+import { verifyNewestBackup } from '../handlers/backups/prove.ts';
 import type { Deps } from '../handlers/deps.ts';
 import { pollProblems } from '../handlers/status/status.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { sleep, sleepOrThrow } from '../lib/sleep.ts';
 import type { Watched } from '../lib/watched.ts';
-import { answers } from '../rpc/answers.ts';
-import type { Handlers, Recognise } from '../rpc/handler.ts';
+import { isMachineReachable } from '../rpc/answers.ts';
+import type { AuthenticateCaller, RpcHandlers } from '../rpc/handler.ts';
 import type { LiveTls } from '../rpc/tls.ts';
 import type { Purger, PurgeTimes } from '../volumes/purge.ts';
-import type { Replicas } from '../volumes/replicas.ts';
-import type { Store } from '../volumes/store.ts';
-import type { Pins } from '../volumes/transfer/pins.ts';
+import type { ReplicationStates } from '../volumes/replicas.ts';
+import type { VolumeStore } from '../volumes/store.ts';
+import type { SnapshotPins } from '../volumes/transfer/pins.ts';
 import { snapshotIfChanged } from '../volumes/unchanged.ts';
 import type { NodeBackups } from './backups.ts';
-import type { Certificates } from './certificates/certificates.ts';
-import { followCertificate, tlsPathsOf } from './certificates/renewal.ts';
+import type { SiteCertificates } from './certificates/certificates.ts';
+import { runCertificateRenewal, tlsPathsOf } from './certificates/renewal.ts';
 import { maintainJoinConfig } from './consul-bootstrap.ts';
-import { bridgeEvents } from './events.ts';
-import { declarations } from './follow/declared.ts';
-import type { Follows } from './follow/follows.ts';
-import { looks } from './follow/looks.ts';
-import { mergeRequests } from './follow/merge-requests.ts';
-import { createReports } from './follow/reports.ts';
+import { runEventBridge } from './events.ts';
+import { declaredFollowJobs } from './follow/declared.ts';
+import type { FollowWatcher } from './follow/follows.ts';
+import { branchPollJobs } from './follow/looks.ts';
+import { mergeRequestJobs } from './follow/merge-requests.ts';
+import { createCommitStatusSender } from './follow/reports.ts';
 import type { NodeGossip } from './gossip/gossip.ts';
-import type { Observing } from './gossip/observing.ts';
-import { forgetLeft } from './membership.ts';
-import type { NodeProofs } from './proofs/proofs.ts';
-import { tendNames } from './proxies/container-names.ts';
-import { tendHolds } from './proxies/holds.ts';
-import type { Proxies } from './proxies/proxies.ts';
-import { createLoop } from './reconcile/loop.ts';
-import { createReleases } from './reconcile/releases.ts';
-import type { Uncommitted } from './reconcile/uncommitted.ts';
-import { tendRegistrations } from './registrations.ts';
+import type { NodeObserver } from './gossip/observing.ts';
+import { runDepartedNodeCleanup } from './membership.ts';
+import type { BackupVerifier } from './proofs/proofs.ts';
+import { reconcileContainerNames } from './proxies/container-names.ts';
+import { cleanUpHolds } from './proxies/holds.ts';
+import type { NodeProxies } from './proxies/proxies.ts';
+import { createReconcileLoop } from './reconcile/loop.ts';
+import { createStandbyReleases } from './reconcile/releases.ts';
+import type { UncommittedGuard } from './reconcile/uncommitted.ts';
+import { reconcileRegistrations } from './registrations.ts';
 import type { PushedCommits } from './releases/pushed.ts';
-import { backups, backupUpkeep, clusterBackups } from './schedule/backups.ts';
-import { proofs } from './schedule/proofs.ts';
-import { purges } from './schedule/purges.ts';
-import { type Replicate, replications } from './schedule/replication.ts';
-import { type Kind, runSchedule } from './schedule/schedule.ts';
-import { snapshots } from './schedule/snapshots.ts';
-import { type TrialDeps, trials } from './schedule/trials.ts';
-import type { Secrets } from './secrets/secrets.ts';
+import { backupJobs, backupUpkeepJobs, clusterBackupJobs } from './schedule/backups.ts';
+import { verificationJobs } from './schedule/proofs.ts';
+import { purgeJobs } from './schedule/purges.ts';
+import { type ReplicateIfChanged, replicationJobs } from './schedule/replication.ts';
+import { type JobKind, runScheduler } from './schedule/schedule.ts';
+import { snapshotJobs } from './schedule/snapshots.ts';
+import { type PreviewRemovalDeps, previewRemovalJobs } from './schedule/trials.ts';
+import type { NodeSecrets } from './secrets/secrets.ts';
 import type { NodeLease } from './takeover/lease.ts';
-import { followLeases, type TakeoverDeps, takeOverWhenLost } from './takeover/takeovers.ts';
+import { type FailoverDeps, runAutomaticFailovers, watchLeases } from './takeover/takeovers.ts';
 import type { TenantDisks } from './tenants/disk.ts';
 import type { TenantNetworks } from './tenants/networks.ts';
 import type { Webhooks } from './webhooks/webhooks.ts';
@@ -84,49 +84,49 @@ export interface TaskDeps {
   config: Config;
   /** What the operations of this peer work with. */
   cluster: Deps;
-  handlers: Handlers;
+  handlers: RpcHandlers;
   consul: ConsulClient;
   locks: Locks;
-  events: Events;
+  events: ConsulEvents;
   claims: Claims;
-  registration: Registration;
+  registration: ServiceRegistry;
   engine: Engine;
   compose: Compose;
   git: Git;
   pushed: Pick<PushedCommits, 'jobKind'>;
   regainImage: RegainImage;
-  store: Store;
-  view: Watched<View | undefined>;
+  store: VolumeStore;
+  view: Watched<ClusterView | undefined>;
   /** Set when a volume has come or gone. */
   volumes: Watched<void>;
-  replicas: Replicas;
-  replicate: Replicate;
+  replicas: ReplicationStates;
+  replicate: ReplicateIfChanged;
   purger: Purger;
   purgeTimes: PurgeTimes;
-  pins: Pick<Pins, 'peers' | 'forget'>;
-  proxies: Proxies;
+  pins: Pick<SnapshotPins, 'peers' | 'forget'>;
+  proxies: NodeProxies;
   gossip: Pick<NodeGossip, 'run' | 'publish'>;
   webhooks: Pick<Webhooks, 'run'>;
-  uncommitted: Pick<Uncommitted, 'run' | 'has'>;
+  uncommitted: Pick<UncommittedGuard, 'run' | 'has'>;
   /** All of the machine. */
   containers: Watched<readonly Container[]>;
   /** Set when there are other records or containers. */
   changes: Watched<void>;
-  observing: Pick<Observing, 'run'>;
+  observing: Pick<NodeObserver, 'run'>;
   lease: NodeLease;
   /** What apps have by the clock. */
-  clock: Kind;
-  doubt: TrialDeps['doubt'];
+  clock: JobKind;
+  doubt: PreviewRemovalDeps['doubt'];
   /** Of tenants. */
   networks: Pick<TenantNetworks, 'reconcile'>;
   disks: Pick<TenantDisks, 'run'>;
-  certificates: Pick<Certificates, 'run' | 'jobKinds'>;
-  secrets: Pick<Secrets, 'run'>;
-  follows: Follows;
-  recognise: Recognise;
+  certificates: Pick<SiteCertificates, 'run' | 'jobKinds'>;
+  secrets: Pick<NodeSecrets, 'run'>;
+  follows: FollowWatcher;
+  recognise: AuthenticateCaller;
   backups: Pick<NodeBackups, 'state' | 'run' | 'upkeep'>;
-  proofs: Pick<NodeProofs, 'sweep'>;
-  members: Pick<Members, 'list'>;
+  proofs: Pick<BackupVerifier, 'sweep'>;
+  members: Pick<ConsulMembers, 'list'>;
   /** Undefined: plaintext. */
   tls: LiveTls | undefined;
 }
@@ -137,16 +137,16 @@ export function startTasks(deps: TaskDeps, signal: AbortSignal): Promise<void>[]
   const { node, logger, deployRoot } = cluster;
 
   let isCurrent = false;
-  const releases = createReleases({
+  const releases = createStandbyReleases({
     node,
     deployRoot,
     engine,
     sourceArchitecture: (app, until) => releaseArchitecture(cluster, app, until),
-    standBy: (app, until) => standBy(cluster, app, until),
+    standBy: (app, until) => syncSlaveRelease(cluster, app, until),
     publishMissing: (lacking) =>
       deps.gossip.publish('lacking', new Map([...lacking].map(([app, error]) => [app, { app, error }]))),
   });
-  const loop = createLoop({
+  const loop = createReconcileLoop({
     node,
     deployRoot,
     engine,
@@ -161,11 +161,11 @@ export function startTasks(deps: TaskDeps, signal: AbortSignal): Promise<void>[]
     kv: cluster.kv,
     lease: lease.keeper,
     remembered: proxies.remembered,
-    deployments: () => readDeployments(deployRoot),
+    deployments: () => scanReleaseDirs(deployRoot),
     isCurrent: () => isCurrent,
     isUnrecorded: deps.uncommitted.has,
-    leave: (app, until) => leave(cluster, app, until),
-    follow: (app, until) => followRelease(cluster, app, until),
+    leave: (app, until) => removeLeftovers(cluster, app, until),
+    follow: (app, until) => catchUpServices(cluster, app, until),
   });
 
   async function apps(): Promise<void> {
@@ -184,7 +184,15 @@ export function startTasks(deps: TaskDeps, signal: AbortSignal): Promise<void>[]
     if (!config.events || signal.aborted) return;
     const { events, handlers } = deps;
     const { Cluster } = handlers;
-    await bridgeEvents({ node, events, claims, cluster: Cluster, logger, retryDelayMs: EVENT_RETRY, signal });
+    await runEventBridge({
+      node,
+      events,
+      claims,
+      cluster: Cluster,
+      logger,
+      retryDelayMs: EVENT_RETRY,
+      signal,
+    });
   }
 
   /** Takes over what this node is the slave of, and keeps what others may take over from it. */
@@ -193,17 +201,17 @@ export function startTasks(deps: TaskDeps, signal: AbortSignal): Promise<void>[]
     lease.follow(view.get, loop.startWithLease);
     const { signs, time } = lease;
     const { kv, memory } = cluster;
-    const takeOver: TakeoverDeps['takeOver'] = (about, until) => takeOverByItself(cluster, about, until);
-    const answersAt = (address: string) => answers(address, config.listen.port);
+    const takeOver: FailoverDeps['takeOver'] = (about, until) => failOverAutomatically(cluster, about, until);
+    const answersAt = (address: string) => isMachineReachable(address, config.listen.port);
     const watching = { node, kv, memory, signs, time, answers: answersAt, takeOver, logger };
-    await Promise.all([followLeases(watching, signal), takeOverWhenLost(watching, signal)]);
+    await Promise.all([watchLeases(watching, signal), runAutomaticFailovers(watching, signal)]);
   }
 
   /** Ends what coordinators left that have died. */
   async function recovery(): Promise<void> {
     const end = (app: string, until: AbortSignal) =>
-      operateByItself(cluster, { app, kind: 'recover', signal: until }, async () => undefined);
-    await recoverAbandoned({ ...cluster, locks }, end, signal);
+      runAutomaticOperation(cluster, { app, kind: 'recover', signal: until }, async () => undefined);
+    await recoverAbandonedOperations({ ...cluster, locks }, end, signal);
   }
 
   /** All that is due by the clock, once the records are known. */
@@ -212,29 +220,29 @@ export function startTasks(deps: TaskDeps, signal: AbortSignal): Promise<void>[]
     const { replicas, replicate, purger, purgeTimes: times, volumes, certificates } = deps;
     const { kv } = cluster;
     const { Cluster } = deps.handlers;
-    const tellServer = createReports({ vault: cluster.vault, logger });
+    const tellServer = createCommitStatusSender({ vault: cluster.vault, logger });
     const { state: known } = deps.backups;
     const snapshot = (volume: string, until: AbortSignal) =>
       snapshotIfChanged(store, volume, { signal: until });
     const kinds = [
-      replications({ node, replicas, replicate, logger }),
-      snapshots({ node, store, snapshot, logger }),
-      purges({ node, times, kv, purger, logger }),
+      replicationJobs({ node, replicas, replicate, logger }),
+      snapshotJobs({ node, store, snapshot, logger }),
+      purgeJobs({ node, times, kv, purger, logger }),
       {
-        ...backups({
+        ...backupJobs({
           node,
           backupState: known.get,
-          backUp: (app, until) => backUp(cluster, app, byClock(app, until)),
+          backUp: (app, until) => backUpApp(cluster, app, byClock(app, until)),
         }),
         changes: known.changes,
       },
-      backupUpkeep({
+      backupUpkeepJobs({
         node,
         members: cluster.members,
         backupState: known,
         run: (task, until) => deps.backups.upkeep(task, cluster.acquire, until),
       }),
-      clusterBackups({
+      clusterBackupJobs({
         node,
         backupState: known.get,
         digest: cluster.backups.own.digest,
@@ -242,26 +250,26 @@ export function startTasks(deps: TaskDeps, signal: AbortSignal): Promise<void>[]
         backUp: (until) => backUpCluster(cluster, until),
       }),
       {
-        ...proofs({
+        ...verificationJobs({
           node,
           backupState: known.get,
-          verify: (app, until) => prove(cluster, app, byClock(app, until)),
+          verify: (app, until) => verifyNewestBackup(cluster, app, byClock(app, until)),
         }),
         changes: known.changes,
       },
       ...certificates.jobKinds,
       deps.clock,
       deps.pushed.jobKind,
-      declarations({ node, kv, follows: deps.follows }),
-      looks({ ...deps, node, kv, sendStatus: tellServer, deploy: Cluster.Deploy, logger }),
-      mergeRequests({ ...deps, node, kv, sendStatus: tellServer, cluster: Cluster, logger }),
-      trials({ ...deps, node, destroy: Cluster.Destroy, logger }),
+      declaredFollowJobs({ node, kv, follows: deps.follows }),
+      branchPollJobs({ ...deps, node, kv, sendStatus: tellServer, deploy: Cluster.Deploy, logger }),
+      mergeRequestJobs({ ...deps, node, kv, sendStatus: tellServer, cluster: Cluster, logger }),
+      previewRemovalJobs({ ...deps, node, destroy: Cluster.Destroy, logger }),
     ];
-    await runSchedule({ kinds, view, volumes, kv, logger }, signal);
+    await runScheduler({ kinds, view, volumes, kv, logger }, signal);
   }
 
   /** As which a backup, or a proof of one, is asked for that nobody waits for. */
-  const byClock = (app: string, until: AbortSignal): Parameters<typeof backUp>[2] => ({
+  const byClock = (app: string, until: AbortSignal): Parameters<typeof backUpApp>[2] => ({
     requestId: randomUUID(),
     by: 'covey: schedule',
     signal: until,
@@ -278,14 +286,14 @@ export function startTasks(deps: TaskDeps, signal: AbortSignal): Promise<void>[]
   async function registrations(): Promise<void> {
     await proxies.waitForView(signal);
     const internalCertificates = config.certificates === 'internal';
-    await tendRegistrations({ ...deps, node, view: view.get, internalCertificates, logger }, signal);
+    await reconcileRegistrations({ ...deps, node, view: view.get, internalCertificates, logger }, signal);
   }
 
   async function renewal(): Promise<void> {
     const { tls, members } = deps;
     if (tls === undefined) return;
     const paths = tlsPathsOf(config);
-    await followCertificate(
+    await runCertificateRenewal(
       { node, paths, tls, kv: cluster.kv, members: () => members.list(signal), logger },
       signal,
     );
@@ -321,13 +329,15 @@ export function startTasks(deps: TaskDeps, signal: AbortSignal): Promise<void>[]
     follow('pruning of old events', prune),
     follow('recovery of abandoned operations', recovery),
     follow('scheduler', schedule),
-    follow('held requests', () => tendHolds({ kv: cluster.kv, locks, logger }, signal)),
-    follow('container names', () => tendNames({ ...deps, node, view: view.get, logger }, signal)),
+    follow('held requests', () => cleanUpHolds({ kv: cluster.kv, locks, logger }, signal)),
+    follow('container names', () =>
+      reconcileContainerNames({ ...deps, node, view: view.get, logger }, signal),
+    ),
     follow('Consul checks', registrations),
     follow('tenant networks', () => deps.networks.reconcile(deps.containers, signal)),
     follow('tenant disk usage', tenantDisks),
     follow('cleanup after removed nodes', () =>
-      forgetLeft({ ...deps, members: cluster.members, logger }, signal),
+      runDepartedNodeCleanup({ ...deps, members: cluster.members, logger }, signal),
     ),
     follow("Consul's list of servers", () => maintainJoinConfig({ ...deps, logger }, signal)),
     follow('gossip', () => deps.gossip.run(signal)),

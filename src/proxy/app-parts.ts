@@ -1,24 +1,24 @@
 import { hasOwnPorts } from '../app/definition/sites.ts';
 import type { AppRecord } from '../app/record.ts';
-import type { View } from '../cluster/view.ts';
+import type { ClusterView } from '../cluster/view.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { type CaddyApp, type CaddySettings, renderCaddyPart } from '../render/caddy.ts';
 import type { HaproxyApp } from '../render/haproxy/config.ts';
 import { readHaproxy } from '../render/haproxy/definition.ts';
-import { hostsOf } from '../render/haproxy/domains.ts';
-import { balancedCaddy, haproxyBalance, spreadPorts, withState } from './balance.ts';
-import { type Place, placeOf } from './cutover/standing.ts';
+import { hostsOfDomains } from '../render/haproxy/domains.ts';
+import { haproxyBalance, spreadPorts, withBalanceState, withCaddyBalance } from './balance.ts';
+import { type CutoverState, cutoverStateOf } from './cutover/standing.ts';
 import type { GoodParts } from './good-parts.ts';
 import { memo } from './memo.ts';
-import type { Part } from './settle.ts';
+import type { PartOrError } from './settle.ts';
 import { addRemoteSites } from './shared-hosts.ts';
-import { withStandInsOf } from './stand-ins.ts';
+import { withReplacements } from './stand-ins.ts';
 
 /** Each app's part of the two proxy configurations, or the error that prevents rendering it. */
 export interface AppParts {
   /** The parts of apps that this node serves, and the errors of apps whose node is unknown. */
-  caddy: Map<string, Part<CaddyApp>>;
-  haproxy: Map<string, Part<HaproxyApp>>;
+  caddy: Map<string, PartOrError<CaddyApp>>;
+  haproxy: Map<string, PartOrError<HaproxyApp>>;
   /**
    * The parts, as `<app> caddy` or `<app> haproxy`, that are valid but withheld because the app's
    * other part has an error.
@@ -31,7 +31,7 @@ export interface AppParts {
  * record cannot be rendered, the other one keeps its live version too, if it has one. Otherwise the
  * two proxies could route the app to different nodes.
  */
-export function appParts({
+export function createAppPartsBuilder({
   node,
   settings,
   caddyText,
@@ -41,23 +41,23 @@ export function appParts({
   settings: CaddySettings;
   caddyText: (app: CaddyApp) => string;
   haproxyText: (app: HaproxyApp) => unknown;
-}): (view: View, last: Pick<GoodParts, 'caddy' | 'haproxy'>) => AppParts {
+}): (view: ClusterView, last: Pick<GoodParts, 'caddy' | 'haproxy'>) => AppParts {
   const caddyOf = cachePerRecord((name, record, { maintenance, place: cutover }) => {
-    const app = caddyApp(name, record, maintenance, node, cutover);
+    const app = buildCaddyApp(name, record, maintenance, node, cutover);
     // For an app on another node, only check that it renders. Its text is not needed here.
     const render = app.master === node ? caddyText : (other: CaddyApp) => renderCaddyPart(other, settings);
     render(app);
     return app;
   });
   const haproxyOf = cachePerRecord((name, record, { maintenance, place: cutover, replicas, spread }) => {
-    const plain = haproxyApp(name, record, maintenance);
+    const plain = buildHaproxyApp(name, record, maintenance);
     const replication = { ...(replicas && { replicas }), ...(spread && { spread }) };
     const app =
       cutover || replicas || spread
         ? { ...plain, ...replication, ...(cutover && cutoverFields(plain, cutover)) }
         : plain;
     haproxyText(app);
-    hostsOf(name, app.domains);
+    hostsOfDomains(name, app.domains);
     return app;
   });
   return (view, last) => {
@@ -67,11 +67,11 @@ export function appParts({
     addRemoteSites(caddy, view, node);
     const local = [...caddy].filter(([, part]) => !('value' in part) || part.value.master === node);
     const indexes = new Map(view.apps.map(({ name, index }) => [name, index]));
-    const current = local.map(([name, part]): [string, Part<CaddyApp>] => {
+    const current = local.map(([name, part]): [string, PartOrError<CaddyApp>] => {
       if (!('value' in part)) return [name, part];
       const index = indexes.get(name) ?? 0;
-      const balanced = withState(part.value, index, view.balance?.get(name));
-      return [name, { value: withStandInsOf(balanced, index, view.standIns?.get(name)) }];
+      const balanced = withBalanceState(part.value, index, view.balance?.get(name));
+      return [name, { value: withReplacements(balanced, index, view.standIns?.get(name)) }];
     });
     return { caddy: new Map(current), haproxy, heldBack };
   };
@@ -79,7 +79,7 @@ export function appParts({
 
 /** Copies the error of one part to the app's other part, and returns the parts that it withheld. */
 function holdBack(
-  view: View,
+  view: ClusterView,
   last: Pick<GoodParts, 'caddy' | 'haproxy'>,
   { caddy, haproxy }: Pick<AppParts, 'caddy' | 'haproxy'>,
 ): Set<string> {
@@ -103,7 +103,7 @@ function holdBack(
 interface PartContext {
   maintenance: boolean;
   /** Undefined if no cutover affects this node. */
-  place: Place | undefined;
+  place: CutoverState | undefined;
   /** Set only if this node is the app's master. */
   replicas: HaproxyApp['replicas'];
   spread: HaproxyApp['spread'];
@@ -127,8 +127,8 @@ function cachePerRecord<T>(build: BuildPart<T>): BuildPart<T> {
  * Returns each app's part or error. An unreadable record yields an error, so the app keeps its live
  * part.
  */
-function buildParts<T>(view: View, node: string, build: BuildPart<T>): Map<string, Part<T>> {
-  const parts = new Map<string, Part<T>>();
+function buildParts<T>(view: ClusterView, node: string, build: BuildPart<T>): Map<string, PartOrError<T>> {
+  const parts = new Map<string, PartOrError<T>>();
   for (const app of view.apps) {
     if ('error' in app) {
       parts.set(app.name, { error: app.error });
@@ -139,7 +139,7 @@ function buildParts<T>(view: View, node: string, build: BuildPart<T>): Map<strin
       const replicas = record.master === node ? view.replicas?.get(name) : undefined;
       const maintenance = view.maintenance.has(name);
       const spread = spreadPorts(record, view.members);
-      const context = { maintenance, place: placeOf(view, app, node), replicas, spread };
+      const context = { maintenance, place: cutoverStateOf(view, app, node), replicas, spread };
       parts.set(name, { value: build(name, record, context) });
     } catch (thrown) {
       const error = asCoveyError(thrown);
@@ -151,26 +151,26 @@ function buildParts<T>(view: View, node: string, build: BuildPart<T>): Map<strin
 }
 
 /** @param cutover this node's state in the app's cutover, if there is one */
-export function caddyApp(
+export function buildCaddyApp(
   name: string,
   record: AppRecord,
   maintenance: boolean,
   node: string,
-  cutover?: Place,
+  cutover?: CutoverState,
 ): CaddyApp {
   const { master, caddyfile, ct } = record;
   const { hasSite = false, isAside = false } = cutover?.standing ?? {};
   const containers = Object.values(ct);
   const own = { name, master: hasSite ? node : master, caddyfile, containers, maintenance };
   const app = isAside ? { ...own, isAside } : own;
-  return balancedCaddy(app, record, node);
+  return withCaddyBalance(app, record, node);
 }
 
 /**
  * Returns the HAProxy fields for a cutover. In maintenance, clients get the maintenance page and
  * are not held.
  */
-function cutoverFields(app: HaproxyApp, { standing, address, longer }: Place): Partial<HaproxyApp> {
+function cutoverFields(app: HaproxyApp, { standing, address, longer }: CutoverState): Partial<HaproxyApp> {
   const { leadsTo, waits, ports, isAside, passesTo } = standing;
   return {
     leadsTo,
@@ -182,7 +182,7 @@ function cutoverFields(app: HaproxyApp, { standing, address, longer }: Place): P
   };
 }
 
-export function haproxyApp(name: string, record: AppRecord, maintenance: boolean): HaproxyApp {
+export function buildHaproxyApp(name: string, record: AppRecord, maintenance: boolean): HaproxyApp {
   const { master, ip, domains, haproxy } = record;
   const app = { name, master, ip, domains, maintenance, haproxy: readHaproxy(haproxy) };
   // In maintenance, only the master responds.

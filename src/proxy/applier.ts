@@ -1,39 +1,46 @@
 import { isDeepStrictEqual } from 'node:util';
 import { SWARM_PREFIX } from '../app/keys.ts';
 import type { AppRecord } from '../app/record.ts';
-import type { Quarantined } from '../cluster/served.ts';
-import type { View } from '../cluster/view.ts';
+import type { QuarantinedPart } from '../cluster/served.ts';
+import type { ClusterView } from '../cluster/view.ts';
 import { asCoveyError, type CoveyError } from '../lib/errors.ts';
 import {
   type CaddyApp,
   type CaddySettings,
-  caddyPieces,
   renderCaddyApp,
   renderCaddyPart,
+  renderCaddySections,
 } from '../render/caddy.ts';
 import { type HaproxyApp, renderHaproxy, renderHaproxyApp } from '../render/haproxy/config.ts';
 import { type DomainMap, renderDomainMap } from '../render/haproxy/domains.ts';
 import { type HaproxySettings, haproxyDefaults } from '../render/haproxy/settings.ts';
-import { appParts, caddyApp, haproxyApp } from './app-parts.ts';
+import { buildCaddyApp, buildHaproxyApp, createAppPartsBuilder } from './app-parts.ts';
 import type { CaddyControl } from './caddy/caddy.ts';
-import { type Asides, asideBefore, asideIn, changedSites, stillAside, withLed } from './cutover/asides.ts';
-import { fallbackRoutes, opened, turning } from './cutover/fallback.ts';
+import {
+  changedSites,
+  type Diversions,
+  divertedApps,
+  interimDiversions,
+  remainingDiversions,
+  withHeldState,
+} from './cutover/asides.ts';
+import { fallbackRoutes, rerouteLeavingApps, withHoldsOpen } from './cutover/fallback.ts';
 import type { GoodParts, GoodPartsStore } from './good-parts.ts';
 import type { HaproxyControl } from './haproxy/haproxy.ts';
 import { memo } from './memo.ts';
-import { orLast, type Part, settle, type Taker } from './settle.ts';
+import { applyWithQuarantine, type PartOrError, type ProxyTarget, partsOrLastGood } from './settle.ts';
 import { nextHostOwners } from './shared-hosts.ts';
 import {
-  appsFirst,
-  type HaproxyPart,
-  hostsIn,
-  type PlacedSwarm,
-  placeSwarm,
-  refuseClashes,
-  splitParts,
-  withoutRefused,
+  assertNoPartConflicts,
+  type HaproxyConfigPart,
+  hostsOfPart,
+  type ResolvedSwarm,
+  resolveSwarmKeys,
+  splitHaproxyParts,
+  withoutConflictingKeys,
+  withoutRejectedParts,
 } from './swarm.ts';
-import { type Parts, type Texts, textsOf, textsOfApp } from './texts.ts';
+import { type ProxyFiles, type ProxyParts, renderProxyFiles, renderProxyFilesOfApp } from './texts.ts';
 
 export interface ApplierDeps {
   node: string;
@@ -45,7 +52,7 @@ export interface ApplierDeps {
   /** Stores the parts that the proxies last accepted, across peer restarts. */
   goodParts: GoodPartsStore;
   /** If absent, no requests are diverted. */
-  diversions?: Asides;
+  diversions?: Diversions;
   /** Whether HAProxy exits at each start because of its stored configuration. Default: never. */
   haproxyFailsToStart?: () => boolean;
 }
@@ -60,26 +67,29 @@ export interface Applier {
    * @throws CoveyError `unavailable` if a proxy does not respond, `cancelled` if the view became
    * outdated
    */
-  apply(view: View, signal: AbortSignal, outdated?: AbortSignal): Promise<Quarantined[]>;
+  apply(view: ClusterView, signal: AbortSignal, outdated?: AbortSignal): Promise<QuarantinedPart[]>;
   /**
    * Validates one app's parts with this node's proxies, without changing the live configuration.
    * @throws CoveyError `invalid` with the proxy's error message
    */
-  check(name: string, record: AppRecord, view: View, signal: AbortSignal): Promise<void>;
+  check(name: string, record: AppRecord, view: ClusterView, signal: AbortSignal): Promise<void>;
   /**
    * Returns the configuration files that the view specifies (`wanted`) and those that the proxies
    * last accepted (`live`). With `app`, which may be `swarm/<key>`, returns only its share. An app
    * whose part cannot be rendered appears with its last good part and is listed in `refused`.
    */
-  show(view: View, app?: string): Promise<{ wanted: Texts; live: Texts; refused: Quarantined[] }>;
+  show(
+    view: ClusterView,
+    app?: string,
+  ): Promise<{ wanted: ProxyFiles; live: ProxyFiles; refused: QuarantinedPart[] }>;
   /** Makes the next `apply` load everything again. Call it after a proxy has restarted. */
   invalidate(): void;
 }
 
-interface HaproxyTarget extends Taker<HaproxyPart> {
-  domainMap(parts: ReadonlyMap<string, HaproxyPart>): DomainMap;
+interface HaproxyTarget extends ProxyTarget<HaproxyConfigPart> {
+  domainMap(parts: ReadonlyMap<string, HaproxyConfigPart>): DomainMap;
   /** Writes the files even if HAProxy is down, and then throws `unavailable`. */
-  applyUnvalidated(parts: ReadonlyMap<string, HaproxyPart>, rejected?: boolean): Promise<void>;
+  applyUnvalidated(parts: ReadonlyMap<string, HaproxyConfigPart>, rejected?: boolean): Promise<void>;
 }
 
 /** Redacts the value that nodes authenticate each other with, for output that users see. */
@@ -87,18 +97,10 @@ const redactSettings = ({ proof, ...others }: HaproxySettings): HaproxySettings 
   proof ? { ...others, proof: { ...proof, secret: 'SECRET' } } : others;
 
 export function createApplier(deps: ApplierDeps): Applier {
-  const {
-    node,
-    caddy,
-    haproxy,
-    settings,
-    haproxySettings = haproxyDefaults,
-    goodParts,
-    diversions,
-  } = deps;
+  const { node, caddy, haproxy, settings, haproxySettings = haproxyDefaults, goodParts, diversions } = deps;
   let good: GoodParts | undefined;
   let loaded: readonly string[] | undefined;
-  let applied: { parts: GoodParts; members: View['members'] } | undefined;
+  let applied: { parts: GoodParts; members: ClusterView['members'] } | undefined;
   /** The app parts that HAProxy rejected in the last `apply`. */
   let rejectedRoutes: ReadonlyMap<string, HaproxyApp> = new Map();
   const textSettings = { node, caddy: settings, haproxy: redactSettings(haproxySettings) };
@@ -106,11 +108,11 @@ export function createApplier(deps: ApplierDeps): Applier {
   // With thousands of apps, most of the time would go into parsing and rendering unchanged parts.
   const caddyText = memo((app: CaddyApp) => renderCaddyPart(app, settings));
   const haproxyText = memo((app: HaproxyApp) => renderHaproxyApp(app, node, haproxySettings));
-  const partsOf = appParts({ node, settings, caddyText, haproxyText });
+  const partsOf = createAppPartsBuilder({ node, settings, caddyText, haproxyText });
 
-  const caddyTarget = (signal: AbortSignal, outdated: AbortSignal): Taker<CaddyApp> => {
+  const caddyTarget = (signal: AbortSignal, outdated: AbortSignal): ProxyTarget<CaddyApp> => {
     const render = (apps: ReadonlyMap<string, CaddyApp>) =>
-      caddyPieces({ node, apps: [...apps.values()], settings, part: caddyText });
+      renderCaddySections({ node, apps: [...apps.values()], settings, part: caddyText });
     return {
       validate: (apps) => caddy.validate(render(apps).join('\n'), signal),
       apply: async (apps, rejected) => {
@@ -123,19 +125,29 @@ export function createApplier(deps: ApplierDeps): Applier {
   };
 
   const haproxyTarget = (
-    { members }: Pick<View, 'members'>,
+    { members }: Pick<ClusterView, 'members'>,
     signal: AbortSignal,
     outdated: AbortSignal,
   ): HaproxyTarget => {
     const { hosts: owners = new Map<string, string>(), haproxy: before = new Map() } = good ?? {};
-    const domainMap = memo((parts: ReadonlyMap<string, HaproxyPart>) =>
-      renderDomainMap({ ...splitParts(parts), held: nextHostOwners(owners, before, parts), hosts: hostsIn }),
+    const domainMap = memo((parts: ReadonlyMap<string, HaproxyConfigPart>) =>
+      renderDomainMap({
+        ...splitHaproxyParts(parts),
+        held: nextHostOwners(owners, before, parts),
+        hosts: hostsOfPart,
+      }),
     );
-    const render = memo((parts: ReadonlyMap<string, HaproxyPart>) =>
-      renderHaproxy({ node, members, ...splitParts(parts), settings: haproxySettings, part: haproxyText }),
+    const render = memo((parts: ReadonlyMap<string, HaproxyConfigPart>) =>
+      renderHaproxy({
+        node,
+        members,
+        ...splitHaproxyParts(parts),
+        settings: haproxySettings,
+        part: haproxyText,
+      }),
     );
-    const validate = async (parts: ReadonlyMap<string, HaproxyPart>) => {
-      refuseClashes(parts);
+    const validate = async (parts: ReadonlyMap<string, HaproxyConfigPart>) => {
+      assertNoPartConflicts(parts);
       await haproxy.validate(render(parts), signal);
     };
     const applyUnvalidated: HaproxyTarget['applyUnvalidated'] = async (parts, rejected) => {
@@ -158,24 +170,24 @@ export function createApplier(deps: ApplierDeps): Applier {
    * part, but not to a part that HAProxy rejects.
    */
   const combineWithSwarm = async (
-    view: View,
-    appRoutes: ReadonlyMap<string, Part<HaproxyApp>>,
-    last: ReadonlyMap<string, HaproxyPart>,
-    { validate }: Taker<HaproxyPart>,
-  ): Promise<{ wanted: Map<string, Part<HaproxyPart>>; swarm: PlacedSwarm }> => {
+    view: ClusterView,
+    appRoutes: ReadonlyMap<string, PartOrError<HaproxyApp>>,
+    last: ReadonlyMap<string, HaproxyConfigPart>,
+    { validate }: ProxyTarget<HaproxyConfigPart>,
+  ): Promise<{ wanted: Map<string, PartOrError<HaproxyConfigPart>>; swarm: ResolvedSwarm }> => {
     let apps = appRoutes;
-    let swarm = placeSwarm(view, apps, last);
+    let swarm = resolveSwarmKeys(view, apps, last);
     const loses = ({ key }: { key: string }) => swarm.faults.has(`${SWARM_PREFIX}${key}`);
     if (view.swarm?.some((each) => 'value' in each && loses(each))) {
-      const good = new Map(splitParts(last).apps.map((app) => [app.name, app]));
-      const { quarantined } = await settle(apps, good, isDeepStrictEqual, {
+      const good = new Map(splitHaproxyParts(last).apps.map((app) => [app.name, app]));
+      const { quarantined } = await applyWithQuarantine(apps, good, isDeepStrictEqual, {
         validate,
         apply: validate,
       });
       apps = new Map([...apps, ...[...quarantined].map(([app, error]) => [app, { error }] as const)]);
-      swarm = placeSwarm(view, apps, last);
+      swarm = resolveSwarmKeys(view, apps, last);
     }
-    return { wanted: new Map<string, Part<HaproxyPart>>([...apps, ...swarm.parts]), swarm };
+    return { wanted: new Map<string, PartOrError<HaproxyConfigPart>>([...apps, ...swarm.parts]), swarm };
   };
 
   return {
@@ -184,24 +196,27 @@ export function createApplier(deps: ApplierDeps): Applier {
     },
     check: async (name, record, view, signal) => {
       const maintenance = false;
-      await caddy.validate(renderCaddyApp(caddyApp(name, record, maintenance, node), settings), signal);
+      await caddy.validate(renderCaddyApp(buildCaddyApp(name, record, maintenance, node), settings), signal);
       good ??= await goodParts.load();
-      const parts = new Map(good.haproxy).set(name, haproxyApp(name, record, maintenance));
-      await haproxyTarget(view, signal, signal).validate(appsFirst(parts));
+      const parts = new Map(good.haproxy).set(name, buildHaproxyApp(name, record, maintenance));
+      await haproxyTarget(view, signal, signal).validate(withoutConflictingKeys(parts));
     },
     show: async (view, app) => {
       const last = good ?? (await goodParts.load());
       const parts = partsOf(view, last);
-      const swarm = placeSwarm(view, withoutRefused(parts.haproxy, rejectedRoutes), last.haproxy);
+      const swarm = resolveSwarmKeys(view, withoutRejectedParts(parts.haproxy, rejectedRoutes), last.haproxy);
       const desired = {
-        caddy: orLast(parts.caddy, last.caddy),
-        haproxy: orLast(new Map<string, Part<HaproxyPart>>([...parts.haproxy, ...swarm.parts]), swarm.good),
+        caddy: partsOrLastGood(parts.caddy, last.caddy),
+        haproxy: partsOrLastGood(
+          new Map<string, PartOrError<HaproxyConfigPart>>([...parts.haproxy, ...swarm.parts]),
+          swarm.good,
+        ),
         hosts: last.hosts,
       };
-      const renderTexts = (parts: Parts) =>
+      const renderTexts = (parts: ProxyParts) =>
         app === undefined
-          ? textsOf(parts, view.members, textSettings)
-          : textsOfApp(app, parts, view.members, textSettings);
+          ? renderProxyFiles(parts, view.members, textSettings)
+          : renderProxyFilesOfApp(app, parts, view.members, textSettings);
       const rejected = [
         ...errorsOf('caddy', parts.caddy),
         ...errorsOf('haproxy', parts.haproxy),
@@ -211,17 +226,18 @@ export function createApplier(deps: ApplierDeps): Applier {
         wanted: renderTexts(desired),
         live:
           app === undefined && applied !== undefined
-            ? textsOf(applied.parts, applied.members, textSettings)
+            ? renderProxyFiles(applied.parts, applied.members, textSettings)
             : renderTexts(last),
         refused: rejected.filter((each) => app === undefined || each.app === app),
       };
     },
     apply: async (view, signal, outdated = signal) => {
-      const quarantined: Quarantined[] = view.apps.flatMap((app) =>
+      const quarantined: QuarantinedPart[] = view.apps.flatMap((app) =>
         'error' in app ? [{ app: app.name, part: 'record', error: app.error }] : [],
       );
       good ??= await goodParts.load();
-      if (diversions && !applied) good = { ...good, haproxy: withLed(good.haproxy, await diversions.divertedIds()) };
+      if (diversions && !applied)
+        good = { ...good, haproxy: withHeldState(good.haproxy, await diversions.divertedIds()) };
       if (deps.haproxyFailsToStart?.()) {
         // Another program has taken an app's port, for example. Nothing can be validated while
         // HAProxy is down, so it starts with the domains only. The HAPROXY sections are then added
@@ -233,7 +249,7 @@ export function createApplier(deps: ApplierDeps): Applier {
         await haproxyTarget(view, signal, outdated).applyUnvalidated(good.haproxy);
       }
       const parts = partsOf(view, good);
-      await diversions?.set(stillAside(good, parts));
+      await diversions?.set(remainingDiversions(good, parts));
       const forCaddy = caddyTarget(signal, outdated);
       const forHaproxy = haproxyTarget(view, signal, outdated);
       // HAProxy must stop routing to a site before Caddy removes it.
@@ -242,30 +258,31 @@ export function createApplier(deps: ApplierDeps): Applier {
       const before = haproxyTarget({ members: applied?.members ?? view.members }, signal, outdated);
       const wasMember = (node: string) => applied?.members.some(({ name }) => name === node) ?? true;
       const losesSite = (app: string, to: string) => wasMember(to) && sites.has(app) && !parts.caddy.has(app);
-      const rerouted = turning(parts.haproxy, good.haproxy, losesSite);
+      const rerouted = rerouteLeavingApps(parts.haproxy, good.haproxy, losesSite);
       const rerouteErrors =
-        rerouted && (await settle(rerouted, good.haproxy, isDeepStrictEqual, before)).quarantined;
+        rerouted &&
+        (await applyWithQuarantine(rerouted, good.haproxy, isDeepStrictEqual, before)).quarantined;
       for (const [app, error] of rerouteErrors ?? []) {
         parts.haproxy.set(app, { error });
         parts.caddy.set(app, { error });
         parts.heldBack.add(`${app} caddy`);
       }
-      const caddyResult = await settle(parts.caddy, sites, isDeepStrictEqual, forCaddy).catch(
+      const caddyResult = await applyWithQuarantine(parts.caddy, sites, isDeepStrictEqual, forCaddy).catch(
         deferCaddyError,
       );
       if ('live' in caddyResult) good = { ...good, caddy: caddyResult.live };
       // Caddy's old servers still have the removed sites for a moment, and requests that reach them
       // must still be forwarded.
-      const diverted = asideIn(good.haproxy);
+      const diverted = divertedApps(good.haproxy);
       if (diverted.some(({ name }) => sites.has(name) && !good?.caddy.has(name))) await caddy.idle();
       const lastRoutes = fallbackRoutes(parts.haproxy, good.haproxy, view.holds);
       const { wanted: desired, swarm } = await combineWithSwarm(view, parts.haproxy, lastRoutes, forHaproxy);
-      await diversions?.set(asideBefore(node, good.haproxy, desired), changedSites(sites, good.caddy));
-      const haproxyResult = await settle(desired, swarm.good, isDeepStrictEqual, forHaproxy);
+      await diversions?.set(interimDiversions(node, good.haproxy, desired), changedSites(sites, good.caddy));
+      const haproxyResult = await applyWithQuarantine(desired, swarm.good, isDeepStrictEqual, forHaproxy);
       good = { ...good, haproxy: haproxyResult.live, hosts: forHaproxy.domainMap(haproxyResult.live).owners };
-      await diversions?.set(asideIn(good.haproxy));
-      await diversions?.clear(splitParts(good.haproxy).apps);
-      const nextParts = opened(good.haproxy);
+      await diversions?.set(divertedApps(good.haproxy));
+      await diversions?.clear(splitHaproxyParts(good.haproxy).apps);
+      const nextParts = withHoldsOpen(good.haproxy);
       // only warms the cache; validated again on apply
       if (nextParts) forHaproxy.validate(nextParts).catch(() => undefined);
       rejectedRoutes = new Map(
@@ -302,6 +319,9 @@ function deferCaddyError(thrown: unknown): CoveyError {
   return error;
 }
 
-function errorsOf(part: Quarantined['part'], parts: ReadonlyMap<string, Part<unknown>>): Quarantined[] {
+function errorsOf(
+  part: QuarantinedPart['part'],
+  parts: ReadonlyMap<string, PartOrError<unknown>>,
+): QuarantinedPart[] {
   return [...parts].flatMap(([app, each]) => ('error' in each ? [{ app, part, error: each.error }] : []));
 }

@@ -1,5 +1,5 @@
 import { connect } from 'node:net';
-import { checkHost, TLS_CHECK } from '../render/haproxy/balance.ts';
+import { healthCheckHost, TLS_CHECK_PATH } from '../render/haproxy/balance.ts';
 
 /** The same timeout as HAProxy's health check. */
 const PROBE_TIMEOUT_MS = 750;
@@ -9,15 +9,15 @@ const PROBE_TIMEOUT_MS = 750;
  * @param socket Caddy's HTTP socket
  * @param scheme with `https`, every host must also have a certificate
  */
-export async function askCheck(
+export async function probeCheckSite(
   socket: string,
   app: string,
   { checks, scheme }: { checks: number; scheme: 'http' | 'https' },
   signal: AbortSignal,
 ): Promise<boolean> {
   const paths = Array.from({ length: checks }, (_, index) => `/${index}`);
-  for (const path of scheme === 'https' ? [TLS_CHECK, ...paths] : paths) {
-    if (!(await respondsWith204(socket, checkHost(app), path, signal))) return false;
+  for (const path of scheme === 'https' ? [TLS_CHECK_PATH, ...paths] : paths) {
+    if (!(await respondsWith204(socket, healthCheckHost(app), path, signal))) return false;
   }
   return true;
 }

@@ -1,10 +1,10 @@
-import { type Balanced, servicesOn } from '../app/definition/balanced.ts';
+import { type Balanced, balancedServicesOn } from '../app/definition/balanced.ts';
 import { upstreamsOf } from '../app/definition/sites.ts';
 import { type AppRecord, siteUrls } from '../app/record.ts';
-import type { BalanceState, View } from '../cluster/view.ts';
+import type { BalanceState, ClusterView } from '../cluster/view.ts';
 import type { CaddyBalance } from '../render/balance.ts';
 import type { CaddyApp } from '../render/caddy.ts';
-import type { Balance } from '../render/haproxy/balance.ts';
+import type { HaproxyBalance } from '../render/haproxy/balance.ts';
 import type { HaproxyApp } from '../render/haproxy/config.ts';
 
 /** Controls whether this node receives load-balanced requests for an app. */
@@ -26,7 +26,10 @@ function balancedIn({ balanced }: AppRecord): Balanced | undefined {
 }
 
 /** Returns the targets for the ports of services that run on several nodes and have no site. */
-export function spreadPorts({ balanced, ct }: AppRecord, members: View['members']): HaproxyApp['spread'] {
+export function spreadPorts(
+  { balanced, ct }: AppRecord,
+  members: ClusterView['members'],
+): HaproxyApp['spread'] {
   const { ports = [], nodes = [] } = balanced ?? {};
   if (ports.length === 0) return undefined;
   return {
@@ -51,7 +54,7 @@ function tlsHosts(record: AppRecord, hosts: readonly string[]): string[] {
 /**
  * Returns the app's load balancing for HAProxy, or undefined if its sites run only on the master.
  */
-export function haproxyBalance(record: AppRecord): Balance | undefined {
+export function haproxyBalance(record: AppRecord): HaproxyBalance | undefined {
   const balanced = balancedIn(record);
   if (balanced === undefined) return undefined;
   const { nodes, hosts } = balanced;
@@ -62,10 +65,10 @@ export function haproxyBalance(record: AppRecord): Balance | undefined {
  * Adds load balancing to an app for this node's Caddy. Each of the app's nodes serves the balanced
  * sites as if it were the master.
  */
-export function balancedCaddy(app: CaddyApp, record: AppRecord, node: string): CaddyApp {
+export function withCaddyBalance(app: CaddyApp, record: AppRecord, node: string): CaddyApp {
   const balanced = balancedIn(record);
   const isMaster = app.master === node;
-  if (balanced === undefined || (!isMaster && servicesOn(node, record).length === 0)) return app;
+  if (balanced === undefined || (!isMaster && balancedServicesOn(node, record).length === 0)) return app;
   const { hosts } = balanced;
   const balance: CaddyBalance = {
     hosts,
@@ -82,7 +85,7 @@ export function balancedCaddy(app: CaddyApp, record: AppRecord, node: string): C
  * Applies the node's local state to an app. A state with a record applies only to the generation
  * that it was set for.
  */
-export function withState(app: CaddyApp, index: number, state: BalanceState | undefined): CaddyApp {
+export function withBalanceState(app: CaddyApp, index: number, state: BalanceState | undefined): CaddyApp {
   const { balance } = app;
   if (balance === undefined || state === undefined) return app;
   if ('out' in state) return { ...app, balance: { ...balance, out: state.out } };

@@ -1,5 +1,5 @@
 /** Runs a command in a proxy's container, with `input` on its standard input. */
-export type Exec = (
+export type ProxyExec = (
   argv: readonly string[],
   signal: AbortSignal,
   input?: string,

@@ -2,16 +2,16 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { writeIfChanged } from '../lib/files.ts';
 import type { Logger } from '../lib/logger.ts';
-import { loadState, mayBeLost } from '../lib/state-file.ts';
+import { loadState, logStateLoss } from '../lib/state-file.ts';
 import type { CaddyApp } from '../render/caddy.ts';
 import { readHaproxy } from '../render/haproxy/definition.ts';
-import { type HaproxyPart, nameOf, splitParts } from './swarm.ts';
+import { type HaproxyConfigPart, haproxyPartName, splitHaproxyParts } from './swarm.ts';
 
 /** The parts that the proxies last accepted, by app. */
 export interface GoodParts {
   caddy: ReadonlyMap<string, CaddyApp>;
   /** Keyed by app name or `swarm/<key>`. */
-  haproxy: ReadonlyMap<string, HaproxyPart>;
+  haproxy: ReadonlyMap<string, HaproxyConfigPart>;
   /** The app that owns each host. It retains the host if another app claims it too. */
   hosts: ReadonlyMap<string, string>;
 }
@@ -83,23 +83,23 @@ const storedSchema = z.object({
   hosts: z.array(z.tuple([z.string(), z.string()])).default([]),
 });
 
-export function goodPartsIn(directory: string, logger: Logger): GoodPartsStore {
+export function createGoodPartsStore(directory: string, logger: Logger): GoodPartsStore {
   const path = join(directory, 'good-parts.json');
   return {
     load: async () => {
       const state = await loadState(path, {
         schema: storedSchema,
-        loss: mayBeLost(logger, 'apps in quarantine lose their last working proxy configuration'),
+        loss: logStateLoss(logger, 'apps in quarantine lose their last working proxy configuration'),
       });
       const { caddy = [], haproxy = [], swarm = [], hosts = [] } = state ?? {};
       return {
         caddy: new Map(caddy.map((part) => [part.name, part])),
-        haproxy: new Map([...haproxy, ...swarm].map((part) => [nameOf(part), part])),
+        haproxy: new Map([...haproxy, ...swarm].map((part) => [haproxyPartName(part), part])),
         hosts: new Map(hosts),
       };
     },
     save: async ({ caddy, haproxy, hosts }) => {
-      const { apps, swarm } = splitParts(haproxy);
+      const { apps, swarm } = splitHaproxyParts(haproxy);
       const state = { caddy: [...caddy.values()], haproxy: apps, swarm, hosts: [...hosts] };
       await writeIfChanged(path, JSON.stringify(state));
     },

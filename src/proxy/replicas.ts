@@ -1,11 +1,11 @@
 import { basename } from 'node:path';
 import { projectOf } from '../app/identity.ts';
-import { deployFolder } from '../app/record.ts';
+import { deployDirectory } from '../app/record.ts';
 import { hasUpstreamName, upstreamName } from '../app/stand-ins.ts';
-import type { StandIns, View } from '../cluster/view.ts';
+import type { ClusterView, ContainerReplacements } from '../cluster/view.ts';
 
 /** The fields of a container that are needed to route requests to it. */
-export interface Replica {
+export interface RoutableContainer {
   id: string;
   name: string;
   project: string;
@@ -23,8 +23,8 @@ export interface Replica {
  * The containers of the projects in which a container name does not identify exactly the containers
  * of its service. `taken` has the names that other projects use as an alias.
  */
-export interface Ambiguous {
-  projects: ReadonlyMap<string, readonly Replica[]>;
+export interface AmbiguousContainers {
+  projects: ReadonlyMap<string, readonly RoutableContainer[]>;
   taken: ReadonlySet<string>;
 }
 
@@ -34,10 +34,10 @@ export interface Ambiguous {
  * service name on the network. Most projects have none of these, and cost only this scan on each
  * container change.
  */
-export function ambiguousIn(containers: readonly Replica[]): Ambiguous {
+export function findAmbiguousContainers(containers: readonly RoutableContainer[]): AmbiguousContainers {
   const services = new Set<string>();
   const found = new Set<string>();
-  const customNames = new Map<string, Replica>();
+  const customNames = new Map<string, RoutableContainer>();
   for (const each of containers) {
     const { name, project, service, number, oneOff } = each;
     if (project === '' || oneOff) continue;
@@ -60,19 +60,22 @@ export function ambiguousIn(containers: readonly Replica[]): Ambiguous {
 }
 
 /** The containers of the apps on this node, by the container names in their records. */
-export interface Replicas {
+export interface ServiceReplicas {
   /** The hosts to use instead of those names, by app. */
-  standIns: Map<string, StandIns>;
+  standIns: Map<string, ContainerReplacements>;
   /** The number of containers, healthy or not, of each service that has several, by app. */
   counts: Map<string, Readonly<Record<string, number>>>;
 }
 
-export function replicasOf({ apps }: Pick<View, 'apps'>, { projects, taken }: Ambiguous): Replicas {
-  const found: Replicas = { standIns: new Map(), counts: new Map() };
+export function findServiceReplicas(
+  { apps }: Pick<ClusterView, 'apps'>,
+  { projects, taken }: AmbiguousContainers,
+): ServiceReplicas {
+  const found: ServiceReplicas = { standIns: new Map(), counts: new Map() };
   for (const app of projects.size > 0 ? apps : []) {
     const containers = projects.get(projectOf(app.name));
     if (containers === undefined || !('record' in app)) continue;
-    const release = basename(deployFolder('/', app.name, app.record));
+    const release = basename(deployDirectory('/', app.name, app.record));
     const names: Record<string, readonly string[]> = {};
     const counts: Record<string, number> = {};
     for (const [service, name] of Object.entries(app.record.ct)) {
@@ -93,9 +96,9 @@ export function replicasOf({ apps }: Pick<View, 'apps'>, { projects, taken }: Am
  * requests yet.
  */
 function containersOfRelease(
-  containers: readonly Replica[],
+  containers: readonly RoutableContainer[],
   { release, name }: { release: string; name: string },
-): readonly Replica[] {
+): readonly RoutableContainer[] {
   const recorded = containers.filter(({ workingDir }) => basename(workingDir) === release);
   if (recorded.length > 0) return recorded;
   const named = containers.find((each) => each.name === name) ?? containers[0];
@@ -107,7 +110,7 @@ function containersOfRelease(
  * while better ones exist.
  */
 function hostsOf(
-  containers: readonly Replica[],
+  containers: readonly RoutableContainer[],
   { name, isShared }: { name: string; isShared: boolean },
 ): string[] {
   const [only] = containers;

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { LastKnown } from '../cluster/follow.ts';
-import { createRevisions, type Served } from '../cluster/served.ts';
-import { type BalanceState, createViewer, type Sources, type View } from '../cluster/view.ts';
+import type { SourcesCache } from '../cluster/follow.ts';
+import { createLocalRevisions, type ServedRoutes } from '../cluster/served.ts';
+import { type BalanceState, type ClusterView, createViewBuilder, type ViewSources } from '../cluster/view.ts';
 import { asCoveyError } from '../lib/errors.ts';
 import { createLogFilter } from '../lib/log-filter.ts';
 import type { Logger } from '../lib/logger.ts';
@@ -10,14 +10,14 @@ import { sleep } from '../lib/sleep.ts';
 import { createWatched } from '../lib/watched.ts';
 import type { Applier } from './applier.ts';
 import { createBalanceStates } from './balance-states.ts';
-import type { Replica } from './replicas.ts';
-import { createStandIns } from './stand-in-states.ts';
-import type { StandIn } from './stand-ins.ts';
+import type { RoutableContainer } from './replicas.ts';
+import { createReplacementStates } from './stand-in-states.ts';
+import type { SetReplacements } from './stand-ins.ts';
 
 /** Keeps this node's proxies in sync with the app records. */
-export interface Routes {
+export interface ProxyRoutes {
   /** Applies new sources. They supersede any that are still being applied. */
-  update(sources: Sources): void;
+  update(sources: ViewSources): void;
   /** Applies the current view again. Call it after a proxy has started. */
   reapply(): void;
   /**
@@ -30,11 +30,11 @@ export interface Routes {
    * Sets the replacement containers of an app, and resolves once the proxies serve them.
    * @throws the signal's reason
    */
-  standIn: StandIn;
+  standIn: SetReplacements;
   /** Updates the list of this node's containers. */
-  containers(containers: readonly Replica[]): void;
+  containers(containers: readonly RoutableContainer[]): void;
   /** Returns the newest view, or the stored one from the last run until the first update. */
-  view(): View | undefined;
+  view(): ClusterView | undefined;
   progress(): Progress;
   /** After the signal has aborted, resolves once the last update of the proxies has finished. */
   idle(): Promise<void>;
@@ -54,33 +54,33 @@ interface Progress {
 /** The backoff between attempts while a proxy is unreachable, in milliseconds. */
 const RETRY_BACKOFF = { first: 200, longest: 5_000 };
 
-export function createRoutes(deps: {
+export function createProxyRoutes(deps: {
   node: string;
   applier: Pick<Applier, 'apply' | 'invalidate'>;
-  served: Served;
-  lastKnown: LastKnown;
+  served: ServedRoutes;
+  lastKnown: SourcesCache;
   logger: Logger;
   signal: AbortSignal;
   /** The view from this node's last run. It is not applied, because the proxies already have it. */
-  remembered?: View | undefined;
+  remembered?: ClusterView | undefined;
   /** Called when the view changes, and when a view has been applied. */
   onChange?: () => void;
-}): Routes {
+}): ProxyRoutes {
   const { applier, served, lastKnown, logger, signal, onChange } = deps;
   let { remembered } = deps;
-  const viewOf = createViewer();
+  const viewOf = createViewBuilder();
   const states = createBalanceStates(deps.node);
-  const standIns = createStandIns(deps.node);
-  const revisions = createRevisions();
+  const standIns = createReplacementStates(deps.node);
+  const revisions = createLocalRevisions();
   /** The newest view, with a controller that aborts when another view supersedes it. */
-  const newest = createWatched<{ view: View | undefined; outdated: AbortController }>({
+  const newest = createWatched<{ view: ClusterView | undefined; outdated: AbortController }>({
     view: undefined,
     outdated: new AbortController(),
   });
   const logFilter = createLogFilter();
   let progress: Progress = { hasApplied: false, behindSince: undefined };
 
-  const attempt = async (view: View, superseded: AbortSignal): Promise<boolean> => {
+  const attempt = async (view: ClusterView, superseded: AbortSignal): Promise<boolean> => {
     try {
       const quarantines = await applier.apply(view, signal, superseded);
       served.applied(view, quarantines);
@@ -98,7 +98,7 @@ export function createRoutes(deps: {
     }
   };
 
-  async function apply(view: View, superseded: AbortSignal): Promise<void> {
+  async function apply(view: ClusterView, superseded: AbortSignal): Promise<void> {
     for (let failures = 1; !superseded.aborted; failures++) {
       if (await attempt(view, superseded)) return;
       await sleep(backoffDelay(failures, RETRY_BACKOFF), superseded);
@@ -110,7 +110,7 @@ export function createRoutes(deps: {
       if (view) await apply(view, AbortSignal.any([signal, outdated.signal]));
   })();
 
-  const push = (base: View) => {
+  const push = (base: ClusterView) => {
     const view = states.addTo(standIns.addTo(base));
     revisions.mark(view);
     progress = { ...progress, behindSince: progress.behindSince ?? Date.now() };

@@ -2,7 +2,7 @@ import { asCoveyError, type CoveyError } from '../lib/errors.ts';
 import { sleep } from '../lib/sleep.ts';
 
 /** Saves values in the background. */
-export interface Saving<T> {
+export interface BackgroundSaver<T> {
   /** Queues the value without waiting for the disk. Only the newest queued value is written. */
   save(value: T): Promise<void>;
   /** Writes the queued value immediately. */
@@ -20,7 +20,7 @@ export function saveSoon<T>(
   save: (value: T) => Promise<void>,
   onError: (error: CoveyError) => void,
   times = DEFAULT_TIMES_MS,
-): Saving<T> {
+): BackgroundSaver<T> {
   let next: { value: T } | undefined;
   let running: Promise<void> | undefined;
   let flushing = new AbortController();

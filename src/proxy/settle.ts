@@ -1,9 +1,9 @@
 import { asCoveyError } from '../lib/errors.ts';
 
 /** One app's part of a configuration, or the error that prevented rendering it from the record. */
-export type Part<T> = { value: T } | { error: string };
+export type PartOrError<T> = { value: T } | { error: string };
 
-export interface Settled<T> {
+export interface QuarantineResult<T> {
   /** The live parts, by app. */
   live: ReadonlyMap<string, T>;
   /**
@@ -17,7 +17,7 @@ export interface Settled<T> {
  * A proxy that accepts or rejects a complete configuration. It rejects with CoveyError `invalid`.
  * Any other error aborts `applyWithQuarantine`.
  */
-export interface Taker<T> {
+export interface ProxyTarget<T> {
   /** Validates the configuration as far as possible without applying it. */
   validate(parts: ReadonlyMap<string, T>): Promise<void>;
   /**
@@ -36,12 +36,12 @@ export interface Taker<T> {
  * @param good the previously live parts, by app
  * @param same whether two parts are equal
  */
-export async function settle<T>(
-  desired: ReadonlyMap<string, Part<T>>,
+export async function applyWithQuarantine<T>(
+  desired: ReadonlyMap<string, PartOrError<T>>,
   good: ReadonlyMap<string, T>,
   same: (a: T, b: T) => boolean,
-  target: Taker<T>,
-): Promise<Settled<T>> {
+  target: ProxyTarget<T>,
+): Promise<QuarantineResult<T>> {
   const quarantined = new Map<string, string>();
   const combined = new Map<string, T>();
   for (const [app, part] of desired) {
@@ -75,7 +75,10 @@ export async function settle<T>(
 }
 
 /** Returns each app's desired part, or its last one if the desired part has an error. */
-export function orLast<T>(parts: ReadonlyMap<string, Part<T>>, last: ReadonlyMap<string, T>): Map<string, T> {
+export function partsOrLastGood<T>(
+  parts: ReadonlyMap<string, PartOrError<T>>,
+  last: ReadonlyMap<string, T>,
+): Map<string, T> {
   const found = new Map<string, T>();
   for (const [app, part] of parts) {
     const value = 'value' in part ? part.value : last.get(app);
@@ -92,7 +95,7 @@ export function orLast<T>(parts: ReadonlyMap<string, Part<T>>, last: ReadonlyMap
 async function addByBisection<T>(
   base: ReadonlyMap<string, T>,
   parts: ReadonlyMap<string, T>,
-  attempt: Taker<T>['validate'],
+  attempt: ProxyTarget<T>['validate'],
   quarantined: Map<string, string>,
   knownError?: string,
 ): Promise<ReadonlyMap<string, T>> {
@@ -114,7 +117,7 @@ async function addByBisection<T>(
 /** Returns the proxy's error message, or undefined if it accepted the parts. */
 async function rejectionOf<T>(
   parts: ReadonlyMap<string, T>,
-  attempt: Taker<T>['validate'],
+  attempt: ProxyTarget<T>['validate'],
 ): Promise<string | undefined> {
   try {
     await attempt(parts);

@@ -1,35 +1,35 @@
 import type { AppRecord } from '../app/record.ts';
-import { recordedIn, type StandIns, type View } from '../cluster/view.ts';
-import { ambiguousIn, type Replica, replicasOf } from './replicas.ts';
+import { type ClusterView, type ContainerReplacements, recordedAppsIn } from '../cluster/view.ts';
+import { findAmbiguousContainers, findServiceReplicas, type RoutableContainer } from './replicas.ts';
 
 /** Tracks the hosts that replace container names on this node. */
-export interface StandInStates {
+export interface ReplacementStates {
   /** Sets the replacements of an app. Undefined clears them. */
-  set(app: string, standIns: StandIns | undefined): void;
+  set(app: string, standIns: ContainerReplacements | undefined): void;
   /**
    * Updates the list of this node's containers. Apps without replacements from `set` derive theirs
    * from it.
    */
-  setContainers(containers: readonly Replica[]): void;
+  setContainers(containers: readonly RoutableContainer[]): void;
   /**
    * Returns the view with the replacements added, and drops those of apps that have left this node.
    */
-  addTo(view: View): View;
+  addTo(view: ClusterView): ClusterView;
 }
 
 type Counts = Readonly<Record<string, number>>;
 
-export function createStandIns(node: string): StandInStates {
-  const all = new Map<string, StandIns>();
+export function createReplacementStates(node: string): ReplacementStates {
+  const all = new Map<string, ContainerReplacements>();
   /** The highest number of containers that each service has had, per record. */
   const peaks = new WeakMap<AppRecord, Counts>();
   /**
    * Returns the peak counts. Recreated containers disappear and return one by one. HAProxy keeps
    * their servers meanwhile, because each removal would cause a reload and delay the next change.
    */
-  const peakCounts = (view: View, now: ReadonlyMap<string, Counts>): Map<string, Counts> =>
+  const peakCounts = (view: ClusterView, now: ReadonlyMap<string, Counts>): Map<string, Counts> =>
     new Map(
-      recordedIn(view).flatMap(({ name, record }): [string, Counts][] => {
+      recordedAppsIn(view).flatMap(({ name, record }): [string, Counts][] => {
         const [before, counts] = [peaks.get(record), now.get(name)];
         if (before === undefined && counts === undefined) return [];
         const found: Record<string, number> = { ...before };
@@ -39,8 +39,8 @@ export function createStandIns(node: string): StandInStates {
         return [[name, found]];
       }),
     );
-  let containers = ambiguousIn([]);
-  const stillApplies = (view: View, name: string) =>
+  let containers = findAmbiguousContainers([]);
+  const stillApplies = (view: ClusterView, name: string) =>
     view.apps.some((app) => app.name === name && (!('record' in app) || app.record.master === node));
   return {
     set: (app, standIns) => {
@@ -48,12 +48,12 @@ export function createStandIns(node: string): StandInStates {
       else all.set(app, standIns);
     },
     setContainers: (now) => {
-      containers = ambiguousIn(now);
+      containers = findAmbiguousContainers(now);
     },
     addTo: (view) => {
       for (const name of all.keys()) if (!stillApplies(view, name)) all.delete(name);
       const { standIns: _, replicas: __, ...rest } = view;
-      const found = replicasOf(view, containers);
+      const found = findServiceReplicas(view, containers);
       const standIns = new Map([...found.standIns, ...all]);
       const replicas = peakCounts(view, found.counts);
       const isPlain = !view.standIns && !view.replicas && standIns.size === 0 && replicas.size === 0;

@@ -1,5 +1,5 @@
-import { withStandIns } from '../app/stand-ins.ts';
-import type { StandIns } from '../cluster/view.ts';
+import { withReplacedUpstreams } from '../app/stand-ins.ts';
+import type { ContainerReplacements } from '../cluster/view.ts';
 import type { CaddyApp } from '../render/caddy.ts';
 
 /**
@@ -7,10 +7,18 @@ import type { CaddyApp } from '../render/caddy.ts';
  * them. Undefined reverts to the names. The setting is not persisted, so a restarted peer uses the
  * names too.
  */
-export type StandIn = (app: string, standIns: StandIns | undefined, signal: AbortSignal) => Promise<void>;
+export type SetReplacements = (
+  app: string,
+  standIns: ContainerReplacements | undefined,
+  signal: AbortSignal,
+) => Promise<void>;
 
 /** Returns the app for Caddy, with its container names replaced. */
-export function withStandInsOf(app: CaddyApp, index: number, standIns: StandIns | undefined): CaddyApp {
+export function withReplacements(
+  app: CaddyApp,
+  index: number,
+  standIns: ContainerReplacements | undefined,
+): CaddyApp {
   if (standIns === undefined || index <= standIns.after) return app;
   const names = Object.fromEntries(
     Object.entries(standIns.names).map(([name, hosts]) => [name.toLowerCase(), hosts]),
@@ -18,7 +26,7 @@ export function withStandInsOf(app: CaddyApp, index: number, standIns: StandIns 
   const { caddyfile, containers = [], balance } = app;
   return {
     ...app,
-    caddyfile: withStandIns(caddyfile, names),
+    caddyfile: withReplacedUpstreams(caddyfile, names),
     containers: [...new Set([...containers, ...Object.values(names).flat()])],
     ...(balance && {
       balance: { ...balance, upstreams: balance.upstreams.map((each) => firstReplacement(each, names)) },
@@ -30,7 +38,7 @@ export function withStandInsOf(app: CaddyApp, index: number, standIns: StandIns 
  * Picks the first replacement of an upstream. One container is enough to check whether a service is
  * up.
  */
-function firstReplacement(upstream: string, names: StandIns['names']): string {
+function firstReplacement(upstream: string, names: ContainerReplacements['names']): string {
   const at = upstream.lastIndexOf(':');
   const [host] = names[upstream.slice(0, at).toLowerCase()] ?? [];
   return host === undefined ? upstream : `${host}${upstream.slice(at)}`;

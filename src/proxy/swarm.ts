@@ -1,40 +1,43 @@
 import { isDeepStrictEqual } from 'node:util';
 import { SWARM_PREFIX } from '../app/keys.ts';
-import type { View } from '../cluster/view.ts';
+import type { ClusterView } from '../cluster/view.ts';
 import { CoveyError } from '../lib/errors.ts';
-import { type Claimant, type Clash, findClashes } from '../render/haproxy/clashes.ts';
+import { findProxyConflicts, type ProxyClaimant, type ProxyConflict } from '../render/haproxy/clashes.ts';
 import type { HaproxyApp, HaproxySwarm } from '../render/haproxy/config.ts';
-import { hostsOf } from '../render/haproxy/domains.ts';
+import { hostsOfDomains } from '../render/haproxy/domains.ts';
 import { memo } from './memo.ts';
-import type { Part } from './settle.ts';
+import type { PartOrError } from './settle.ts';
 
 /** A part of HAProxy's configuration. Maps key it by app name or `swarm/<key>`. */
-export type HaproxyPart = HaproxyApp | HaproxySwarm;
+export type HaproxyConfigPart = HaproxyApp | HaproxySwarm;
 
-export function isSwarm(part: HaproxyPart): part is HaproxySwarm {
+export function isSwarmPart(part: HaproxyConfigPart): part is HaproxySwarm {
   return 'key' in part;
 }
 
 /** Separates the parts of apps from those of swarm keys. */
-export function splitParts(parts: ReadonlyMap<string, HaproxyPart>): {
+export function splitHaproxyParts(parts: ReadonlyMap<string, HaproxyConfigPart>): {
   apps: HaproxyApp[];
   swarm: HaproxySwarm[];
 } {
   const all = [...parts.values()];
-  return { apps: all.filter((part): part is HaproxyApp => !isSwarm(part)), swarm: all.filter(isSwarm) };
+  return {
+    apps: all.filter((part): part is HaproxyApp => !isSwarmPart(part)),
+    swarm: all.filter(isSwarmPart),
+  };
 }
 
 /** Returns a part's name as `covey status` shows it. */
-export function nameOf(part: HaproxyPart): string {
-  return isSwarm(part) ? `${SWARM_PREFIX}${part.key}` : part.name;
+export function haproxyPartName(part: HaproxyConfigPart): string {
+  return isSwarmPart(part) ? `${SWARM_PREFIX}${part.key}` : part.name;
 }
 
-export interface PlacedSwarm {
-  parts: Map<string, Part<HaproxySwarm>>;
+export interface ResolvedSwarm {
+  parts: Map<string, PartOrError<HaproxySwarm>>;
   /** The reason why a key is not served as written. It is the same on every node. */
   faults: Map<string, string>;
   /** The last good parts, except those of keys that now conflict with an app or another key. */
-  good: Map<string, HaproxyPart>;
+  good: Map<string, HaproxyConfigPart>;
 }
 
 /**
@@ -42,14 +45,14 @@ export interface PlacedSwarm {
  * key, and an older key over a newer one, so the error appears on the key that introduced the
  * conflict. A faulty key keeps its last good part unless that conflicts too.
  */
-export function placeSwarm(
-  { swarm = [], maintenance }: Pick<View, 'swarm' | 'maintenance'>,
-  apps: ReadonlyMap<string, Part<HaproxyApp>>,
-  good: ReadonlyMap<string, HaproxyPart>,
-): PlacedSwarm {
-  const resolved: PlacedSwarm = { parts: new Map(), faults: new Map(), good: new Map(good) };
+export function resolveSwarmKeys(
+  { swarm = [], maintenance }: Pick<ClusterView, 'swarm' | 'maintenance'>,
+  apps: ReadonlyMap<string, PartOrError<HaproxyApp>>,
+  good: ReadonlyMap<string, HaproxyConfigPart>,
+): ResolvedSwarm {
+  const resolved: ResolvedSwarm = { parts: new Map(), faults: new Map(), good: new Map(good) };
   if (swarm.length === 0) return resolved;
-  const claimed: Claimant[] = [...apps].flatMap(([name, part]) => {
+  const claimed: ProxyClaimant[] = [...apps].flatMap(([name, part]) => {
     const live = 'value' in part ? part.value : good.get(name);
     return live ? [claimant(live)] : [];
   });
@@ -77,11 +80,11 @@ export function placeSwarm(
  * Replaces the parts that HAProxy has already rejected with errors, so that their claims do not
  * apply.
  */
-export function withoutRefused(
-  parts: ReadonlyMap<string, Part<HaproxyApp>>,
+export function withoutRejectedParts(
+  parts: ReadonlyMap<string, PartOrError<HaproxyApp>>,
   rejected: ReadonlyMap<string, HaproxyApp>,
-): Map<string, Part<HaproxyApp>> {
-  const isRejected = (app: string, part: Part<HaproxyApp>) =>
+): Map<string, PartOrError<HaproxyApp>> {
+  const isRejected = (app: string, part: PartOrError<HaproxyApp>) =>
     'value' in part && rejected.has(app) && isDeepStrictEqual(part.value, rejected.get(app));
   return new Map(
     [...parts].map(([app, part]) => [
@@ -92,10 +95,12 @@ export function withoutRefused(
 }
 
 /** Removes the swarm keys that conflict with an app. */
-export function appsFirst(parts: ReadonlyMap<string, HaproxyPart>): Map<string, HaproxyPart> {
-  const apps = splitParts(parts).apps.map(claimant);
-  const stays = (part: HaproxyPart) =>
-    !isSwarm(part) || describeConflicts(claimant(part), apps) === undefined;
+export function withoutConflictingKeys(
+  parts: ReadonlyMap<string, HaproxyConfigPart>,
+): Map<string, HaproxyConfigPart> {
+  const apps = splitHaproxyParts(parts).apps.map(claimant);
+  const stays = (part: HaproxyConfigPart) =>
+    !isSwarmPart(part) || describeConflicts(claimant(part), apps) === undefined;
   return new Map([...parts].filter(([, part]) => stays(part)));
 }
 
@@ -103,22 +108,24 @@ export function appsFirst(parts: ReadonlyMap<string, HaproxyPart>): Map<string, 
  * Returns a part's exclusive claims. The site addresses of apps are omitted, because the deploy
  * checks them.
  */
-function claimant(part: HaproxyPart): Claimant {
+function claimant(part: HaproxyConfigPart): ProxyClaimant {
   return {
-    name: nameOf(part),
+    name: haproxyPartName(part),
     urls: [],
-    hosts: hostsIn(part),
+    hosts: hostsOfPart(part),
     haproxy: part.haproxy ?? {},
-    swarm: isSwarm(part),
+    swarm: isSwarmPart(part),
   };
 }
 
-/** A cached `hostsOf` for a part's domains. */
-export const hostsIn = memo((part: HaproxyPart) => hostsOf(nameOf(part), part.domains));
+/** A cached `hostsOfDomains` for a part's domains. */
+export const hostsOfPart = memo((part: HaproxyConfigPart) =>
+  hostsOfDomains(haproxyPartName(part), part.domains),
+);
 
 /** Describes the claims that conflict with existing ones. Returns undefined if there are none. */
-function describeConflicts(mine: Claimant, claimed: readonly Claimant[]): string | undefined {
-  const clashes = findClashes([...claimed, mine]).filter(({ apps }) => apps.includes(mine.name));
+function describeConflicts(mine: ProxyClaimant, claimed: readonly ProxyClaimant[]): string | undefined {
+  const clashes = findProxyConflicts([...claimed, mine]).filter(({ apps }) => apps.includes(mine.name));
   return clashes.length === 0
     ? undefined
     : `${mine.name} claims ${clashes.map(describeClash(mine.name)).join('; ')}.`;
@@ -126,7 +133,7 @@ function describeConflicts(mine: Claimant, claimed: readonly Claimant[]): string
 
 const describeClash =
   (own: string) =>
-  ({ kind, value, apps }: Clash): string =>
+  ({ kind, value, apps }: ProxyConflict): string =>
     `${kind === 'bind' ? 'port' : kind} ${value}, which is already used by ${apps.filter((name) => name !== own).join(', ')}`;
 
 /**
@@ -134,8 +141,8 @@ const describeClash =
  * distribute the clients between them.
  * @throws CoveyError `invalid`, naming both apps or swarm keys
  */
-export function refuseClashes(parts: ReadonlyMap<string, HaproxyPart>): void {
-  const [clash] = findClashes([...parts.values()].map(claimant));
+export function assertNoPartConflicts(parts: ReadonlyMap<string, HaproxyConfigPart>): void {
+  const [clash] = findProxyConflicts([...parts.values()].map(claimant));
   if (clash === undefined) return;
   const label = clash.kind === 'bind' ? 'port' : clash.kind;
   const claim = `${label} ${clash.value} is claimed by ${clash.apps.join(' and ')}`;

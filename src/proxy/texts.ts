@@ -1,38 +1,42 @@
 import { createTwoFilesPatch, FILE_HEADERS_ONLY } from 'diff';
-import type { View } from '../cluster/view.ts';
+import type { ClusterView } from '../cluster/view.ts';
 import { type CaddyApp, type CaddySettings, renderCaddy, renderCaddyPart } from '../render/caddy.ts';
 import { balanceSections } from '../render/haproxy/balance.ts';
 import { renderHaproxy, renderHaproxyApp, renderHaproxySwarm } from '../render/haproxy/config.ts';
-import { hostsOf, renderDomainMap } from '../render/haproxy/domains.ts';
-import { section } from '../render/haproxy/parts.ts';
+import { hostsOfDomains, renderDomainMap } from '../render/haproxy/domains.ts';
+import { formatHaproxySection } from '../render/haproxy/parts.ts';
 import type { HaproxySettings } from '../render/haproxy/settings.ts';
-import { type HaproxyPart, isSwarm, splitParts } from './swarm.ts';
+import { type HaproxyConfigPart, isSwarmPart, splitHaproxyParts } from './swarm.ts';
 
 /** The parts of all apps and swarm keys for a node's proxies, by name. */
-export interface Parts {
+export interface ProxyParts {
   caddy: ReadonlyMap<string, CaddyApp>;
-  haproxy: ReadonlyMap<string, HaproxyPart>;
+  haproxy: ReadonlyMap<string, HaproxyConfigPart>;
   /** The app that currently owns each host. */
   hosts?: ReadonlyMap<string, string>;
 }
 
 /** The configuration files of a node's proxies by file name, or one app's share of them. */
-export interface Texts {
+export interface ProxyFiles {
   'haproxy.cfg': string;
   'domains.map': string;
   Caddyfile: string;
 }
 
-export interface TextSettings {
+export interface ProxyFileSettings {
   node: string;
   caddy: CaddySettings;
   haproxy: HaproxySettings;
 }
 
 /** Renders the complete files. */
-export function textsOf(parts: Parts, members: View['members'], settings: TextSettings): Texts {
+export function renderProxyFiles(
+  parts: ProxyParts,
+  members: ClusterView['members'],
+  settings: ProxyFileSettings,
+): ProxyFiles {
   const { node } = settings;
-  const routed = splitParts(parts.haproxy);
+  const routed = splitHaproxyParts(parts.haproxy);
   return {
     'haproxy.cfg': renderHaproxy({ node, members, ...routed, settings: settings.haproxy }),
     'domains.map': renderDomainMap({ ...routed, held: parts.hosts ?? new Map() }).text,
@@ -44,27 +48,30 @@ export function textsOf(parts: Parts, members: View['members'], settings: TextSe
  * Renders the share of one app or `swarm/<key>`: its rules in the built-in frontends, its sections,
  * its map entries and its sites.
  */
-export function textsOfApp(
+export function renderProxyFilesOfApp(
   app: string,
-  parts: Parts,
-  members: View['members'],
-  { node, caddy: settings, haproxy: haproxySettings }: TextSettings,
-): Texts {
+  parts: ProxyParts,
+  members: ClusterView['members'],
+  { node, caddy: settings, haproxy: haproxySettings }: ProxyFileSettings,
+): ProxyFiles {
   const haproxy = parts.haproxy.get(app);
   const caddy = parts.caddy.get(app);
   const rendered =
     haproxy &&
-    (isSwarm(haproxy)
+    (isSwarmPart(haproxy)
       ? renderHaproxySwarm(haproxy, haproxySettings)
       : renderHaproxyApp(haproxy, node, haproxySettings));
   const rules = (['http', 'https'] as const).flatMap((scheme) => {
     const lines = rendered?.[`${scheme}Rules`] ?? [];
-    return lines.length === 0 ? [] : [section(`frontend ${scheme}-in`, lines)];
+    return lines.length === 0 ? [] : [formatHaproxySection(`frontend ${scheme}-in`, lines)];
   });
   const balanced =
-    haproxy && !isSwarm(haproxy) ? balanceSections(haproxy, members, node, haproxySettings) : [];
-  const hosts = new Set(haproxy ? hostsOf(app, haproxy.domains) : []);
-  const { entries } = renderDomainMap({ ...splitParts(parts.haproxy), held: parts.hosts ?? new Map() });
+    haproxy && !isSwarmPart(haproxy) ? balanceSections(haproxy, members, node, haproxySettings) : [];
+  const hosts = new Set(haproxy ? hostsOfDomains(app, haproxy.domains) : []);
+  const { entries } = renderDomainMap({
+    ...splitHaproxyParts(parts.haproxy),
+    held: parts.hosts ?? new Map(),
+  });
   return {
     'haproxy.cfg': [...rules, ...balanced, ...(rendered?.sections ?? []).map(({ text }) => text)].join('\n'),
     'domains.map': entries
@@ -83,7 +90,7 @@ const DIFF_TIMEOUT_MS = 1_000;
  * Returns a unified diff from the live file to the one that the records specify, or an empty string
  * if they are equal.
  */
-export function difference(name: keyof Texts, live: string, desired: string): string {
+export function diffProxyFile(name: keyof ProxyFiles, live: string, desired: string): string {
   if (live === desired) return '';
   const names = [`live/${name}`, `records/${name}`] as const;
   const options = { context: 3, headerOptions: FILE_HEADERS_ONLY };

@@ -1,6 +1,6 @@
-import { parseAddress } from './caddyfile/address.ts';
-import { type Directive, directive, type Site, word } from './caddyfile/ast.ts';
-import { checkHost, hostCheck, TLS_CHECK } from './haproxy/balance.ts';
+import { parseSiteAddress } from './caddyfile/address.ts';
+import { type CaddySite, type Directive, directive, word } from './caddyfile/ast.ts';
+import { healthCheckHost, hostTlsCheckPath, TLS_CHECK_PATH } from './haproxy/balance.ts';
 
 /** The input for a node's Caddy configuration about an app that runs on several nodes. */
 export interface CaddyBalance {
@@ -19,11 +19,11 @@ export interface CaddyBalance {
   readonly out?: 'leaving' | 'gone' | undefined;
 }
 
-const isBalanced = ({ addresses }: Site, { hosts }: CaddyBalance): boolean =>
-  addresses.some((address) => hosts.includes(parseAddress(address).host));
+const isBalanced = ({ addresses }: CaddySite, { hosts }: CaddyBalance): boolean =>
+  addresses.some((address) => hosts.includes(parseSiteAddress(address).host));
 
 /** Returns whether this node serves a site of the app. */
-export function isServedHere(site: Site, balance: CaddyBalance): boolean {
+export function isSiteServedHere(site: CaddySite, balance: CaddyBalance): boolean {
   return balance.isMaster || isBalanced(site, balance);
 }
 
@@ -33,7 +33,7 @@ export function isServedHere(site: Site, balance: CaddyBalance): boolean {
  * certificate the checks would fail, and connections with in-flight requests would be treated as
  * lost.
  */
-export function partingOf(site: Site, balance: CaddyBalance | undefined): Directive[] {
+export function connectionCloseDirectives(site: CaddySite, balance: CaddyBalance | undefined): Directive[] {
   if (balance?.out !== 'gone' || !isBalanced(site, balance)) return [];
   return [
     // In a protocol upgrade, the `Connection` header is part of the handshake and must not change.
@@ -58,7 +58,11 @@ const checkErrorHandler = directive(
   ['handle_errors'],
   [
     directive(['@slow', 'expression', timeoutExpression()]),
-    directive(['@bare', 'expression', `{err.status_code} == 502 && path('${TLS_CHECK}', '${TLS_CHECK}/*')`]),
+    directive([
+      '@bare',
+      'expression',
+      `{err.status_code} == 502 && path('${TLS_CHECK_PATH}', '${TLS_CHECK_PATH}/*')`,
+    ]),
     directive(['respond', '@slow', '204']),
     directive(['respond', '@bare', '404']),
     directive(['respond', '502']),
@@ -91,11 +95,11 @@ const continueRoute = directive(['handle_response'], [directive(['vars', 'answer
  * requests, but lets in-flight requests finish.
  * @param sockets the `bind` directive of Caddy's HTTP socket, and the path of its TLS socket
  */
-export function checkSite(
+export function buildHealthCheckSite(
   app: string,
   { hosts, tlsHosts, upstreams, out }: CaddyBalance,
   sockets: { http: Directive; https: string },
-): Site {
+): CaddySite {
   const dial = directive(['dial_timeout', `${CHECK_TIMEOUTS_MS.dial}ms`]);
   const responseTimeoutMs = Math.floor(CHECK_TIMEOUTS_MS.response / Math.max(1, upstreams.length));
   const probeContainer = (upstream: string) =>
@@ -139,12 +143,12 @@ export function checkSite(
       [directive(['route'], [...checkedHosts.map(probeCertificate), directive(['respond', '204'])])],
     );
   const tlsChecks = [
-    ...(tlsHosts.length === 0 ? [] : [certificateCheck(TLS_CHECK, tlsHosts)]),
-    ...tlsHosts.map((host) => certificateCheck(hostCheck(host), [host])),
-    directive(['handle', `${TLS_CHECK}/*`], [directive(['respond', '404'])]),
+    ...(tlsHosts.length === 0 ? [] : [certificateCheck(TLS_CHECK_PATH, tlsHosts)]),
+    ...tlsHosts.map((host) => certificateCheck(hostTlsCheckPath(host), [host])),
+    directive(['handle', `${TLS_CHECK_PATH}/*`], [directive(['respond', '404'])]),
   ];
   return {
-    addresses: [word(`http://${checkHost(app)}`)],
+    addresses: [word(`http://${healthCheckHost(app)}`)],
     directives: [
       sockets.http,
       ...(out === undefined

@@ -1,16 +1,28 @@
 import { CoveyError } from '../lib/errors.ts';
-import { type CaddyBalance, checkSite, isServedHere, partingOf } from './balance.ts';
-import { type Address, formatAddress, servedAddresses } from './caddyfile/address.ts';
+import {
+  buildHealthCheckSite,
+  type CaddyBalance,
+  connectionCloseDirectives,
+  isSiteServedHere,
+} from './balance.ts';
+import { formatSiteAddress, type SiteAddress, servedAddresses } from './caddyfile/address.ts';
 import { readCaddyfile } from './caddyfile/app.ts';
-import { argTexts, type Caddyfile, type Directive, directive, type Site, word } from './caddyfile/ast.ts';
+import {
+  argTexts,
+  type Caddyfile,
+  type CaddySite,
+  type Directive,
+  directive,
+  word,
+} from './caddyfile/ast.ts';
 import { withoutLoneBraces } from './caddyfile/braces.ts';
-import { withDefaults } from './caddyfile/defaults.ts';
+import { withSiteDefaults } from './caddyfile/defaults.ts';
 import { withoutHealthChecks } from './caddyfile/health.ts';
 import { nameLoggers, renameLoggers } from './caddyfile/loggers.ts';
 import { printCaddyfile } from './caddyfile/printer.ts';
 import { withoutSnippets } from './caddyfile/snippets.ts';
 import { markStreams } from './caddyfile/streams.ts';
-import { compare } from './haproxy/domains.ts';
+import { compareCodeUnits } from './haproxy/domains.ts';
 import { holdId } from './haproxy/hold.ts';
 
 /** The input for an app's section of the Caddyfile. It is stored in `good-parts.json`. */
@@ -32,7 +44,7 @@ export interface CaddyApp {
   /** Whether the app's requests are diverted (held or forwarded) on the node being rendered. */
   readonly isAside?: boolean | undefined;
   /** Addresses on this app's hosts that belong to apps on other nodes. They respond with 503. */
-  readonly remoteSites?: readonly Address[] | undefined;
+  readonly remoteSites?: readonly SiteAddress[] | undefined;
 }
 
 /**
@@ -40,7 +52,7 @@ export interface CaddyApp {
  * inserts the route that diverts held requests at this point. A directive could not do that,
  * because Caddy may sort the directives of a CADDYFILE before any directive that covey adds.
  */
-export const ASIDE_MARK = 'covey_aside';
+export const HOLD_MARKER_VARIABLE = 'covey_aside';
 
 export interface CaddySettings {
   /**
@@ -68,7 +80,7 @@ export interface CaddyPaths {
 }
 
 /** The paths on a node that was set up by `docker-compose.yml`. */
-export const caddyPaths: CaddyPaths = {
+export const defaultCaddyPaths: CaddyPaths = {
   admin: '/run/covey/caddy-admin.sock',
   http: '/run/covey/caddy-http.sock',
   https: '/run/covey/caddy-https.sock',
@@ -90,17 +102,20 @@ export interface CaddyInput {
  * and does not depend on any other app.
  * @throws CoveyError `invalid`, naming the app whose CADDYFILE cannot be served
  */
-export const renderCaddy = (input: CaddyInput): string => caddyPieces(input).join('\n');
+export const renderCaddy = (input: CaddyInput): string => renderCaddySections(input).join('\n');
 
 /** Like `renderCaddy`, but returns the common part and each app's section separately. */
-export function caddyPieces({
+export function renderCaddySections({
   node,
   apps,
   settings,
   part = (app) => renderCaddyPart(app, settings),
 }: CaddyInput): [common: string, ...parts: string[]] {
   const localApps = apps.filter(({ master, caddyfile }) => master === node && caddyfile.trim() !== '');
-  return [renderGlobals(settings), ...localApps.toSorted((a, b) => compare(a.name, b.name)).map(part)];
+  return [
+    renderGlobals(settings),
+    ...localApps.toSorted((a, b) => compareCodeUnits(a.name, b.name)).map(part),
+  ];
 }
 
 /**
@@ -125,16 +140,20 @@ export function renderCaddyPart(app: CaddyApp, settings: CaddySettings): string 
   const expanded = withoutSnippets(readCaddyfile(app.caddyfile));
   const adjusted = app.isAside ? withoutHealthChecks(expanded) : expanded;
   const file = markStreams(prefixLoggerNames(adjusted, app.name), app.containers ?? []);
-  const paths = settings.paths ?? caddyPaths;
+  const paths = settings.paths ?? defaultCaddyPaths;
   const addresses = servedAddresses(file.sites);
   const rendered: Caddyfile = {
     snippets: [],
     sites: [
       ...file.sites.flatMap((site, index) =>
-        app.balance && !isServedHere(site, app.balance)
+        app.balance && !isSiteServedHere(site, app.balance)
           ? []
           : renderSite(
-              { ...site, addresses: addresses[index] ?? [], closing: partingOf(site, app.balance) },
+              {
+                ...site,
+                addresses: addresses[index] ?? [],
+                closing: connectionCloseDirectives(site, app.balance),
+              },
               app,
               settings,
               paths,
@@ -149,7 +168,7 @@ export function renderCaddyPart(app: CaddyApp, settings: CaddySettings): string 
         return renderSite(site, { ...app, maintenance: true }, settings, paths);
       }),
       ...(app.balance
-        ? [checkSite(app.name, app.balance, { http: bind(paths.http), https: paths.https })]
+        ? [buildHealthCheckSite(app.name, app.balance, { http: bind(paths.http), https: paths.https })]
         : []),
     ],
   };
@@ -169,14 +188,14 @@ function prefixLoggerNames(file: Caddyfile, app: string): Caddyfile {
  */
 function renderSite(
   site: {
-    addresses: readonly Address[];
+    addresses: readonly SiteAddress[];
     directives: readonly Directive[];
     closing: readonly Directive[];
   },
   app: CaddyApp,
   settings: CaddySettings,
   paths: CaddyPaths,
-): Site[] {
+): CaddySite[] {
   const { maintenance: isDown } = app;
   return (['http', 'https'] as const).flatMap((scheme) => {
     const addresses = site.addresses.filter((address) => address.scheme === scheme);
@@ -187,16 +206,16 @@ function renderSite(
     const served = isDown ? [...tlsOf(siteDirectives), ...maintenance(paths)] : siteDirectives;
     const directives = [
       bind(paths[scheme], challengeHost(served)),
-      ...(isDown ? [] : [directive(['vars', ASIDE_MARK, holdId(app.name)])]),
+      ...(isDown ? [] : [directive(['vars', HOLD_MARKER_VARIABLE, holdId(app.name)])]),
       ...site.closing,
-      ...withAcmeCa(withDefaults(served, defaults), settings.acme?.ca),
+      ...withAcmeCa(withSiteDefaults(served, defaults), settings.acme?.ca),
     ];
     return [{ addresses: addresses.map(addressWord), directives }];
   });
 }
 
-function addressWord(address: Address) {
-  return word(formatAddress(address));
+function addressWord(address: SiteAddress) {
+  return word(formatSiteAddress(address));
 }
 
 function bind(socket: string, before: readonly string[] = []): Directive {
@@ -240,7 +259,7 @@ function maintenance(paths: CaddyPaths): Directive[] {
   ];
 }
 
-function renderGlobals({ acme = {}, paths = caddyPaths }: CaddySettings): string {
+function renderGlobals({ acme = {}, paths = defaultCaddyPaths }: CaddySettings): string {
   const options = [
     directive(['admin', `unix/${paths.admin}|0600`]),
     // covey defines its own redirect below, which listens on the HTTP socket.
@@ -259,7 +278,7 @@ function renderGlobals({ acme = {}, paths = caddyPaths }: CaddySettings): string
   ];
   // HAProxy forwards only hosts that an app declares, so a host without an http:// site has an
   // https:// site.
-  const redirect: Site = {
+  const redirect: CaddySite = {
     addresses: [word('http://')],
     directives: [
       bind(paths.http),

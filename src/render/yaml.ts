@@ -7,7 +7,7 @@ import { CoveyError } from '../lib/errors.ts';
  * numbers that start with 0 are octal.
  * @throws CoveyError `invalid`, naming the variable, line and column
  */
-export function readYaml(variable: string, source: string): unknown {
+export function parseYamlVariable(variable: string, source: string): unknown {
   // js-yaml treats a text without a document as an error.
   if (source.split('\n').every((line) => /^\s*(#.*)?$/.test(line))) return null;
   try {

@@ -6,37 +6,44 @@ import type {
   ServerWritableStream,
 } from '@grpc/grpc-js';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
-import { drained } from './drained.ts';
-import type { Visit } from './gate.ts';
-import type { CallContext, Caller, DuplexHandler, Handler, StreamHandler, WatchCall } from './handler.ts';
-import { statusName, toStatus } from './status.ts';
+import { waitForDrain } from './drained.ts';
+import type { AdmittedCall } from './gate.ts';
+import type {
+  CallContext,
+  Caller,
+  DuplexHandler,
+  StreamHandler,
+  UnaryHandler,
+  WatchCall,
+} from './handler.ts';
+import { grpcStatusName, toGrpcStatus } from './status.ts';
 
 /** The settings that apply to every call of a service: allowed roles, shutdown and reporting. */
-export interface Surroundings {
+export interface CallEnvironment {
   roles: readonly Caller['role'][];
   /** Aborts when the grace period for running calls expires during shutdown. */
   stopping: AbortSignal;
   /** Returns the authenticated call that has this metadata. */
-  admittedCallOf: (metadata: Metadata) => Visit;
+  admittedCallOf: (metadata: Metadata) => AdmittedCall;
   onFailure: (path: string, caller: Caller | undefined, error: CoveyError) => void;
   watchCall: WatchCall;
 }
 
 export function adaptUnary<Req, Res>(
-  handler: Handler<Req, Res>,
-  environment: Surroundings,
+  handler: UnaryHandler<Req, Res>,
+  environment: CallEnvironment,
 ): handleUnaryCall<Req, Res> {
   return (call, callback) => {
     runAuthorized(call, environment, async (context) => {
       callback(null, await handler(call.request, context));
-    }).catch((thrown: unknown) => callback(toStatus(thrown)));
+    }).catch((thrown: unknown) => callback(toGrpcStatus(thrown)));
   };
 }
 
 /** Adapts a server-streaming or bidirectional handler to grpc-js. */
 export function adaptStream(
   handler: StreamHandler<unknown, unknown> & DuplexHandler<unknown, unknown>,
-  environment: Surroundings,
+  environment: CallEnvironment,
 ): (call: ServerWritableStream<unknown, unknown> | ServerDuplexStream<unknown, unknown>) => void {
   return (call) => {
     runAuthorized(call, environment, async (context) => {
@@ -44,7 +51,7 @@ export function adaptStream(
       const input = 'request' in call ? call.request : call.iterator({ destroyOnReturn: false });
       await sendAll(call, handler(input as AsyncIterable<unknown>, context), context.signal);
     }).catch((thrown: unknown) => {
-      call.emit('error', Object.assign(new Error('refused'), toStatus(thrown)));
+      call.emit('error', Object.assign(new Error('refused'), toGrpcStatus(thrown)));
     });
   };
 }
@@ -56,7 +63,7 @@ async function sendAll<Res>(
 ): Promise<void> {
   for await (const message of messages) {
     throwIfAborted(signal);
-    if (!call.write(message)) await drained(call, signal);
+    if (!call.write(message)) await waitForDrain(call, signal);
   }
   throwIfAborted(signal);
   call.end();
@@ -70,7 +77,7 @@ type SurfaceCall = Pick<ServerUnaryCall<unknown, unknown>, 'getDeadline' | 'getP
  */
 async function runAuthorized(
   call: SurfaceCall & NodeJS.EventEmitter,
-  environment: Surroundings,
+  environment: CallEnvironment,
   work: (context: CallContext) => Promise<void>,
 ): Promise<void> {
   const controller = new AbortController();
@@ -92,7 +99,7 @@ async function runAuthorized(
     await work({ signal: AbortSignal.any(signals), caller });
   } catch (thrown) {
     const error = asCoveyError(thrown);
-    status = statusName(error.code);
+    status = grpcStatusName(error.code);
     environment.onFailure(call.getPath(), caller, error);
     throw error;
   } finally {

@@ -4,7 +4,7 @@ import { connect } from 'node:net';
  * Returns whether the machine responds on a TCP port, even by refusing the connection. Never
  * throws.
  */
-export function answers(address: string, port: number, timeoutMs = 1_000): Promise<boolean> {
+export function isMachineReachable(address: string, port: number, timeoutMs = 1_000): Promise<boolean> {
   const { promise, resolve } = Promise.withResolvers<boolean>();
   const socket = connect({ host: address, port, timeout: timeoutMs });
   socket.on('connect', () => resolve(true));

@@ -2,10 +2,10 @@ import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { isIP } from 'node:net';
 import { connect, type DetailedPeerCertificate } from 'node:tls';
-import { pinOf } from '../access/token.ts';
+import { caPinOf } from '../access/token.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
-import { defaultTimes, formatTarget, type Target } from './dial.ts';
+import { DEFAULT_DIAL_TIMES, formatPeerTarget, type PeerTarget } from './dial.ts';
 
 /**
  * Fetches the cluster's CA certificate in PEM format, for a client that has only its pin. A peer
@@ -13,8 +13,8 @@ import { defaultTimes, formatTarget, type Target } from './dial.ts';
  * any data. Open later connections with the result, which verifies the peer as usual.
  * @throws CoveyError `unavailable` if the target is unreachable or belongs to another CA
  */
-export async function authorityOf(target: Target, pin: string): Promise<string> {
-  const where = formatTarget(target);
+export async function fetchPinnedCa(target: PeerTarget, pin: string): Promise<string> {
+  const where = formatPeerTarget(target);
   const socket = connect({
     host: target.host,
     port: target.port,
@@ -25,8 +25,8 @@ export async function authorityOf(target: Target, pin: string): Promise<string> 
   });
   socket.on('error', () => undefined); // The `once` calls below receive the error too.
   try {
-    await once(socket, 'connect', { signal: AbortSignal.timeout(defaultTimes.connect) });
-    await once(socket, 'secureConnect', { signal: AbortSignal.timeout(defaultTimes.greeting) });
+    await once(socket, 'connect', { signal: AbortSignal.timeout(DEFAULT_DIAL_TIMES.connect) });
+    await once(socket, 'secureConnect', { signal: AbortSignal.timeout(DEFAULT_DIAL_TIMES.greeting) });
     const found = presentedChain(socket.getPeerCertificate(true)).find((each) => isPinned(each, pin));
     if (found) return found.toString();
   } catch (cause) {
@@ -56,4 +56,4 @@ function presentedChain(first: DetailedPeerCertificate): X509Certificate[] {
 
 /** Requires a self-signature by the pinned key, so that the dates and names cannot be forged. */
 const isPinned = (certificate: X509Certificate, pin: string): boolean =>
-  certificate.ca && certificate.verify(certificate.publicKey) && pinOf(certificate.toString()) === pin;
+  certificate.ca && certificate.verify(certificate.publicKey) && caPinOf(certificate.toString()) === pin;

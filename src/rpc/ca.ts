@@ -4,21 +4,21 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import * as x509 from '@peculiar/x509';
 import { CoveyError } from '../lib/errors.ts';
-import { readIfThere, writeNew } from '../lib/files.ts';
+import { readIfExists, writeNewFile } from '../lib/files.ts';
 import { joinSentences } from '../lib/output-block.ts';
-import type { Role } from './handler.ts';
-import { identity } from './tls.ts';
+import type { CertificateRole } from './handler.ts';
+import { certificateIdentity } from './tls.ts';
 
-export const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
+export const CERTIFICATE_ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 const DAY_MS = 24 * 60 * 60 * 1000;
 const CA_LIFETIME_MS = 10 * 365 * DAY_MS;
-export const leafLifetime = 2 * 365 * DAY_MS;
+export const LEAF_LIFETIME_MS = 2 * 365 * DAY_MS;
 // Certificates are backdated, so that a machine whose clock is slightly behind accepts them.
 const CLOCK_SKEW_MS = 5 * 60 * 1000;
 
 const VALID_NAME = /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/;
 
-export interface Written {
+export interface CertificateFiles {
   cert: string;
   key: string;
 }
@@ -27,16 +27,20 @@ export interface Written {
  * Creates the cluster's CA in `dir`: `ca.pem` (valid for 10 years) and `ca.key` (mode 0600).
  * @throws CoveyError `conflict` if either file exists and `force` is not set
  */
-export async function initCa(options: { dir: string; force?: boolean; now?: Date }): Promise<Written> {
+export async function initCa(options: {
+  dir: string;
+  force?: boolean;
+  now?: Date;
+}): Promise<CertificateFiles> {
   const { dir, force = false, now = new Date() } = options;
   const paths = { cert: join(dir, 'ca.pem'), key: join(dir, 'ca.key') };
   await assertAbsent([paths.cert, paths.key], force);
-  const keys = await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
+  const keys = await webcrypto.subtle.generateKey(CERTIFICATE_ALGORITHM, true, ['sign', 'verify']);
   const cert = await x509.X509CertificateGenerator.createSelfSigned({
     name: [{ CN: [`covey CA ${randomBytes(4).toString('hex')}`] }],
     keys,
-    signingAlgorithm: algorithm,
-    serialNumber: serialNumber(),
+    signingAlgorithm: CERTIFICATE_ALGORITHM,
+    serialNumber: randomSerialNumber(),
     notBefore: new Date(now.getTime() - CLOCK_SKEW_MS),
     notAfter: new Date(now.getTime() + CA_LIFETIME_MS),
     extensions: [
@@ -45,14 +49,14 @@ export async function initCa(options: { dir: string; force?: boolean; now?: Date
       await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
     ],
   });
-  await writeNew(paths.key, await privatePem(keys.privateKey), { mode: 0o600, overwrite: force });
-  await writeNew(paths.cert, pem(cert), { mode: 0o644, overwrite: force });
+  await writeNewFile(paths.key, await privatePem(keys.privateKey), { mode: 0o600, overwrite: force });
+  await writeNewFile(paths.cert, certificatePem(cert), { mode: 0o644, overwrite: force });
   return paths;
 }
 
-export interface IssueOptions {
+export interface IssueCertificateOptions {
   name: string;
-  role: Role;
+  role: CertificateRole;
   dir: string;
   out: string;
   /** Additional names or IP addresses of the node. */
@@ -69,7 +73,7 @@ export interface IssueOptions {
  * @throws CoveyError `invalid` for an invalid name, `not-found` if there is no CA, `conflict` if a
  * file exists and `force` is not set
  */
-export async function issue(options: IssueOptions): Promise<Written> {
+export async function issueCertificate(options: IssueCertificateOptions): Promise<CertificateFiles> {
   const { name, role, dir, out, san = [], force = false, now = new Date() } = options;
   for (const each of [name, ...san.filter((entry) => isIP(entry) === 0)]) {
     if (!VALID_NAME.test(each)) {
@@ -83,17 +87,17 @@ export async function issue(options: IssueOptions): Promise<Written> {
   const paths = { cert: join(out, `${base}.pem`), key: join(out, `${base}.key`) };
   await assertAbsent([paths.cert, paths.key], force);
 
-  const keys = await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
+  const keys = await webcrypto.subtle.generateKey(CERTIFICATE_ALGORITHM, true, ['sign', 'verify']);
   const names = role === 'peer' ? [name, 'localhost', '127.0.0.1', '::1', ...san] : [name, ...san];
   const cert = await x509.X509CertificateGenerator.create({
     subject: [{ CN: [name] }, { OU: [role] }],
     issuer: ca.cert.subjectName,
     publicKey: keys.publicKey,
     signingKey: ca.key,
-    signingAlgorithm: algorithm,
-    serialNumber: serialNumber(),
+    signingAlgorithm: CERTIFICATE_ALGORITHM,
+    serialNumber: randomSerialNumber(),
     notBefore: new Date(now.getTime() - CLOCK_SKEW_MS),
-    notAfter: new Date(Math.min(now.getTime() + leafLifetime, ca.cert.notAfter.getTime())),
+    notAfter: new Date(Math.min(now.getTime() + LEAF_LIFETIME_MS, ca.cert.notAfter.getTime())),
     extensions: [
       new x509.BasicConstraintsExtension(false, undefined, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
@@ -110,9 +114,9 @@ export async function issue(options: IssueOptions): Promise<Written> {
       await x509.AuthorityKeyIdentifierExtension.create(ca.cert),
     ],
   });
-  await copyCa(join(out, 'ca.pem'), pem(ca.cert), force);
-  await writeNew(paths.key, await privatePem(keys.privateKey), { mode: 0o600, overwrite: force });
-  await writeNew(paths.cert, pem(cert), { mode: 0o644, overwrite: force });
+  await copyCa(join(out, 'ca.pem'), certificatePem(ca.cert), force);
+  await writeNewFile(paths.key, await privatePem(keys.privateKey), { mode: 0o600, overwrite: force });
+  await writeNewFile(paths.cert, certificatePem(cert), { mode: 0o644, overwrite: force });
   return paths;
 }
 
@@ -125,8 +129,8 @@ export async function readCa(
   now: Date,
 ): Promise<{ cert: x509.X509Certificate; key: webcrypto.CryptoKey }> {
   const [certText, keyText] = await Promise.all([
-    readIfThere(join(dir, 'ca.pem')),
-    readIfThere(join(dir, 'ca.key')),
+    readIfExists(join(dir, 'ca.pem')),
+    readIfExists(join(dir, 'ca.key')),
   ]);
   if (certText === undefined || keyText === undefined) {
     const missing = certText === undefined ? 'ca.pem' : 'ca.key';
@@ -141,10 +145,15 @@ export async function readCa(
     cert = new x509.X509Certificate(certText);
     const privateKey = createPrivateKey(keyText);
     const der = privateKey.export({ type: 'pkcs8', format: 'der' });
-    key = await webcrypto.subtle.importKey('pkcs8', der, algorithm, false, ['sign']);
+    key = await webcrypto.subtle.importKey('pkcs8', der, CERTIFICATE_ALGORITHM, false, ['sign']);
     const challenge = randomBytes(32);
-    const signature = await webcrypto.subtle.sign(algorithm, key, challenge);
-    matches = await webcrypto.subtle.verify(algorithm, await cert.publicKey.export(), signature, challenge);
+    const signature = await webcrypto.subtle.sign(CERTIFICATE_ALGORITHM, key, challenge);
+    matches = await webcrypto.subtle.verify(
+      CERTIFICATE_ALGORITHM,
+      await cert.publicKey.export(),
+      signature,
+      challenge,
+    );
   } catch (cause) {
     throw new CoveyError('invalid', joinSentences([`Cannot read the CA in ${dir}: ${String(cause)}`]), {
       cause,
@@ -164,25 +173,25 @@ export async function readCa(
 
 /** The directory may already contain the same CA, if a node and an operator share the directory. */
 async function copyCa(path: string, text: string, force: boolean): Promise<void> {
-  const existing = await readIfThere(path);
+  const existing = await readIfExists(path);
   if (existing === text) return;
   if (existing !== undefined && !force) {
     throw new CoveyError('conflict', `${path} is the certificate of another CA.`, {
       hint: 'Use `--force` to overwrite it, or `--out` to write to another directory.',
     });
   }
-  await writeNew(path, text, { mode: 0o644, overwrite: force });
+  await writeNewFile(path, text, { mode: 0o644, overwrite: force });
 }
 
 async function assertAbsent(paths: string[], force: boolean): Promise<void> {
   if (force) return;
   for (const path of paths) {
-    if ((await readIfThere(path)) === undefined) continue;
+    if ((await readIfExists(path)) === undefined) continue;
     throw new CoveyError('conflict', `${path} already exists.`, { hint: 'Use `--force` to overwrite it.' });
   }
 }
 
-export function pem(cert: x509.X509Certificate): string {
+export function certificatePem(cert: x509.X509Certificate): string {
   return `${cert.toString('pem')}\n`;
 }
 
@@ -192,7 +201,7 @@ async function privatePem(key: webcrypto.CryptoKey): Promise<string> {
 }
 
 /** Returns 16 random bytes in hex. The first bit is 0, because a serial number must be positive. */
-export function serialNumber(): string {
+export function randomSerialNumber(): string {
   const bytes = randomBytes(16);
   bytes[0] = ((bytes[0] ?? 0) & 0x7f) | 0x40;
   return bytes.toString('hex');
@@ -201,7 +210,7 @@ export function serialNumber(): string {
 /** Renewal starts two months before `covey status` would warn about the expiry. */
 const RENEW_BEFORE_MS = 120 * DAY_MS;
 
-export interface Renewer {
+export interface CertificateRenewer {
   /**
    * Returns a copy of the peer certificate in `text` with a later expiry, for the same key, name
    * and addresses. Returns undefined if this CA did not issue it, if it is not the certificate of
@@ -215,9 +224,9 @@ export interface Renewer {
  * issued, so the requester needs no authorization.
  * @throws CoveyError the errors of `issueCertificate` for a missing or expired CA
  */
-export async function openRenewer(dir: string, now = new Date()): Promise<Renewer> {
+export async function openCertificateRenewer(dir: string, now = new Date()): Promise<CertificateRenewer> {
   const ca = await readCa(dir, now);
-  const caCertificate = new X509Certificate(pem(ca.cert));
+  const caCertificate = new X509Certificate(certificatePem(ca.cert));
   return {
     renew: async (node, text, withinMs = RENEW_BEFORE_MS) => {
       const current = tryParseCertificate(text);
@@ -227,9 +236,9 @@ export async function openRenewer(dir: string, now = new Date()): Promise<Renewe
         !current.verify(caCertificate.publicKey)
       )
         return undefined;
-      const subject = identity(current.toLegacyObject());
+      const subject = certificateIdentity(current.toLegacyObject());
       if (subject?.role !== 'peer' || subject.name !== node) return undefined;
-      const newExpiry = Math.min(now.getTime() + leafLifetime, ca.cert.notAfter.getTime());
+      const newExpiry = Math.min(now.getTime() + LEAF_LIFETIME_MS, ca.cert.notAfter.getTime());
       const currentExpiry = current.validToDate.getTime();
       // When the CA itself is about to expire, a renewal gains nothing.
       if (currentExpiry - now.getTime() > withinMs || newExpiry - currentExpiry < DAY_MS) return undefined;
@@ -241,15 +250,15 @@ export async function openRenewer(dir: string, now = new Date()): Promise<Renewe
         issuer: ca.cert.subjectName,
         publicKey: old.publicKey,
         signingKey: ca.key,
-        signingAlgorithm: algorithm,
-        serialNumber: serialNumber(),
+        signingAlgorithm: CERTIFICATE_ALGORITHM,
+        serialNumber: randomSerialNumber(),
         // Reuse the start date, so that a signer whose clock is ahead cannot issue a certificate
         // that is not valid yet.
         notBefore: old.notBefore,
         notAfter: new Date(newExpiry),
         extensions: old.extensions,
       });
-      return pem(renewed);
+      return certificatePem(renewed);
     },
   };
 }

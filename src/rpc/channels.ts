@@ -1,12 +1,12 @@
-import { type Connection, connect } from './connection.ts';
-import type { DialTimes, Target } from './dial.ts';
+import { connectToPeer, type PeerConnection } from './connection.ts';
+import type { DialTimes, PeerTarget } from './dial.ts';
 import type { TlsMaterial } from './tls.ts';
 
-export interface Channels {
+export interface PeerChannels {
   /**
    * Returns the connection to a node. If its address has changed, the old connection is replaced.
    */
-  to(node: { name: string; address: string; port: number }): Connection;
+  to(node: { name: string; address: string; port: number }): PeerConnection;
   /** Closes the connections to all nodes that are not in `names`, because they left the cluster. */
   retainOnly(names: string[]): void;
   close(): void;
@@ -16,11 +16,11 @@ export interface Channels {
  * Creates a pool of peer connections. Each node's certificate must contain its name. Without `tls`,
  * connections are plaintext.
  */
-export function createChannels(options: {
+export function createPeerChannels(options: {
   tls: TlsMaterial | undefined;
   times?: Partial<DialTimes>;
-}): Channels {
-  const pool = new Map<string, { target: Target; connection: Connection }>();
+}): PeerChannels {
+  const pool = new Map<string, { target: PeerTarget; connection: PeerConnection }>();
 
   function drop(name: string): void {
     pool.get(name)?.connection.close();
@@ -33,7 +33,7 @@ export function createChannels(options: {
       if (existing?.target.host === address && existing.target.port === port) return existing.connection;
       drop(name);
       const target = { host: address, port, name };
-      const connection = connect(target, options);
+      const connection = connectToPeer(target, options);
       pool.set(name, { target, connection });
       return connection;
     },

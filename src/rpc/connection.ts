@@ -1,11 +1,18 @@
 import { type ClientUnaryCall, connectivityState, Metadata, type requestCallback } from '@grpc/grpc-js';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { unlessAborted } from '../lib/unless-aborted.ts';
-import { type Channel, type DialTimes, defaultTimes, dial, formatTarget, type Target } from './dial.ts';
-import { sendAll } from './drained.ts';
-import type { Method } from './proto.ts';
-import { fromServiceError, isNeverStarted } from './status.ts';
-import type { Keys } from './tls.ts';
+import {
+  DEFAULT_DIAL_TIMES,
+  type DialTimes,
+  dialPeer,
+  formatPeerTarget,
+  type GrpcChannel,
+  type PeerTarget,
+} from './dial.ts';
+import { sendAllRequests } from './drained.ts';
+import type { RpcMethod } from './proto.ts';
+import { fromServiceError, isCallNeverStarted } from './status.ts';
+import type { TlsKeys } from './tls.ts';
 
 /** The limits of one call. Aborting the signal also cancels the call on the server. */
 export interface CallOptions {
@@ -26,12 +33,12 @@ export interface CallOptions {
  * A connection to one peer. Its gRPC channel is opened on demand, and replaced if it is
  * unresponsive.
  */
-export interface Connection {
+export interface PeerConnection {
   /** @throws CoveyError the peer's own error, or `unavailable`, `timeout` or `cancelled` */
-  call<Req, Res>(method: Method<Req, Res>, request: Req, options?: CallOptions): Promise<Res>;
+  call<Req, Res>(method: RpcMethod<Req, Res>, request: Req, options?: CallOptions): Promise<Res>;
   /** Yields messages as they arrive. Leaving the loop cancels the call. Errors: those of `call`. */
   stream<Req, Res>(
-    method: Method<Req, Res>,
+    method: RpcMethod<Req, Res>,
     request: Req,
     options?: CallOptions,
   ): AsyncGenerator<Res, void, undefined>;
@@ -41,7 +48,7 @@ export interface Connection {
    * `requests` aborts once the responses have finished or are no longer read.
    */
   exchange<Req, Res>(
-    method: Method<Req, Res>,
+    method: RpcMethod<Req, Res>,
     requests: (ended: AbortSignal) => AsyncIterable<Req>,
     options?: Pick<CallOptions, 'signal'>,
   ): AsyncGenerator<Res, void, undefined>;
@@ -53,14 +60,15 @@ const DEFAULT_DEADLINE_MS = 10_000;
 const DEFAULT_IDLE_TIMEOUT_MS = 15 * 60_000;
 
 /** Returns a connection to a peer. It connects on the first call. Without `tls` it is plaintext. */
-export function connect(
-  target: Target,
-  options: { tls: Keys | undefined; times?: Partial<DialTimes> },
-): Connection {
-  const times = { ...defaultTimes, ...options.times };
-  const where = target.name === undefined ? formatTarget(target) : `${target.name} (${formatTarget(target)})`;
+export function connectToPeer(
+  target: PeerTarget,
+  options: { tls: TlsKeys | undefined; times?: Partial<DialTimes> },
+): PeerConnection {
+  const times = { ...DEFAULT_DIAL_TIMES, ...options.times };
+  const where =
+    target.name === undefined ? formatPeerTarget(target) : `${target.name} (${formatPeerTarget(target)})`;
   const channels = createUsedChannels();
-  let current: Channel | undefined;
+  let current: GrpcChannel | undefined;
   let closed = false;
   const metadata = new Metadata();
   if (options.tls?.token !== undefined) metadata.set('authorization', `Bearer ${options.tls.token}`);
@@ -68,7 +76,7 @@ export function connect(
   let waitedMs = times.connect;
 
   /** Stops using a channel for new calls. Its running calls may finish. */
-  function retire(client: Channel): void {
+  function retire(client: GrpcChannel): void {
     if (current === client) current = undefined;
     channels.close(client);
   }
@@ -77,8 +85,8 @@ export function connect(
    * Opens a channel, and closes it if connecting takes too long. grpc-js alone would wait for the
    * kernel's timeout.
    */
-  function open(): Channel {
-    const client = dial(target, options.tls, times);
+  function open(): GrpcChannel {
+    const client = dialPeer(target, options.tls, times);
     void connectTimesOut(client).then((timedOut) => {
       if (!timedOut) return;
       waitedMs = client.connectTimeoutMs();
@@ -136,9 +144,9 @@ export function connect(
   }
 
   /** Converts the error of a call. After a timeout the channel may be dead, so it is retired. */
-  function toCallError(thrown: unknown, client: Channel, signal: AbortSignal | undefined): CoveyError {
+  function toCallError(thrown: unknown, client: GrpcChannel, signal: AbortSignal | undefined): CoveyError {
     if (signal?.aborted) return asCoveyError(signal.reason);
-    if (isNeverStarted(thrown)) return noResponseError(thrown);
+    if (isCallNeverStarted(thrown)) return noResponseError(thrown);
     const error = fromServiceError(thrown, where);
     if (options.tls?.token !== undefined && error.message.includes('certificate required'))
       return new CoveyError('unavailable', `${where} does not accept tokens.`, {
@@ -150,7 +158,7 @@ export function connect(
   }
 
   async function call<Req, Res>(
-    method: Method<Req, Res>,
+    method: RpcMethod<Req, Res>,
     request: Req,
     { signal, deadline }: CallOptions = {},
   ): Promise<Res> {
@@ -174,7 +182,7 @@ export function connect(
   }
 
   async function* stream<Req, Res>(
-    method: Method<Req, Res>,
+    method: RpcMethod<Req, Res>,
     request: Req,
     { signal, idle = DEFAULT_IDLE_TIMEOUT_MS }: CallOptions = {},
   ): AsyncGenerator<Res, void, undefined> {
@@ -212,7 +220,7 @@ export function connect(
   }
 
   async function* exchange<Req, Res>(
-    method: Method<Req, Res>,
+    method: RpcMethod<Req, Res>,
     requests: (ended: AbortSignal) => AsyncIterable<Req>,
     { signal }: Pick<CallOptions, 'signal'> = {},
   ): AsyncGenerator<Res, void, undefined> {
@@ -223,7 +231,7 @@ export function connect(
     using _ = cancelledBy(running, signal);
     const ended = new AbortController();
     let sendFailure: { reason: unknown } | undefined;
-    sendAll(running, requests(ended.signal), ended.signal).catch((reason: unknown) => {
+    sendAllRequests(running, requests(ended.signal), ended.signal).catch((reason: unknown) => {
       sendFailure = { reason };
       running.cancel();
     });
@@ -269,7 +277,7 @@ const { IDLE, CONNECTING, SHUTDOWN } = connectivityState;
 /**
  * Returns true if the channel connects or fails in time, and false if it times out or is closed.
  */
-async function waitForConnectResult(client: Channel, until: () => number): Promise<boolean> {
+async function waitForConnectResult(client: GrpcChannel, until: () => number): Promise<boolean> {
   const channel = client.getChannel();
   for (;;) {
     // Asking a closed channel to connect would reopen it, and calls on it would then hang.
@@ -284,7 +292,7 @@ async function waitForConnectResult(client: Channel, until: () => number): Promi
 /**
  * Resolves to true if a connection attempt takes too long, and to false once the channel is closed.
  */
-async function connectTimesOut(client: Channel): Promise<boolean> {
+async function connectTimesOut(client: GrpcChannel): Promise<boolean> {
   for (let since = Date.now(); ; ) {
     const state = client.getChannel().getConnectivityState(false);
     if (state === SHUTDOWN) return false;
@@ -295,28 +303,28 @@ async function connectTimesOut(client: Channel): Promise<boolean> {
 }
 
 /** Resolves to true when the state changes, and to false if it has not changed by `until`. */
-function waitForStateChange(client: Channel, state: connectivityState, until: number): Promise<boolean> {
+function waitForStateChange(client: GrpcChannel, state: connectivityState, until: number): Promise<boolean> {
   const { promise, resolve } = Promise.withResolvers<boolean>();
   client.getChannel().watchConnectivityState(state, until, (error) => resolve(error === undefined));
   return promise;
 }
 
 interface UsedChannel extends Disposable {
-  client: Channel;
+  client: GrpcChannel;
 }
 
 interface UsedChannels {
   /** Marks a channel as used by a call that runs on it or waits for it to connect. */
-  use(client: Channel): UsedChannel;
+  use(client: GrpcChannel): UsedChannel;
   /** Closes a channel after its last call has finished. */
-  close(client: Channel): void;
+  close(client: GrpcChannel): void;
   /**
    * Closes a channel immediately. Calls that wait for a connection fail, and connected calls
    * continue. Otherwise grpc-js would resend rejected calls for as long as the kernel tries to
    * connect. Those retries (`grpc.enable_retries`) must stay enabled, or a peer's restart would
    * fail calls.
    */
-  closeNow(client: Channel): void;
+  closeNow(client: GrpcChannel): void;
 }
 
 /**
@@ -325,8 +333,8 @@ interface UsedChannels {
  * which a closing connection cannot send (grpc-node#3068).
  */
 function createUsedChannels(): UsedChannels {
-  const calls = new Map<Channel, number>();
-  const closing = new Set<Channel>();
+  const calls = new Map<GrpcChannel, number>();
+  const closing = new Set<GrpcChannel>();
 
   return {
     use: (client) => {

@@ -7,7 +7,7 @@ import descriptors from 'protobufjs/ext/descriptor/index.js';
  * but strict clients, including all Go clients, reject them. The files must be proto3 and loaded
  * with `keepCase`, because a descriptor has the original field names.
  */
-export function describeFiles(root: protobuf.Root, directory: string): Buffer[] {
+export function encodeFileDescriptors(root: protobuf.Root, directory: string): Buffer[] {
   root.resolveAll();
   const nameOf = ({ filename }: protobuf.ReflectionObject) =>
     filename?.startsWith(directory) ? filename.slice(directory.length) : (filename ?? '');

@@ -2,10 +2,10 @@ import { isIP, type Socket } from 'node:net';
 import { checkServerIdentity, createSecureContext, type PeerCertificate } from 'node:tls';
 import { type ChannelCredentials, type ChannelOptions, Client, credentials } from '@grpc/grpc-js';
 import { CoveyError } from '../lib/errors.ts';
-import { identity, type Keys, keysOf } from './tls.ts';
+import { certificateIdentity, type TlsKeys, tlsOptionsOf } from './tls.ts';
 
 /** A peer's address. Its certificate must have the name `name`, or else be valid for `host`. */
-export interface Target {
+export interface PeerTarget {
   host: string;
   port: number;
   name?: string;
@@ -25,7 +25,7 @@ export interface DialTimes {
 }
 
 /** 3 s is ample on a private network. A peer that vanishes without a FIN is noticed within 15 s. */
-export const defaultTimes: DialTimes = {
+export const DEFAULT_DIAL_TIMES: DialTimes = {
   connect: 3_000,
   greeting: 15_000,
   keepalive: 10_000,
@@ -36,18 +36,18 @@ export const defaultTimes: DialTimes = {
 const MAX_RESPONSE_BYTES = 256 * 1024 * 1024;
 
 /** Returns `host:port`, with brackets around an IPv6 address. */
-export function formatTarget(target: Target): string {
+export function formatPeerTarget(target: PeerTarget): string {
   return isIP(target.host) === 6 ? `[${target.host}]:${target.port}` : `${target.host}:${target.port}`;
 }
 
 /** The default gRPC port of a peer. */
-export const defaultPort = 7700;
+export const DEFAULT_PEER_PORT = 7700;
 
 /** Parses `host`, `host:port`, `[IPv6]` or `[IPv6]:port`. The default port is 7700. */
-export function parseTarget(text: string): Target {
+export function parsePeerTarget(text: string): PeerTarget {
   const match = /^(?:\[(?<v6>[0-9A-Fa-f:.]+)\]|(?<host>[^\s:[\]/]+))(?::(?<port>\d{1,5}))?$/.exec(text);
   const host = match?.groups?.v6 ?? match?.groups?.host;
-  const port = Number(match?.groups?.port ?? defaultPort);
+  const port = Number(match?.groups?.port ?? DEFAULT_PEER_PORT);
   if (host === undefined || port < 1 || port > 65535) {
     throw new CoveyError('invalid', `"${text}" is not a valid peer address.`, {
       hint: 'Use HOST:PORT, or [ADDRESS]:PORT for IPv6.',
@@ -56,13 +56,13 @@ export function parseTarget(text: string): Target {
   return { host, port };
 }
 
-export type Channel = Client & {
+export type GrpcChannel = Client & {
   /** Returns how long to wait for the channel to connect. It grows once TCP has connected. */
   connectTimeoutMs(): number;
 };
 
 /** Returns a new channel to a peer, not yet connected. Without `tls` it is plaintext. */
-export function dial(target: Target, tls: Keys | undefined, times: DialTimes): Channel {
+export function dialPeer(target: PeerTarget, tls: TlsKeys | undefined, times: DialTimes): GrpcChannel {
   const options: ChannelOptions = {
     'grpc.keepalive_time_ms': times.keepalive,
     'grpc.keepalive_timeout_ms': times.keepaliveTimeout,
@@ -83,12 +83,12 @@ export function dial(target: Target, tls: Keys | undefined, times: DialTimes): C
   }
   const channelCredentials = credentialsFor(target, tls);
   const pendingSockets = trackPendingSockets(channelCredentials);
-  const client = new Client(formatTarget(target), channelCredentials, options);
+  const client = new Client(formatPeerTarget(target), channelCredentials, options);
   const close = client.close.bind(client);
   const currentTimeoutMs = () =>
     Math.max(times.connect, ...pendingSockets().map(({ connectMs }) => connectMs + times.greeting));
   let timeoutAtClose: number | undefined;
-  return Object.assign<Client, Pick<Channel, 'connectTimeoutMs' | 'close'>>(client, {
+  return Object.assign<Client, Pick<GrpcChannel, 'connectTimeoutMs' | 'close'>>(client, {
     connectTimeoutMs: () => timeoutAtClose ?? currentTimeoutMs(),
     close: () => {
       timeoutAtClose ??= currentTimeoutMs();
@@ -98,24 +98,24 @@ export function dial(target: Target, tls: Keys | undefined, times: DialTimes): C
   });
 }
 
-function credentialsFor(target: Target, tls: Keys | undefined): ChannelCredentials {
+function credentialsFor(target: PeerTarget, tls: TlsKeys | undefined): ChannelCredentials {
   if (tls === undefined) return credentials.createInsecure();
-  const context = createSecureContext(keysOf(tls));
+  const context = createSecureContext(tlsOptionsOf(tls));
   return credentials.createFromSecureContext(context, {
-    checkServerIdentity: (_servername, certificate) => checkPeer(target, certificate),
+    checkServerIdentity: (_servername, certificate) => checkPeerCertificate(target, certificate),
   });
 }
 
 /** Returns an error unless the certificate has the peer role and belongs to the target node. */
-export function checkPeer(target: Target, certificate: PeerCertificate): Error | undefined {
-  const subject = identity(certificate);
+export function checkPeerCertificate(target: PeerTarget, certificate: PeerCertificate): Error | undefined {
+  const subject = certificateIdentity(certificate);
   if (subject?.role !== 'peer') {
-    return new Error(`the certificate of ${formatTarget(target)} is not a node certificate`);
+    return new Error(`the certificate of ${formatPeerTarget(target)} is not a node certificate`);
   }
   if (target.name === undefined) return checkServerIdentity(target.host, certificate);
   if (subject.name === target.name) return undefined;
   return new Error(
-    `the certificate of ${formatTarget(target)} is for the node "${subject.name}", not "${target.name}"`,
+    `the certificate of ${formatPeerTarget(target)} is for the node "${subject.name}", not "${target.name}"`,
   );
 }
 

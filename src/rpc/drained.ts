@@ -2,20 +2,20 @@ import type { ClientWritableStream } from '@grpc/grpc-js';
 import { unlessAborted } from '../lib/unless-aborted.ts';
 
 /** Resolves when the stream accepts more data. Rejects with the signal's reason. */
-export function drained(stream: NodeJS.EventEmitter, signal: AbortSignal): Promise<void> {
+export function waitForDrain(stream: NodeJS.EventEmitter, signal: AbortSignal): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   stream.once('drain', resolve);
   return unlessAborted(promise, signal).finally(() => stream.off('drain', resolve));
 }
 
-export async function sendAll<Req>(
+export async function sendAllRequests<Req>(
   call: ClientWritableStream<Req>,
   messages: AsyncIterable<Req>,
   signal: AbortSignal,
 ): Promise<void> {
   for await (const message of messages) {
     if (signal.aborted) return;
-    if (!call.write(message)) await drained(call, signal);
+    if (!call.write(message)) await waitForDrain(call, signal);
   }
   call.end();
 }

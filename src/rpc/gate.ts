@@ -2,22 +2,26 @@ import { constants, type Http2Server, type ServerHttp2Session, type ServerHttp2S
 import type { TLSSocket } from 'node:tls';
 import { type Metadata, type Server, type StatusObject, status } from '@grpc/grpc-js';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
-import type { Admission, Caller, Recognise } from './handler.ts';
-import type { Warn } from './listener.ts';
-import { toStatus } from './status.ts';
-import { createStrangers, type StrangersPatience, strangersPatience } from './strangers.ts';
-import { identity } from './tls.ts';
+import type { Admission, AuthenticateCaller, Caller } from './handler.ts';
+import type { WarnAboutClient } from './listener.ts';
+import { toGrpcStatus } from './status.ts';
+import {
+  createUnauthenticatedTracker,
+  UNAUTHENTICATED_LIMITS,
+  type UnauthenticatedLimits,
+} from './strangers.ts';
+import { certificateIdentity } from './tls.ts';
 
 /** Limits for connections that have presented neither a certificate nor a valid token. */
-export interface Patience extends StrangersPatience {
+export interface GateLimits extends UnauthenticatedLimits {
   /** A connection is closed after this many rejected calls, even if it has a certificate. */
   maxRejectedCalls: number;
 }
 
-const DEFAULT_LIMITS: Patience = { ...strangersPatience, maxRejectedCalls: 5 };
+const DEFAULT_LIMITS: GateLimits = { ...UNAUTHENTICATED_LIMITS, maxRejectedCalls: 5 };
 
 /** A call that has passed authentication. */
-export interface Visit {
+export interface AdmittedCall {
   /** Undefined if the certificate is from the cluster's CA but specifies no role. */
   caller: Caller | undefined;
   /** Aborts if the caller loses its permissions during the call. */
@@ -29,9 +33,9 @@ export interface Visit {
  */
 const CALL_ID_HEADER = 'covey-visit';
 
-type Credentials = Parameters<Recognise>[0];
+type Credentials = Parameters<AuthenticateCaller>[0];
 
-interface TrackedCall extends Visit {
+interface TrackedCall extends AdmittedCall {
   credentials: Credentials | undefined;
   /** Whether one of covey's handlers runs the call. Those stop when the signal aborts. */
   hasHandler: boolean;
@@ -50,7 +54,7 @@ interface ClientState {
 
 /** The status is the same for every path, so that it does not even reveal which calls exist. */
 const UNAUTHENTICATED_STATUS: StatusObject = {
-  ...toStatus(
+  ...toGrpcStatus(
     new CoveyError(
       'denied',
       'Authentication failed: the request has neither a certificate of the cluster nor a valid token.',
@@ -68,10 +72,10 @@ const UNAUTHENTICATED_STATUS: StatusObject = {
  * the headers to 128 fields and 64 KiB. Returns a function that finds an admitted call by its
  * metadata.
  */
-export function guard(
+export function installAuthGate(
   server: Server,
-  options: Admission & { plaintext: boolean; limits?: Partial<Patience>; warn: Warn },
-): (metadata: Metadata) => Visit {
+  options: Admission & { plaintext: boolean; limits?: Partial<GateLimits>; warn: WarnAboutClient },
+): (metadata: Metadata) => AdmittedCall {
   const {
     plaintext,
     recognise: authenticate = trustCertificate,
@@ -81,7 +85,7 @@ export function guard(
   } = options;
   const limits = { ...DEFAULT_LIMITS, ...options.limits };
   const clients = new Map<ServerHttp2Session, ClientState>();
-  const unauthenticated = createStrangers<ServerHttp2Session>(limits, (session, why) => {
+  const unauthenticated = createUnauthenticatedTracker<ServerHttp2Session>(limits, (session, why) => {
     warn('Rejected a connection', { why }, clients.get(session)?.from);
     session.destroy();
   });
@@ -94,7 +98,7 @@ export function guard(
     const hasCertificate = plaintext || socket.getPeerX509Certificate() !== undefined;
     const caller: Caller | undefined = plaintext
       ? { name: `${from}:${remotePort}`, role: 'peer' }
-      : identity(socket.getPeerCertificate());
+      : certificateIdentity(socket.getPeerCertificate());
     clients.set(session, { from, hasCertificate, caller, rejectedCalls: 0 });
     session.once('close', () => {
       clients.delete(session);
@@ -120,7 +124,7 @@ export function guard(
       // Reveal the cause only for a certificate, or if this peer has not loaded the users yet, so
       // that the client tries another peer.
       const revealsCause = credentials !== undefined && (token === undefined || error.code === 'unavailable');
-      rejectCall(stream, revealsCause ? toStatus(error) : UNAUTHENTICATED_STATUS);
+      rejectCall(stream, revealsCause ? toGrpcStatus(error) : UNAUTHENTICATED_STATUS);
       if (++client.rejectedCalls >= limits.maxRejectedCalls) session.close();
       return false;
     }
@@ -204,7 +208,7 @@ const permissionsChangedError = ({ name }: Caller) =>
   new CoveyError('denied', `The permissions of ${name} changed during the call.`, { hint: 'Try again.' });
 
 /** The default authentication trusts the identity in a certificate, and rejects all tokens. */
-const trustCertificate: Recognise = (credentials) => {
+const trustCertificate: AuthenticateCaller = (credentials) => {
   if ('certificate' in credentials) return credentials.certificate;
   throw new CoveyError('denied', 'This peer does not accept tokens.');
 };

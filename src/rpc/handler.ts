@@ -1,10 +1,10 @@
 import type { handleBidiStreamingCall, handleServerStreamingCall, handleUnaryCall } from '@grpc/grpc-js';
-import type { PersonRole, Tenant } from '../access/people.ts';
+import type { Tenant, UserRole } from '../access/people.ts';
 import type { ClusterHandlers } from '../generated/covey/v1/Cluster.ts';
 import type { PeerHandlers } from '../generated/covey/v1/Peer.ts';
 
 /** The role of a certificate from the cluster's CA. It is stored in the subject's OU. */
-export type Role = 'peer' | 'operator';
+export type CertificateRole = 'peer' | 'operator';
 
 /**
  * The identity of a caller. It is first read from the certificate's CN and OU, and then resolved
@@ -13,7 +13,7 @@ export type Role = 'peer' | 'operator';
 export interface Caller {
   /** The name for the history and logs. It includes the token that the caller used, if any. */
   name: string;
-  role: Role | PersonRole;
+  role: CertificateRole | UserRole;
   /** The plain user name. This and `tokenId` are set after authentication. */
   user?: string | undefined;
   tokenId?: string | undefined;
@@ -26,14 +26,14 @@ export interface Caller {
  * @throws CoveyError `denied` for an invalid, expired or revoked token, or a blocked user;
  * `unavailable` if the users are not loaded yet, which does not cancel running calls
  */
-export type Recognise = (credentials: { certificate: Caller } | { token: string }) => Caller;
+export type AuthenticateCaller = (credentials: { certificate: Caller } | { token: string }) => Caller;
 
 /** Authentication beyond the default, which admits every certificate from the cluster's CA. */
 export interface Admission {
   /**
    * Authenticates a caller. The default trusts the certificate's identity and rejects all tokens.
    */
-  recognise?: Recognise | undefined;
+  recognise?: AuthenticateCaller | undefined;
   /**
    * Returns whether any token exists. While there is none, a client without a certificate is
    * rejected in the TLS handshake, and a token that accompanies a certificate is ignored.
@@ -60,7 +60,7 @@ export interface CallContext {
 export type WatchCall = (path: string) => (status: string) => void;
 
 /** Handles a unary call. Throw a CoveyError to reject it. */
-export type Handler<Req, Res> = (request: Req, call: CallContext) => Promise<Res>;
+export type UnaryHandler<Req, Res> = (request: Req, call: CallContext) => Promise<Res>;
 
 /**
  * Handles a server-streaming call. The next message is pulled only when the stream can accept it.
@@ -78,11 +78,11 @@ type HandlersOf<Service> = {
     : Service[Name] extends handleBidiStreamingCall<infer Req, infer Res>
       ? DuplexHandler<Req, Res>
       : Service[Name] extends handleUnaryCall<infer Req, infer Res>
-        ? Handler<Req, Res>
+        ? UnaryHandler<Req, Res>
         : never;
 };
 
-export interface Handlers {
+export interface RpcHandlers {
   Cluster: HandlersOf<ClusterHandlers>;
   Peer: HandlersOf<PeerHandlers>;
 }

@@ -12,7 +12,7 @@ interface IssuedTicket {
   socket: Promise<Socket>;
 }
 
-export type Invite = (signal: AbortSignal) => IssuedTicket;
+export type IssueConnectionTicket = (signal: AbortSignal) => IssuedTicket;
 
 /** How long a new connection may take to send a ticket or start TLS. */
 const HANDSHAKE_TIMEOUT_MS = 10_000;
@@ -26,12 +26,12 @@ const TICKET_LINE_BYTES = TICKET_PREFIX.length + 64 + 1;
  * ticket, and any other goes to `onTls` with its data intact. A connection that sends nothing or an
  * unknown ticket is closed and reported to `onRejected`.
  */
-export function openDoor(
+export function createTicketRouter(
   onTls: (socket: Socket) => void,
   onRejected: (why: string, from: string | undefined) => void,
 ): {
   accept: (socket: Socket) => void;
-  issueTicket: Invite;
+  issueTicket: IssueConnectionTicket;
 } {
   const receivers = new Map<string, (socket: Socket) => void>();
 

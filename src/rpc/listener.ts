@@ -4,14 +4,14 @@ import { createServer as createTlsServer, type TLSSocket } from 'node:tls';
 import { CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import type { Caller } from './handler.ts';
-import { type Invite, openDoor } from './invitations.ts';
-import { identity, keysOf, type TlsMaterial } from './tls.ts';
+import { createTicketRouter, type IssueConnectionTicket } from './invitations.ts';
+import { certificateIdentity, type TlsMaterial, tlsOptionsOf } from './tls.ts';
 
 /**
  * Takes ownership of a connection. With `issueTicket`, it can let the other side open additional
  * connections, whose data this process does not read.
  */
-export type RawProtocol = (socket: TLSSocket, caller: Caller, issueTicket: Invite) => void;
+export type RawProtocol = (socket: TLSSocket, caller: Caller, issueTicket: IssueConnectionTicket) => void;
 
 /** Warnings about the same address are logged at most once in this interval. */
 const WARN_INTERVAL_MS = 60_000;
@@ -19,9 +19,9 @@ const WARN_INTERVAL_MS = 60_000;
 const MAX_TRACKED_ADDRESSES = 1_000;
 
 /** Logs a warning about an address, and suppresses further ones about it for a minute. */
-export type Warn = (message: string, fields: object, from: string | undefined) => void;
+export type WarnAboutClient = (message: string, fields: object, from: string | undefined) => void;
 
-export function warnSeldom(logger: Logger): Warn {
+export function createThrottledWarn(logger: Logger): WarnAboutClient {
   const lastWarnedAt = new Map<string, number>();
   return (message, fields, from = '') => {
     // A peer with an invalid certificate reconnects every second.
@@ -32,7 +32,7 @@ export function warnSeldom(logger: Logger): Warn {
   };
 }
 
-export interface Listener {
+export interface PeerPortListener {
   port: number;
   /** Stops accepting connections. Established ones stay open. */
   close(): void;
@@ -45,12 +45,12 @@ export interface Listener {
  * connections are plaintext gRPC.
  * @throws CoveyError `failed` if the port cannot be bound
  */
-export async function listen(options: {
+export async function listenOnPeerPort(options: {
   host: string | undefined;
   port: number;
   tls: TlsMaterial | undefined;
   logger: Logger;
-  warn?: Warn;
+  warn?: WarnAboutClient;
   onGrpc: (socket: Socket) => void;
   /**
    * Receives clients that offer HTTP/1.1, even if they also offer HTTP/2. No gRPC client does that.
@@ -58,9 +58,9 @@ export async function listen(options: {
   onBrowser?: ((socket: TLSSocket) => void) | undefined;
   protocols: Record<string, RawProtocol>;
   takesTokens?: (() => boolean) | undefined;
-}): Promise<Listener> {
+}): Promise<PeerPortListener> {
   const { host, port, tls, logger, onGrpc, onBrowser, protocols } = options;
-  const { warn = warnSeldom(logger), takesTokens = () => false } = options;
+  const { warn = createThrottledWarn(logger), takesTokens = () => false } = options;
 
   const supportedProtocols = [...(onBrowser ? ['http/1.1'] : []), 'h2', ...Object.keys(protocols)];
 
@@ -68,7 +68,7 @@ export async function listen(options: {
   function createTlsAcceptor(material: TlsMaterial): (socket: Socket) => void {
     const serverFor = (rejectUnauthorized: boolean) => {
       const server = createTlsServer({
-        ...keysOf(material),
+        ...tlsOptionsOf(material),
         requestCert: true,
         rejectUnauthorized,
         ALPNCallback: ({ protocols: offered }) => supportedProtocols.find((each) => offered.includes(each)),
@@ -78,21 +78,21 @@ export async function listen(options: {
         warn('A TLS handshake failed', { err: error }, socket.remoteAddress),
       );
       server.on('secureConnection', (socket) => dispatch(socket, issueTicket));
-      material.onChange?.(() => server.setSecureContext(keysOf(material)));
+      material.onChange?.(() => server.setSecureContext(tlsOptionsOf(material)));
       return server;
     };
     const [strict, open] = [serverFor(true), serverFor(false)];
-    const { accept, issueTicket } = openDoor(
+    const { accept, issueTicket } = createTicketRouter(
       (socket) => (takesTokens() ? open : strict).emit('connection', socket),
       (why, from) => warn('Rejected a connection', { why }, from),
     );
     return accept;
   }
 
-  function dispatch(socket: TLSSocket, issueTicket: Invite): void {
+  function dispatch(socket: TLSSocket, issueTicket: IssueConnectionTicket): void {
     const { alpnProtocol } = socket;
     const handleProtocol = typeof alpnProtocol === 'string' ? protocols[alpnProtocol] : undefined;
-    const caller = identity(socket.getPeerCertificate());
+    const caller = certificateIdentity(socket.getPeerCertificate());
     // A client with a token has no certificate, and is authenticated later. An invalid certificate
     // is always rejected.
     const hasInvalidCertificate = !socket.authorized && socket.getPeerX509Certificate() !== undefined;

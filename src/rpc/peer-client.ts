@@ -1,9 +1,9 @@
 import type { handleBidiStreamingCall, handleServerStreamingCall } from '@grpc/grpc-js';
 import type { PeerDefinition, PeerHandlers } from '../generated/covey/v1/Peer.ts';
 import { CoveyError } from '../lib/errors.ts';
-import type { Channels } from './channels.ts';
-import type { CallOptions, Connection } from './connection.ts';
-import { type Method, peerMethods } from './proto.ts';
+import type { PeerChannels } from './channels.ts';
+import type { CallOptions, PeerConnection } from './connection.ts';
+import { peerMethods, type RpcMethod } from './proto.ts';
 
 type MethodName = keyof {
   [Name in keyof PeerDefinition as string extends Name ? never : Name]: unknown;
@@ -17,7 +17,7 @@ type ReplyOf<Name extends MethodName> = ReturnType<PeerDefinition[Name]['respons
 type Options<Limit extends keyof CallOptions> = { signal: AbortSignal } & Pick<CallOptions, Limit>;
 
 /**
- * The Peer service of one node. Errors: those of `Connection`, and `not-found` if the cluster has
+ * The Peer service of one node. Errors: those of `PeerConnection`, and `not-found` if the cluster has
  * no such node. A stream starts when it is first read.
  */
 export type PeerClient = {
@@ -33,7 +33,7 @@ export type PeerClients = (node: string) => PeerClient;
 
 /** Where the peers of the cluster listen. */
 export interface PeerDirectory {
-  channels: Channels;
+  channels: PeerChannels;
   port: number;
   /** Returns a member's IP address, or undefined if there is no such member. */
   address: (node: string) => Promise<string | undefined>;
@@ -50,8 +50,8 @@ export function createPeerClients(directory: PeerDirectory): PeerClients {
 }
 
 function clientMethod(
-  method: Method<unknown, unknown> & { requestStream: boolean; responseStream: boolean },
-  connect: () => Promise<Connection>,
+  method: RpcMethod<unknown, unknown> & { requestStream: boolean; responseStream: boolean },
+  connect: () => Promise<PeerConnection>,
 ) {
   if (!method.responseStream)
     return async (request: unknown, options: CallOptions) => (await connect()).call(method, request, options);
@@ -75,6 +75,6 @@ export async function addressOf(node: string, address: PeerDirectory['address'])
 export async function connectionTo(
   { channels, port, address }: PeerDirectory,
   node: string,
-): Promise<Connection> {
+): Promise<PeerConnection> {
   return channels.to({ name: node, address: await addressOf(node, address), port });
 }

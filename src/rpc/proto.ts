@@ -6,7 +6,7 @@ import type { ProtoGrpcType as ClusterTypes } from '../generated/cluster.ts';
 import type { ClusterDefinition } from '../generated/covey/v1/Cluster.ts';
 import type { PeerDefinition } from '../generated/covey/v1/Peer.ts';
 import type { ProtoGrpcType as PeerTypes } from '../generated/peer.ts';
-import { describeFiles } from './descriptors.ts';
+import { encodeFileDescriptors } from './descriptors.ts';
 
 const FILES = ['covey/v1/cluster.proto', 'covey/v1/peer.proto', 'grpc/health/v1/health.proto'];
 const PROTO_DIRECTORY = fileURLToPath(new URL('../../proto/', import.meta.url));
@@ -26,10 +26,13 @@ const loaded = loadPackageDefinition(
  * Returns the definitions for gRPC reflection. The files are loaded again, because proto-loader
  * does not preserve the original field names.
  */
-export function describeServices(): PackageDefinition {
+export function reflectionDefinition(): PackageDefinition {
   const root = new protobuf.Root();
   root.resolvePath = (_, name) => PROTO_DIRECTORY + name;
-  const fileDescriptorProtos = describeFiles(root.loadSync(FILES, { keepCase: true }), PROTO_DIRECTORY);
+  const fileDescriptorProtos = encodeFileDescriptors(
+    root.loadSync(FILES, { keepCase: true }),
+    PROTO_DIRECTORY,
+  );
   // The reflection service uses only the file descriptors of a definition.
   return { covey: { format: 'Protocol Buffer 3 EnumDescriptorProto', type: {}, fileDescriptorProtos } };
 }
@@ -39,14 +42,14 @@ export const peerMethods: PeerDefinition = loaded.covey.v1.Peer.service;
 export const healthMethods: HealthDefinition = loaded.grpc.health.v1.Health.service;
 
 /** The parts of a method that a client needs. Every generated MethodDefinition satisfies this. */
-export interface Method<Req, Res> {
+export interface RpcMethod<Req, Res> {
   path: string;
   requestSerialize(request: Req): Buffer;
   responseDeserialize(bytes: Buffer): Res;
 }
 
 interface HealthDefinition {
-  Check: Method<{ service: string }, { status: string }>;
+  Check: RpcMethod<{ service: string }, { status: string }>;
 }
 
 interface HealthTypes {

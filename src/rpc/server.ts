@@ -6,14 +6,14 @@ import { HealthImplementation } from 'grpc-health-check';
 import { ROLES } from '../access/people.ts';
 import { CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
-import { adaptStream, adaptUnary, type Surroundings } from './adapt.ts';
-import { guard, type Patience } from './gate.ts';
-import type { Admission, Caller, Handlers, WatchCall } from './handler.ts';
-import { listen, type RawProtocol, warnSeldom } from './listener.ts';
-import { clusterMethods, describeServices, peerMethods } from './proto.ts';
+import { adaptStream, adaptUnary, type CallEnvironment } from './adapt.ts';
+import { type GateLimits, installAuthGate } from './gate.ts';
+import type { Admission, Caller, RpcHandlers, WatchCall } from './handler.ts';
+import { createThrottledWarn, listenOnPeerPort, type RawProtocol } from './listener.ts';
+import { clusterMethods, peerMethods, reflectionDefinition } from './proto.ts';
 import type { TlsMaterial } from './tls.ts';
 
-export interface Served {
+export interface RpcServer {
   port: number;
   /** Sets the `grpc.health.v1` status of the peer and all services. It is initially not serving. */
   setServing(serving: boolean): void;
@@ -25,7 +25,7 @@ export interface Served {
 }
 
 const services: Record<
-  keyof Handlers,
+  keyof RpcHandlers,
   { roles: readonly Caller['role'][]; methods: typeof clusterMethods | typeof peerMethods }
 > = {
   // src/access decides which of these roles may make which call.
@@ -42,41 +42,41 @@ const ABORT_GRACE_MS = 2_000;
  * plaintext, and listens only on loopback unless `insecure` is set.
  * @throws CoveyError `failed` if the port cannot be bound
  */
-export async function serve(
+export async function serveRpc(
   options: Admission & {
     config: { listen: { host?: string | undefined; port: number }; insecure: boolean };
     tls: TlsMaterial | undefined;
-    handlers: Handlers;
+    handlers: RpcHandlers;
     logger: Logger;
     protocols?: Record<string, RawProtocol>;
-    onBrowser?: Parameters<typeof listen>[0]['onBrowser'];
+    onBrowser?: Parameters<typeof listenOnPeerPort>[0]['onBrowser'];
     /**
      * Returns whether git servers send webhooks to `onBrowser`. If so, clients without a
      * certificate pass the TLS handshake, as they do while tokens exist.
      */
     takesWebhooks?: () => boolean;
     watchCall?: WatchCall;
-    limits?: Partial<Patience>;
+    limits?: Partial<GateLimits>;
   },
-): Promise<Served> {
+): Promise<RpcServer> {
   const { config, tls, handlers, logger, protocols = {}, watchCall = () => () => undefined } = options;
   const plaintext = tls === undefined;
-  const warn = warnSeldom(logger);
+  const warn = createThrottledWarn(logger);
   const stopping = new AbortController();
   const server = new Server({
     // A caller that vanishes without closing is noticed within 30 s, and its calls are cancelled.
     'grpc.keepalive_time_ms': 20_000,
     'grpc.keepalive_timeout_ms': 10_000,
   });
-  const onFailure: Surroundings['onFailure'] = (path, caller, error) => {
+  const onFailure: CallEnvironment['onFailure'] = (path, caller, error) => {
     const level = error.code === 'internal' ? 'error' : 'info';
     logger[level]({ err: error, code: error.code, call: path, caller: caller?.name }, 'A gRPC call failed');
   };
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
-  const admittedCallOf = guard(server, { ...options, plaintext, warn });
+  const admittedCallOf = installAuthGate(server, { ...options, plaintext, warn });
   for (const name of ['Cluster', 'Peer'] as const) {
     const { roles, methods } = services[name];
-    const environment: Surroundings = {
+    const environment: CallEnvironment = {
       roles,
       stopping: stopping.signal,
       admittedCallOf,
@@ -94,7 +94,7 @@ export async function serve(
   };
   setServing(false);
   health.addToServer(server);
-  new ReflectionService(describeServices()).addToServer(server);
+  new ReflectionService(reflectionDefinition()).addToServer(server);
 
   const host = tls === undefined && !config.insecure ? '127.0.0.1' : config.listen.host;
   if (tls === undefined && config.insecure) {
@@ -117,7 +117,7 @@ export async function serve(
   };
   const { takesWebhooks = () => false, onBrowser } = options;
   const takesTokens = () => options.takesTokens?.() === true || takesWebhooks();
-  const listener = await listen({
+  const listener = await listenOnPeerPort({
     host,
     port,
     tls,
@@ -160,9 +160,9 @@ export async function serve(
 type AnyHandler = Parameters<typeof adaptUnary<unknown, unknown>>[0] & Parameters<typeof adaptStream>[0];
 
 function adaptAll(
-  handlers: Handlers[keyof Handlers],
+  handlers: RpcHandlers[keyof RpcHandlers],
   methods: typeof clusterMethods | typeof peerMethods,
-  environment: Surroundings,
+  environment: CallEnvironment,
 ): UntypedServiceImplementation {
   return Object.fromEntries(
     Object.entries(methods).map(([name, { path, requestStream, responseStream }]) => {

@@ -3,7 +3,7 @@ import { asCoveyError, CoveyError, ERROR_REASONS, type ErrorCode } from '../lib/
 import { joinSentences, shortenOutput } from '../lib/output-block.ts';
 import { redactText } from '../lib/redact.ts';
 
-export const statuses: Record<ErrorCode, status> = {
+export const GRPC_STATUS_BY_CODE: Record<ErrorCode, status> = {
   invalid: status.INVALID_ARGUMENT,
   'not-found': status.NOT_FOUND,
   conflict: status.ALREADY_EXISTS,
@@ -32,7 +32,7 @@ const CODE_BY_GRPC_STATUS: Partial<Record<status, ErrorCode>> = {
   [status.UNIMPLEMENTED]: 'failed',
 };
 
-export const statusName = (code: ErrorCode): string => status[statuses[code]];
+export const grpcStatusName = (code: ErrorCode): string => status[GRPC_STATUS_BY_CODE[code]];
 
 const codeKey = 'covey-code';
 const hintKey = 'covey-hint';
@@ -42,7 +42,7 @@ const MAX_DETAILS_CHARACTERS = 4000;
 const MAX_HINT_CHARACTERS = 1000;
 
 /** Converts any thrown value to a gRPC status. No other code creates statuses from errors. */
-export function toStatus(thrown: unknown): StatusObject {
+export function toGrpcStatus(thrown: unknown): StatusObject {
   const error = asCoveyError(thrown);
   const metadata = new Metadata();
   metadata.set(codeKey, error.code);
@@ -50,7 +50,7 @@ export function toStatus(thrown: unknown): StatusObject {
   if (error.hint !== undefined)
     metadata.set(hintKey, escapeHeader(toHeaderText(error.hint, MAX_HINT_CHARACTERS)));
   return {
-    code: statuses[error.code],
+    code: GRPC_STATUS_BY_CODE[error.code],
     details: toHeaderText(error.message, MAX_DETAILS_CHARACTERS),
     metadata,
   };
@@ -83,7 +83,7 @@ export function fromServiceError(thrown: unknown, where: string): CoveyError {
 /**
  * Returns whether the channel was closed while the call waited. Only the message identifies this.
  */
-export function isNeverStarted(thrown: unknown): boolean {
+export function isCallNeverStarted(thrown: unknown): boolean {
   return isServiceError(thrown) && thrown.details === 'Channel closed before call started';
 }
 
@@ -102,7 +102,7 @@ function isServiceError(thrown: unknown): thrown is ServiceError {
 }
 
 function isErrorCode(value: unknown): value is ErrorCode {
-  return typeof value === 'string' && Object.hasOwn(statuses, value);
+  return typeof value === 'string' && Object.hasOwn(GRPC_STATUS_BY_CODE, value);
 }
 
 /**

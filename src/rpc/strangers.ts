@@ -1,24 +1,24 @@
 /** Limits for connections that have not authenticated yet. */
-export interface StrangersPatience {
+export interface UnauthenticatedLimits {
   /** A connection is closed if it does not authenticate within this time. */
   timeoutMs: number;
   /** If there are more unauthenticated connections than this, the oldest is closed. */
   maxConnections: number;
 }
 
-export const strangersPatience: StrangersPatience = { timeoutMs: 10_000, maxConnections: 100 };
+export const UNAUTHENTICATED_LIMITS: UnauthenticatedLimits = { timeoutMs: 10_000, maxConnections: 100 };
 
-export interface Strangers<Connection> {
+export interface UnauthenticatedTracker<Connection> {
   track(connection: Connection): void;
   /** Call this when the connection has authenticated or closed. */
   untrack(connection: Connection): void;
 }
 
 /** @param close closes a connection that exceeds a limit, and receives the reason */
-export function createStrangers<Connection>(
-  { timeoutMs, maxConnections }: StrangersPatience,
+export function createUnauthenticatedTracker<Connection>(
+  { timeoutMs, maxConnections }: UnauthenticatedLimits,
   close: (connection: Connection, why: string) => void,
-): Strangers<Connection> {
+): UnauthenticatedTracker<Connection> {
   const timers = new Map<Connection, NodeJS.Timeout>();
   const untrack = (connection: Connection) => {
     clearTimeout(timers.get(connection));

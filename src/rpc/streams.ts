@@ -4,11 +4,17 @@ import { abortError } from '../lib/command.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
 import { joinSentences } from '../lib/output-block.ts';
-import { checkPeer, type DialTimes, defaultTimes, formatTarget, type Target } from './dial.ts';
+import {
+  checkPeerCertificate,
+  DEFAULT_DIAL_TIMES,
+  type DialTimes,
+  formatPeerTarget,
+  type PeerTarget,
+} from './dial.ts';
 import type { Caller } from './handler.ts';
-import type { Invite } from './invitations.ts';
+import type { IssueConnectionTicket } from './invitations.ts';
 import type { RawProtocol } from './listener.ts';
-import { keysOf, type TlsMaterial } from './tls.ts';
+import { type TlsMaterial, tlsOptionsOf } from './tls.ts';
 
 /** The ALPN names of the protocols that share a peer's port with gRPC. */
 export const volumeProtocol = 'covey-volume/1';
@@ -26,8 +32,8 @@ function unsupportedProtocolError(where: string, protocol: string): CoveyError {
  * and the target's name. Errors: `unavailable` if the peer is unreachable or is another node,
  * `not-found` if it lacks the protocol, `refused` without `tls`, and the signal's reason.
  */
-export async function openStream(
-  target: Target,
+export async function openPeerStream(
+  target: PeerTarget,
   options: {
     tls: TlsMaterial | undefined;
     protocol: string;
@@ -35,8 +41,9 @@ export async function openStream(
     times?: Pick<DialTimes, 'connect' | 'greeting'>;
   },
 ): Promise<TLSSocket> {
-  const { tls, protocol, signal, times = defaultTimes } = options;
-  const where = target.name === undefined ? formatTarget(target) : `${target.name} (${formatTarget(target)})`;
+  const { tls, protocol, signal, times = DEFAULT_DIAL_TIMES } = options;
+  const where =
+    target.name === undefined ? formatPeerTarget(target) : `${target.name} (${formatPeerTarget(target)})`;
   if (tls === undefined) {
     throw new CoveyError('refused', `Cannot open a data stream to ${where} without TLS certificates.`, {
       hint: 'Transfers between nodes require TLS. Issue certificates with `covey ca issue`, and set `tls.enabled`.',
@@ -47,9 +54,9 @@ export async function openStream(
     host: target.host,
     port: target.port,
     servername: target.name ?? (isIP(target.host) === 0 ? target.host : 'covey'),
-    ...keysOf(tls),
+    ...tlsOptionsOf(tls),
     ALPNProtocols: [protocol],
-    checkServerIdentity: (_servername, certificate) => checkPeer(target, certificate),
+    checkServerIdentity: (_servername, certificate) => checkPeerCertificate(target, certificate),
   });
   socket.setNoDelay(true);
   // The socket's owner adds its own listener. An error without any listener would crash the peer.
@@ -94,7 +101,7 @@ export async function openStream(
 }
 
 /** The accepting side of a protocol. */
-export interface Acceptor {
+export interface StreamAcceptor {
   protocol: RawProtocol;
   /** Aborts the running streams and waits for them. Later connections are closed immediately. */
   close(): Promise<void>;
@@ -107,14 +114,19 @@ export interface Acceptor {
  */
 export function acceptStreams(options: {
   name: string;
-  handle: (socket: TLSSocket, caller: Caller, signal: AbortSignal, issueTicket: Invite) => Promise<unknown>;
+  handle: (
+    socket: TLSSocket,
+    caller: Caller,
+    signal: AbortSignal,
+    issueTicket: IssueConnectionTicket,
+  ) => Promise<unknown>;
   logger: Logger;
-}): Acceptor {
+}): StreamAcceptor {
   const { name, handle, logger } = options;
   const closing = new AbortController();
   const running = new Set<Promise<void>>();
 
-  async function run(socket: TLSSocket, caller: Caller, issueTicket: Invite): Promise<void> {
+  async function run(socket: TLSSocket, caller: Caller, issueTicket: IssueConnectionTicket): Promise<void> {
     try {
       const outcome = await handle(socket, caller, closing.signal, issueTicket);
       logger.info({ stream: name, from: caller.name, outcome }, 'An incoming data stream finished');

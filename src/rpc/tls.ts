@@ -1,12 +1,12 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import type { PeerCertificate } from 'node:tls';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
-import { readIfThere } from '../lib/files.ts';
+import { readIfExists } from '../lib/files.ts';
 import type { Logger } from '../lib/logger.ts';
-import type { Caller, Role } from './handler.ts';
+import type { Caller, CertificateRole } from './handler.ts';
 
 /** The credentials for opening a connection, in PEM format. */
-export interface Keys {
+export interface TlsKeys {
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
@@ -15,7 +15,7 @@ export interface Keys {
 }
 
 /** The validated certificates of this process, and the identity that they contain. */
-export interface TlsMaterial extends Caller, Keys {
+export interface TlsMaterial extends Caller, TlsKeys {
   readonly notAfter: Date;
   /**
    * Set for a peer. Calls `apply` after each change of the certificates, so that copies can be
@@ -28,7 +28,7 @@ export interface TlsMaterial extends Caller, Keys {
  * Returns the options for `node:tls`. An empty CA becomes an empty list, which trusts no one.
  * Otherwise Node.js would trust the public CAs.
  */
-export function keysOf({ ca, cert, key }: Keys) {
+export function tlsOptionsOf({ ca, cert, key }: TlsKeys) {
   return { ca: ca === '' ? [] : ca, cert, key, minVersion: 'TLSv1.3' as const };
 }
 
@@ -60,23 +60,23 @@ export async function loadTls(
 }
 
 interface Expected {
-  role?: Role;
+  role?: CertificateRole;
   name?: string;
 }
 
 /** Matching certificates whose dates have not been checked, with the files that they came from. */
-export interface ReadTls {
+export interface UndatedTls {
   material: TlsMaterial;
   certificates: readonly { file: string; certificate: X509Certificate }[];
 }
 
 /** @throws CoveyError `invalid` if a certificate has expired or is not valid yet */
-function assertDates({ certificates }: ReadTls, now = new Date()): void {
+function assertDates({ certificates }: UndatedTls, now = new Date()): void {
   for (const { file, certificate } of certificates) checkDates(file, certificate, now);
 }
 
 /** Like `loadTls`, but leaves checking the validity dates to the caller. */
-export async function readTls(paths: TlsPaths, expect: Expected = {}): Promise<ReadTls> {
+export async function readTls(paths: TlsPaths, expect: Expected = {}): Promise<UndatedTls> {
   // Read sequentially, so that the error always names the same file if several are missing.
   const ca = await mustRead(paths.ca);
   const cert = await mustRead(paths.cert);
@@ -91,7 +91,7 @@ export async function readTls(paths: TlsPaths, expect: Expected = {}): Promise<R
   }
   if (!own.checkPrivateKey(privateKey))
     throw invalid(`${paths.key} does not match the certificate ${paths.cert}.`);
-  const caller = identity(own.toLegacyObject());
+  const caller = certificateIdentity(own.toLegacyObject());
   if (caller === undefined) {
     throw invalid(`${paths.cert} must specify a name (CN) and a role (OU "peer" or "operator").`);
   }
@@ -101,7 +101,7 @@ export async function readTls(paths: TlsPaths, expect: Expected = {}): Promise<R
   if (expect.name !== undefined && expect.name !== caller.name) {
     throw invalid(`${paths.cert} is for the node "${caller.name}", but this node is "${expect.name}".`);
   }
-  const renewed = paths.renewed === undefined ? undefined : await readIfThere(paths.renewed);
+  const renewed = paths.renewed === undefined ? undefined : await readIfExists(paths.renewed);
   const renewal = renewed === undefined ? undefined : renewalOf(own, renewed, caCertificate);
   const latest = renewal ?? own;
   return {
@@ -141,7 +141,9 @@ export function renewalOf(
  * Returns the name and role of a verified certificate, or undefined if either is missing or
  * invalid.
  */
-export function identity(certificate: { subject: PeerCertificate['subject'] }): Caller | undefined {
+export function certificateIdentity(certificate: {
+  subject: PeerCertificate['subject'];
+}): Caller | undefined {
   const { CN: name, OU: role } = certificate.subject ?? {};
   if (typeof name !== 'string' || name === '') return undefined;
   if (role !== 'peer' && role !== 'operator') return undefined;
@@ -149,7 +151,7 @@ export function identity(certificate: { subject: PeerCertificate['subject'] }): 
 }
 
 async function mustRead(path: string): Promise<string> {
-  const text = await readIfThere(path);
+  const text = await readIfExists(path);
   if (text === undefined) throw new CoveyError('not-found', `${path} is missing.`, { hint: REISSUE_HINT });
   return text;
 }

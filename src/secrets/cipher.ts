@@ -12,7 +12,7 @@ export interface SecretKey {
 }
 
 /** An encrypted value. `key` is the key's fingerprint, and the other fields are base64. */
-export interface Encrypted {
+export interface EncryptedSecret {
   key: string;
   iv: string;
   tag: string;
@@ -22,21 +22,21 @@ export interface Encrypted {
 /**
  * An app and its owner. Another owner who later uses the same app name gets none of its secrets.
  */
-export interface Holder {
+export interface SecretHolder {
   app: string;
   /** The tenant who owns the app. If unset, the app belongs to the operators. */
   owner?: string | null | undefined;
 }
 
 /** Identifies a secret. A value that was encrypted for one ID cannot be decrypted under another. */
-export interface Place extends Holder {
+export interface SecretId extends SecretHolder {
   name: string;
 }
 
-export const newKey = (): SecretKey => keyOf(randomBytes(KEY_BYTES));
+export const generateSecretKey = (): SecretKey => secretKeyFromBytes(randomBytes(KEY_BYTES));
 
 /** @throws CoveyError `invalid` if `bytes` has the wrong length */
-export function keyOf(bytes: Buffer): SecretKey {
+export function secretKeyFromBytes(bytes: Buffer): SecretKey {
   if (bytes.length === KEY_BYTES)
     return { fingerprint: createHash('sha256').update(bytes).digest('hex'), bytes };
   throw new CoveyError(
@@ -45,7 +45,11 @@ export function keyOf(bytes: Buffer): SecretKey {
   );
 }
 
-export function encrypt({ fingerprint, bytes }: SecretKey, secretId: Place, value: Buffer): Encrypted {
+export function encryptSecret(
+  { fingerprint, bytes }: SecretKey,
+  secretId: SecretId,
+  value: Buffer,
+): EncryptedSecret {
   const iv = randomBytes(12);
   const cipher = createCipheriv(ALGORITHM, bytes, iv).setAAD(associatedData(secretId));
   const data = Buffer.concat([cipher.update(value), cipher.final()]);
@@ -58,7 +62,11 @@ export function encrypt({ fingerprint, bytes }: SecretKey, secretId: Place, valu
 }
 
 /** @throws CoveyError `invalid` if the value was modified, or was encrypted for another secret */
-export function decrypt({ bytes }: SecretKey, secretId: Place, { iv, tag, data }: Encrypted): Buffer {
+export function decryptSecret(
+  { bytes }: SecretKey,
+  secretId: SecretId,
+  { iv, tag, data }: EncryptedSecret,
+): Buffer {
   try {
     const options = { authTagLength: 16 };
     const decipher = createDecipheriv(ALGORITHM, bytes, Buffer.from(iv, 'base64'), options);
@@ -77,10 +85,10 @@ export function decrypt({ bytes }: SecretKey, secretId: Place, { iv, tag, data }
   }
 }
 
-const associatedData = (secretId: Place): Buffer => Buffer.from(pathOf(secretId));
+const associatedData = (secretId: SecretId): Buffer => Buffer.from(secretPathOf(secretId));
 
 /**
  * Returns `APP/OWNER/NAME`. This is unambiguous: no part contains a slash, and no user is named
  * "-".
  */
-export const pathOf = ({ app, owner, name }: Place): string => `${app}/${owner || '-'}/${name}`;
+export const secretPathOf = ({ app, owner, name }: SecretId): string => `${app}/${owner || '-'}/${name}`;

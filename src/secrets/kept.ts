@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { readKey, SECRET_KEY, SECRET_PREFIX } from '../app/keys.ts';
-import type { Place } from './cipher.ts';
+import { parseKeyValue, SECRET_KEY, SECRET_PREFIX } from '../app/keys.ts';
+import type { SecretId } from './cipher.ts';
 
 /**
  * A valid secret name. It follows Docker's rule, and is safe as a file name and in a Consul key.
@@ -26,7 +26,7 @@ const storedSecretSchema = z.looseObject({
   by: z.string(),
 });
 
-export type Kept = z.output<typeof storedSecretSchema>;
+export type StoredSecret = z.output<typeof storedSecretSchema>;
 
 /**
  * The value of `covey/secret-key`. It identifies the key that encrypts the secrets, but the key
@@ -40,23 +40,23 @@ const activeKeySchema = z.looseObject({
   node: z.string(),
 });
 
-export type AgreedKey = z.output<typeof activeKeySchema>;
+export type ActiveSecretKey = z.output<typeof activeKeySchema>;
 
 /** Returns the ID of the secret that is stored under a Consul key. */
-export function placeOf(key: string): Place {
+export function secretIdOf(key: string): SecretId {
   const [app = '', owner = '', name = ''] = key.slice(SECRET_PREFIX.length).split('/');
   return { app, owner: owner === '-' ? undefined : owner, name };
 }
 
 /** @throws CoveyError `invalid` */
-export function parseKept(key: string, value: string): Kept {
-  const { app, name } = placeOf(key);
+export function parseStoredSecret(key: string, value: string): StoredSecret {
+  const { app, name } = secretIdOf(key);
   const hint = `Set the secret again with \`covey secret set ${app} ${name}\`.`;
-  return readKey(key, value, storedSecretSchema, hint);
+  return parseKeyValue(key, value, storedSecretSchema, hint);
 }
 
 /** @throws CoveyError `invalid` */
-export function parseAgreed(value: string): AgreedKey {
+export function parseActiveSecretKey(value: string): ActiveSecretKey {
   const hint = `Run \`consul kv delete ${SECRET_KEY}\`. A node then creates a new encryption key.`;
-  return readKey(SECRET_KEY, value, activeKeySchema, hint);
+  return parseKeyValue(SECRET_KEY, value, activeKeySchema, hint);
 }

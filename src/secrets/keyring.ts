@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { z } from 'zod';
 import { CoveyError } from '../lib/errors.ts';
-import { readIfThere, syncFolder, writeNew } from '../lib/files.ts';
-import { keyOf, type SecretKey } from './cipher.ts';
+import { readIfExists, syncDirectory, writeNewFile } from '../lib/files.ts';
+import { type SecretKey, secretKeyFromBytes } from './cipher.ts';
 
 /**
  * The file in the peer's state directory that maps fingerprints to base64 keys. Anyone who has this
@@ -29,10 +29,12 @@ export function openKeyring(stateDir: string): Keyring {
 
   // The file is read on every call, which is rare, because an operator may restore it at run time.
   async function read(): Promise<SecretKey[]> {
-    const text = await readIfThere(path);
+    const text = await readIfExists(path);
     if (text === undefined) return [];
     try {
-      return Object.values(schema.parse(JSON.parse(text))).map((key) => keyOf(Buffer.from(key, 'base64')));
+      return Object.values(schema.parse(JSON.parse(text))).map((key) =>
+        secretKeyFromBytes(Buffer.from(key, 'base64')),
+      );
     } catch {
       // The cause is omitted because its message may quote a key.
       throw new CoveyError('invalid', `${path} is corrupt or has an unexpected format.`, {
@@ -46,8 +48,8 @@ export function openKeyring(stateDir: string): Keyring {
     if (keys.some(({ fingerprint }) => fingerprint === key.fingerprint)) return;
     const all = [...keys, key].map(({ fingerprint, bytes }) => [fingerprint, bytes.toString('base64')]);
     const text = `${JSON.stringify(Object.fromEntries(all), null, 2)}\n`;
-    await writeNew(path, text, { mode: 0o600, overwrite: true });
-    await syncFolder(stateDir);
+    await writeNewFile(path, text, { mode: 0o600, overwrite: true });
+    await syncDirectory(stateDir);
   }
 
   return {

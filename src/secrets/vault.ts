@@ -3,11 +3,24 @@ import { SECRET_KEY, SECRET_PREFIX, SECRET_REST_PREFIX } from '../app/keys.ts';
 import type { Kv, KvEntry, KvOp } from '../consul/kv.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
-import { decrypt, encrypt, type Holder, type Place, pathOf, type SecretKey } from './cipher.ts';
-import { type AgreedKey, type Kept, parseAgreed, parseKept, placeOf } from './kept.ts';
+import {
+  decryptSecret,
+  encryptSecret,
+  type SecretHolder,
+  type SecretId,
+  type SecretKey,
+  secretPathOf,
+} from './cipher.ts';
+import {
+  type ActiveSecretKey,
+  parseActiveSecretKey,
+  parseStoredSecret,
+  type StoredSecret,
+  secretIdOf,
+} from './kept.ts';
 
 /** The same limit as for Docker's own secrets. */
-export const MOST_BYTES = 500 * 1024;
+export const MAX_SECRET_BYTES = 500 * 1024;
 
 /**
  * The maximum length of the ciphertext in one Consul key. A transaction is limited to 512 KiB, and
@@ -16,7 +29,7 @@ export const MOST_BYTES = 500 * 1024;
 const MAX_INLINE_CHARS = 350_000;
 
 /** Access to the encryption keys, on this node and on the other nodes. */
-export interface Keys {
+export interface SecretKeys {
   /**
    * Returns the key, and fetches it from another node if this node does not have it. Errors:
    * `unavailable` if no node provides it.
@@ -37,18 +50,18 @@ export interface Keys {
  */
 export interface Vault {
   /** Returns an app's secrets by name, without decrypting them. */
-  list(holder: Holder, signal: AbortSignal): Promise<Map<string, Kept>>;
+  list(holder: SecretHolder, signal: AbortSignal): Promise<Map<string, StoredSecret>>;
   /** Returns all owners that have secrets for an app with this name. */
-  holders(app: string, signal: AbortSignal): Promise<Holder[]>;
+  holders(app: string, signal: AbortSignal): Promise<SecretHolder[]>;
   /** Returns the stored secret with its complete ciphertext, or undefined if it does not exist. */
-  find(secretId: Place, signal: AbortSignal): Promise<Kept | undefined>;
+  find(secretId: SecretId, signal: AbortSignal): Promise<StoredSecret | undefined>;
   /**
    * Returns the decrypted value. Errors: `invalid`, and `unavailable` if no node provides the key.
    */
-  open(secretId: Place, stored: Kept, signal: AbortSignal): Promise<Buffer>;
-  set(secretId: Place, value: Buffer, by: string, signal: AbortSignal): Promise<void>;
+  open(secretId: SecretId, stored: StoredSecret, signal: AbortSignal): Promise<Buffer>;
+  set(secretId: SecretId, value: Buffer, by: string, signal: AbortSignal): Promise<void>;
   /** Returns whether the secret existed. */
-  remove(secretId: Place, signal: AbortSignal): Promise<boolean>;
+  remove(secretId: SecretId, signal: AbortSignal): Promise<boolean>;
   /**
    * Derives a secret from `purpose` and the cluster's key. Nothing is stored, because every node
    * can derive it again.
@@ -64,23 +77,23 @@ export interface Vault {
   rotate(signal: AbortSignal): Promise<{ secrets: number; fingerprint: string }>;
 }
 
-type ActiveKeyEntry = AgreedKey & { index: number };
+type ActiveKeyEntry = ActiveSecretKey & { index: number };
 
-export function createVault({ node, kv, keys }: { node: string; kv: Kv; keys: Keys }): Vault {
-  const keyOf = (secretId: Place) => `${SECRET_PREFIX}${pathOf(secretId)}`;
-  const overflowPrefixOf = (secretId: Place) => `${SECRET_REST_PREFIX}${pathOf(secretId)}/`;
-  const read = ({ key, value }: KvEntry) => parseKept(key, value);
+export function createVault({ node, kv, keys }: { node: string; kv: Kv; keys: SecretKeys }): Vault {
+  const keyOf = (secretId: SecretId) => `${SECRET_PREFIX}${secretPathOf(secretId)}`;
+  const overflowPrefixOf = (secretId: SecretId) => `${SECRET_REST_PREFIX}${secretPathOf(secretId)}/`;
+  const read = ({ key, value }: KvEntry) => parseStoredSecret(key, value);
 
   async function readActiveKey(signal: AbortSignal): Promise<ActiveKeyEntry | undefined> {
     const entry = await kv.get(SECRET_KEY, { signal, consistent: true });
-    return entry && { ...parseAgreed(entry.value), index: entry.modifyIndex };
+    return entry && { ...parseActiveSecretKey(entry.value), index: entry.modifyIndex };
   }
 
   /**
    * Publishes which key is active. Returns false if the entry has changed since `index` was read.
    */
   async function publishActiveKey(
-    next: Omit<AgreedKey, 'node'>,
+    next: Omit<ActiveSecretKey, 'node'>,
     index: number,
     signal: AbortSignal,
   ): Promise<boolean> {
@@ -104,18 +117,18 @@ export function createVault({ node, kv, keys }: { node: string; kv: Kv; keys: Ke
    * Returns false, and changes nothing, if the secret or the active key was changed concurrently.
    */
   async function write(
-    secretId: Place,
+    secretId: SecretId,
     value: Buffer,
-    options: Pick<Kept, 'changed' | 'by'> & { index?: number },
+    options: Pick<StoredSecret, 'changed' | 'by'> & { index?: number },
     signal: AbortSignal,
   ): Promise<boolean> {
     const { index, ...metadata } = options;
     const { active, key } = await currentKey(signal);
-    const { data, ...encrypted } = encrypt(key, secretId, value);
+    const { data, ...encrypted } = encryptSecret(key, secretId, value);
     const rest = `${overflowPrefixOf(secretId)}${randomUUID()}`;
     const isLong = data.length > MAX_INLINE_CHARS;
     const restIndex = isLong ? await kv.put(rest, data.slice(MAX_INLINE_CHARS), signal) : 0;
-    const stored: Kept = {
+    const stored: StoredSecret = {
       ...encrypted,
       data: data.slice(0, MAX_INLINE_CHARS),
       ...(isLong && { rest }),
@@ -140,7 +153,7 @@ export function createVault({ node, kv, keys }: { node: string; kv: Kv; keys: Ke
    * makes a write fail that has stored its overflow key but has not committed yet. That write is
    * retried.
    */
-  async function sweep(secretId: Place, signal: AbortSignal): Promise<void> {
+  async function sweep(secretId: SecretId, signal: AbortSignal): Promise<void> {
     const overflowEntries = await kv.list(overflowPrefixOf(secretId), { signal });
     if (overflowEntries.length === 0) return;
     const entry = await kv.get(keyOf(secretId), { signal, consistent: true });
@@ -152,7 +165,7 @@ export function createVault({ node, kv, keys }: { node: string; kv: Kv; keys: Ke
       if (key !== needed) await kv.transaction([unchangedCheck, { op: 'delete-cas', key, index }], signal);
   }
 
-  async function readComplete(entry: KvEntry, signal: AbortSignal): Promise<Kept | undefined> {
+  async function readComplete(entry: KvEntry, signal: AbortSignal): Promise<StoredSecret | undefined> {
     const { rest, ...stored } = read(entry);
     if (rest === undefined) return stored;
     const overflow = await kv.get(rest, { signal, consistent: true });
@@ -178,11 +191,11 @@ export function createVault({ node, kv, keys }: { node: string; kv: Kv; keys: Ke
   };
 
   const open: Vault['open'] = async (secretId, stored, signal) =>
-    decrypt(await keys.of(stored.key, signal), secretId, stored);
+    decryptSecret(await keys.of(stored.key, signal), secretId, stored);
 
   /** Re-encrypts a secret with the active key, unless it was written concurrently. */
   async function reencrypt(entry: KvEntry, signal: AbortSignal): Promise<void> {
-    const secretId = placeOf(entry.key);
+    const secretId = secretIdOf(entry.key);
     const stored = await find(secretId, signal);
     if (stored === undefined) return;
     const value = await open(secretId, stored, signal).catch((thrown) => {
@@ -235,7 +248,7 @@ export function createVault({ node, kv, keys }: { node: string; kv: Kv; keys: Ke
     },
     holders: async (app, signal) => {
       const entries = await kv.list(`${SECRET_PREFIX}${app}/`, { signal, consistent: true });
-      const owners = new Set(entries.map(({ key }) => placeOf(key).owner));
+      const owners = new Set(entries.map(({ key }) => secretIdOf(key).owner));
       return [...owners].map((owner) => ({ app, owner }));
     },
     find,

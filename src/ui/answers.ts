@@ -7,8 +7,8 @@ import { promisify, stripVTControlCharacters } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
 import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
-import type { Desk } from './desk.ts';
-import { followed, live } from './live.ts';
+import type { UiSession } from './desk.ts';
+import { followUiOperation, streamLiveUpdates } from './live.ts';
 
 /** The largest input that a user enters is a compose file. */
 const MAX_BODY_CHARACTERS = 1_000_000;
@@ -33,7 +33,7 @@ const FILES: Readonly<Record<string, string>> = {
 /** The paths that serve `index.html`. A single sign-on provider redirects to the second. */
 const INDEX_PATHS = ['/', '/signed-in'];
 
-export interface Pages {
+export interface WebAssets {
   /** A hash of all files. A tab that stays open for weeks uses it to detect an upgrade. */
   version: string;
   /** The gzipped files by name. Compression reduces the download to about a quarter. */
@@ -57,10 +57,12 @@ const idSchema = z.object({ id: z.string() });
 const followSchema = z.object({ app: z.string(), id: z.string() });
 
 /** The handlers of API paths that need no key. */
-export type Guests = Readonly<Record<string, (request: object, signal: AbortSignal) => Promise<object>>>;
+export type PublicUiHandlers = Readonly<
+  Record<string, (request: object, signal: AbortSignal) => Promise<object>>
+>;
 
 /** A UI session, held for the duration of one request. */
-export interface OpenDesk extends Desk, Disposable {
+export interface OpenUiSession extends UiSession, Disposable {
   /** Aborts the streams of this session. */
   signal: AbortSignal;
   /** Signs the user out. */
@@ -74,18 +76,13 @@ export interface OpenDesk extends Desk, Disposable {
  * @param options.deniedStatus the status for an invalid key: 401 if the user can sign in with
  * another key, 403 if they must open another URL
  */
-export function createAnswers(options: {
-  assets: () => Promise<Pages>;
-  authenticate: (key: string, request: IncomingMessage) => OpenDesk;
+export function createUiRequestHandler(options: {
+  assets: () => Promise<WebAssets>;
+  authenticate: (key: string, request: IncomingMessage) => OpenUiSession;
   deniedStatus: 401 | 403;
-  publicHandlers?: (request: IncomingMessage) => Guests;
+  publicHandlers?: (request: IncomingMessage) => PublicUiHandlers;
 }): (request: IncomingMessage, response: ServerResponse) => void {
-  const {
-    assets,
-    authenticate,
-    deniedStatus,
-    publicHandlers = (): Guests => ({}),
-  } = options;
+  const { assets, authenticate, deniedStatus, publicHandlers = (): PublicUiHandlers => ({}) } = options;
 
   async function handleRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { pathname } = new URL(request.url ?? '/', 'http://localhost');
@@ -127,7 +124,7 @@ export function createAnswers(options: {
         .then((reply) => writeLine({ reply }), writeError);
       return void response.end();
     }
-    let opened: OpenDesk;
+    let opened: OpenUiSession;
     try {
       opened = authenticate(key, request);
     } catch (thrown) {
@@ -172,7 +169,7 @@ export function createAnswers(options: {
 }
 
 async function* apiReplies(
-  session: OpenDesk,
+  session: OpenUiSession,
   path: string,
   request: object,
   signal: AbortSignal,
@@ -180,10 +177,10 @@ async function* apiReplies(
 ): AsyncGenerator<object, void, undefined> {
   const { operations, terminals, call } = session;
   if (path === 'live') {
-    for await (const update of live(session, signal)) yield { ...update, version };
+    for await (const update of streamLiveUpdates(session, signal)) yield { ...update, version };
     return;
   }
-  if (path === 'follow') return yield* followed(call, followSchema.parse(request), signal);
+  if (path === 'follow') return yield* followUiOperation(call, followSchema.parse(request), signal);
   if (path === 'sign-out') {
     await session.signOut?.(signal);
     return yield {};
@@ -214,7 +211,7 @@ const withBase64Data = (reply: { data?: unknown }) =>
  * Reads and compresses the built files of the web UI.
  * @throws CoveyError `not-found` if they cannot be read
  */
-export async function readPages(directory: URL): Promise<Pages> {
+export async function readWebAssets(directory: URL): Promise<WebAssets> {
   const compress = promisify(gzip);
   try {
     const names = Object.keys(FILES);

@@ -1,32 +1,32 @@
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
-import type { Connection } from '../rpc/connection.ts';
-import { clusterMethods, type Method } from '../rpc/proto.ts';
+import type { PeerConnection } from '../rpc/connection.ts';
+import { clusterMethods, type RpcMethod } from '../rpc/proto.ts';
 import type { ClusterCalls } from '../workflows/calls.ts';
 import { planDrainOperation, runDrainOperation } from '../workflows/drain.ts';
-import { drill, drillSteps } from '../workflows/drill.ts';
-import { createOperations, type Operations } from './operations.ts';
+import { planDrillOperation, runDrillOperation } from '../workflows/drill.ts';
+import { createUiOperations, type UiOperations } from './operations.ts';
 import { createTerminals, type Terminals } from './terminals.ts';
 
 /** Calls an RPC by name for the web UI. Yields its one response, or all messages of its stream. */
 type CallByName = (method: string, request: object, signal: AbortSignal) => AsyncIterable<object>;
 
 /** The server-side state of one user's web UI. */
-export interface Desk {
+export interface UiSession {
   call: CallByName;
-  operations: Operations;
+  operations: UiOperations;
   terminals: Terminals;
 }
 
 /** Provides connections to the cluster, authenticated as that user. */
-export interface Peers {
-  connection(): Promise<Connection>;
+export interface UiConnections {
+  connection(): Promise<PeerConnection>;
   /** Reports an unresponsive connection, so that the next call may use another peer. */
-  discard(connection: Connection): void;
+  discard(connection: PeerConnection): void;
 }
 
 /** @param assertOpen throws if no new operation may start */
-export function createDesk(peers: Peers, assertOpen: () => void = () => undefined): Desk {
+export function createUiSession(peers: UiConnections, assertOpen: () => void = () => undefined): UiSession {
   const stream = (method: string, request: object, signal: AbortSignal) =>
     streamReplies<Progress>(peers, operationMethod(method), request, signal);
   const calls: ClusterCalls = {
@@ -46,7 +46,7 @@ export function createDesk(peers: Peers, assertOpen: () => void = () => undefine
     }
     isDrilling = true;
     try {
-      yield* drill(calls, request, signal);
+      yield* runDrillOperation(calls, request, signal);
     } finally {
       isDrilling = false;
     }
@@ -57,10 +57,10 @@ export function createDesk(peers: Peers, assertOpen: () => void = () => undefine
       if (method === 'Plan' && 'drain' in request)
         yield { plan: (await planDrainOperation(calls, Object(request.drain), signal)).plan, warnings: [] };
       else if (method === 'Plan' && 'drill' in request)
-        yield { plan: (await drillSteps(calls, Object(request.drill), signal)).plan, warnings: [] };
+        yield { plan: (await planDrillOperation(calls, Object(request.drill), signal)).plan, warnings: [] };
       else yield* callByName(peers, method, request, signal);
     },
-    operations: createOperations((method, request, signal) => {
+    operations: createUiOperations((method, request, signal) => {
       assertOpen();
       if (method === 'Drain') return runDrainOperation(calls, request, signal);
       if (method === 'Drill') return runExclusiveDrill(request, signal);
@@ -73,7 +73,7 @@ export function createDesk(peers: Peers, assertOpen: () => void = () => undefine
   };
 }
 
-type Methods = Record<string, Method<object, object> & { responseStream: boolean }>;
+type Methods = Record<string, RpcMethod<object, object> & { responseStream: boolean }>;
 const methods = clusterMethods as unknown as Methods;
 
 /** The web UI may use only these operations and calls, regardless of the user's role. */
@@ -89,16 +89,16 @@ const CALLS = [
  */
 const deadlineOf = (name: string) => (name === 'Plan' ? 15 * 60_000 : 60_000);
 
-function operationMethod(name: string): Method<object, Progress> {
+function operationMethod(name: string): RpcMethod<object, Progress> {
   const method = OPERATIONS.includes(name) ? methods[name] : undefined;
-  if (method) return method as Method<object, Progress>;
+  if (method) return method as RpcMethod<object, Progress>;
   throw new CoveyError('invalid', `The web UI does not support the operation ${name}.`, {
     hint: `Use one of these operations: ${OPERATIONS.join(', ')}.`,
   });
 }
 
 async function* callByName(
-  peers: Peers,
+  peers: UiConnections,
   name: string,
   request: object,
   signal: AbortSignal,
@@ -116,8 +116,8 @@ async function* callByName(
 }
 
 async function* streamReplies<Reply extends object>(
-  peers: Peers,
-  method: Method<object, Reply>,
+  peers: UiConnections,
+  method: RpcMethod<object, Reply>,
   request: object,
   signal: AbortSignal,
 ): AsyncGenerator<Reply> {

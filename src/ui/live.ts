@@ -1,8 +1,8 @@
 import type { Progress__Output as Progress } from '../generated/covey/v1/Progress.ts';
 import { sleep } from '../lib/sleep.ts';
 import { createWatched } from '../lib/watched.ts';
-import type { Desk } from './desk.ts';
-import { type Operation, told } from './operations.ts';
+import type { UiSession } from './desk.ts';
+import { applyUiProgress, type UiOperation } from './operations.ts';
 
 /** The delay before watching the cluster again after an error. */
 const WATCH_RETRY_MS = 1_000;
@@ -14,7 +14,7 @@ const BATCH_INTERVAL_MS = 150;
  * Yields the session's operations and a counter of cluster changes. The web UI reloads its data
  * when the counter increases. A slow browser receives only the latest state.
  */
-export async function* live({ call, operations: { all } }: Desk, signal: AbortSignal) {
+export async function* streamLiveUpdates({ call, operations: { all } }: UiSession, signal: AbortSignal) {
   const finished = new AbortController();
   const until = AbortSignal.any([signal, finished.signal]);
   const state = createWatched({ changes: 0, operations: all.get() });
@@ -48,14 +48,14 @@ export async function* live({ call, operations: { all } }: Desk, signal: AbortSi
  * Yields the progress of an operation that any user may have started. Finishes with the operation,
  * and throws its error if it fails.
  */
-export async function* followed(
-  call: Desk['call'],
+export async function* followUiOperation(
+  call: UiSession['call'],
   { app, id }: { app: string; id: string },
   signal: AbortSignal,
-): AsyncGenerator<Operation> {
-  let current: Operation = { id, method: '', request: {}, begun: 0, steps: {}, output: [], warnings: [] };
+): AsyncGenerator<UiOperation> {
+  let current: UiOperation = { id, method: '', request: {}, begun: 0, steps: {}, output: [], warnings: [] };
   for await (const progress of call('Steps', { app, id }, signal)) {
-    current = told(current, progress as Progress);
+    current = applyUiProgress(current, progress as Progress);
     yield current;
   }
 }

@@ -7,12 +7,12 @@ import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import type { Problem } from '../lib/problem.ts';
 import { readProgressWarning } from '../lib/warnings.ts';
 import { createWatched, type Watched } from '../lib/watched.ts';
-import type { Load } from '../workflows/drill.ts';
+import type { DrillLoadSeries } from '../workflows/drill.ts';
 
 /**
  * The current state of an operation that was started from the web UI. It is sent to the browser.
  */
-export interface Operation {
+export interface UiOperation {
   id: string;
   method: string;
   request: object;
@@ -27,12 +27,12 @@ export interface Operation {
   warnings: Problem[];
   outcome?: Outcome;
   /** The request statistics, if the operation is a drill. */
-  load?: Load;
+  load?: DrillLoadSeries;
   error?: { code: string; message: string; hint: string };
 }
 
 /** A progress message of an operation. Each `load` replaces the previous one. */
-type UiProgress = Progress & { load?: Load };
+type UiProgress = Progress & { load?: DrillLoadSeries };
 
 /** Only the end of the output is retained, because it explains why a build failed. */
 const MAX_OUTPUT_LINES = 200;
@@ -42,8 +42,8 @@ const MAX_FINISHED_OPERATIONS = 20;
  * Operations that continue even if no browser is connected. A peer undoes an operation whose caller
  * disconnects, so this process stays connected as the caller.
  */
-export interface Operations {
-  all: Watched<readonly Operation[]>;
+export interface UiOperations {
+  all: Watched<readonly UiOperation[]>;
   /** Starts an operation and returns its ID. */
   start(method: string, request: object): string;
   /** Cancels an operation. The peer undoes it, or finishes it if it has committed. */
@@ -54,18 +54,19 @@ export interface Operations {
   done(): Promise<void>;
 }
 
-export function createOperations(
+export function createUiOperations(
   run: (method: string, request: object, signal: AbortSignal) => AsyncIterable<UiProgress>,
-): Operations {
-  const all = createWatched<readonly Operation[]>([]);
+): UiOperations {
+  const all = createWatched<readonly UiOperation[]>([]);
   const running = new Map<string, { controller: AbortController; end: Promise<void> }>();
 
-  const change = (id: string, next: (operation: Operation) => Operation) =>
+  const change = (id: string, next: (operation: UiOperation) => UiOperation) =>
     all.set(all.get().map((each) => (each.id === id ? next(each) : each)));
 
   async function follow(id: string, method: string, request: object, signal: AbortSignal): Promise<void> {
     try {
-      for await (const progress of run(method, request, signal)) change(id, (each) => told(each, progress));
+      for await (const progress of run(method, request, signal))
+        change(id, (each) => applyUiProgress(each, progress));
     } catch (thrown) {
       const { code, message, hint = '' } = asCoveyError(thrown);
       change(id, (each) => ({ ...each, error: { code, message, hint } }));
@@ -104,7 +105,7 @@ export function createOperations(
 }
 
 /** Returns the operation with one more progress message applied. */
-export function told(operation: Operation, progress: UiProgress): Operation {
+export function applyUiProgress(operation: UiOperation, progress: UiProgress): UiOperation {
   const { plan, step, outcome, load } = progress;
   const warning = readProgressWarning(progress);
   return {

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { CoveyError } from '../lib/errors.ts';
-import { createAnswers, readPages } from './answers.ts';
-import type { Desk } from './desk.ts';
+import { createUiRequestHandler, readWebAssets } from './answers.ts';
+import type { UiSession } from './desk.ts';
 
 /** How long the server waits for browsers to read their final responses when it closes. */
 const CLOSE_TIMEOUT_MS = 1_000;
@@ -22,10 +22,10 @@ export interface UiServer {
  * @throws CoveyError `not-found` if the files are missing, `unavailable` if the port is in use
  */
 export async function serveUi(
-  { session, key, directory }: { session: Desk; key: string; directory: URL },
+  { session, key, directory }: { session: UiSession; key: string; directory: URL },
   port: number,
 ): Promise<UiServer> {
-  const assets = await readPages(directory);
+  const assets = await readWebAssets(directory);
   const closing = new AbortController();
   const expected = Buffer.from(key);
   const authenticate = (presentedKey: string) => {
@@ -34,7 +34,11 @@ export async function serveUi(
       throw new CoveyError('denied', 'This key belongs to another `covey ui` process.');
     return { ...session, signal: closing.signal, [Symbol.dispose]: () => undefined };
   };
-  const handleRequest = createAnswers({ assets: async () => assets, authenticate, deniedStatus: 403 });
+  const handleRequest = createUiRequestHandler({
+    assets: async () => assets,
+    authenticate,
+    deniedStatus: 403,
+  });
   const server = createServer((request, response) => {
     // Prevents DNS rebinding, in which a foreign host name resolves to this server.
     if (/^(127\.0\.0\.1|localhost)(:\d+)?$/.test(request.headers.host ?? ''))

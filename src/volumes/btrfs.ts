@@ -1,8 +1,8 @@
 import { lstat, realpath, statfs } from 'node:fs/promises';
 import path from 'node:path';
-import { type RunOutcome, run } from '../lib/command.ts';
+import { type CommandResult, runCommand } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
-import { ifThere, readMounts } from '../lib/files.ts';
+import { ifExists, readMounts } from '../lib/files.ts';
 
 /** The BTRFS metadata of a subvolume. UUIDs are in lower case, with dashes. */
 export interface Subvolume {
@@ -40,11 +40,11 @@ export async function createSubvolume(target: string, options: BtrfsOptions = {}
  */
 export async function deleteSubvolume(target: string, options: BtrfsOptions = {}): Promise<void> {
   await assertSubvolume(target);
-  if (await holdsSubvolumes(target, options)) await deleteNested(target, options);
+  if (await hasNestedSubvolumes(target, options)) await deleteNested(target, options);
   await btrfs(['subvolume', 'delete', target], options);
 }
 
-export async function holdsSubvolumes(target: string, options: BtrfsOptions = {}): Promise<boolean> {
+export async function hasNestedSubvolumes(target: string, options: BtrfsOptions = {}): Promise<boolean> {
   return (await btrfs(['subvolume', 'list', '-o', target], options)).stdout !== '';
 }
 
@@ -56,12 +56,12 @@ async function deleteNested(target: string, { signal }: BtrfsOptions): Promise<v
   const nestedArgs = ['-mindepth', '1', '-type', 'd', '-inum', `${SUBVOLUME_INODE}`, '-exec', 'btrfs'];
   const options = { signal, timeoutMs: 0 };
   // A subvolume inside a read-only subvolume cannot be deleted.
-  await run(
+  await runCommand(
     'find',
     [target, ...nestedArgs, 'property', 'set', '-f', '-ts', '{}', 'ro', 'false', ';'],
     options,
   );
-  await run('find', [target, '-depth', ...nestedArgs, 'subvolume', 'delete', '{}', '+'], options);
+  await runCommand('find', [target, '-depth', ...nestedArgs, 'subvolume', 'delete', '{}', '+'], options);
 }
 
 /**
@@ -83,7 +83,7 @@ export async function isSubvolume(target: string): Promise<boolean> {
   const stat = await lstatOrNull(target);
   if (!stat?.isDirectory() || stat.ino !== SUBVOLUME_INODE) return false;
   // The path may have disappeared since the `lstat`, because a restore replaces the volume.
-  return (await ifThere(statfs(target)))?.type === BTRFS_MAGIC;
+  return (await ifExists(statfs(target)))?.type === BTRFS_MAGIC;
 }
 
 /**
@@ -104,7 +104,7 @@ export async function assertSubvolume(target: string): Promise<void> {
 /** Errors: those of `assertSubvolume`. */
 export async function showSubvolume(target: string, options: BtrfsOptions = {}): Promise<Subvolume> {
   await assertSubvolume(target);
-  return parseShow((await btrfs(['subvolume', 'show', target], options)).stdout, target);
+  return parseSubvolumeShow((await btrfs(['subvolume', 'show', target], options)).stdout, target);
 }
 
 /** Returns the subvolumes directly inside `directory`, in the order of their creation. */
@@ -117,8 +117,8 @@ export async function subvolumesIn(directory: string, options: BtrfsOptions = {}
     btrfs([...columns, '-r', directory], options),
     pathInFilesystem(directory),
   ]);
-  const readonlyIds = new Set(parseList(readonly.stdout).map(({ id }) => id));
-  return parseList(all.stdout)
+  const readonlyIds = new Set(parseSubvolumeList(readonly.stdout).map(({ id }) => id));
+  return parseSubvolumeList(all.stdout)
     .filter((entry) => path.posix.dirname(`/${entry.path}`) === prefix)
     .map((entry) => ({
       ...entry,
@@ -131,7 +131,7 @@ export async function subvolumesIn(directory: string, options: BtrfsOptions = {}
  * Makes a subvolume read-only or writable. Fails to make a received subvolume writable, because it
  * would lose its received UUID.
  */
-export async function setReadonly(
+export async function setSubvolumeReadonly(
   target: string,
   readonly: boolean,
   options: BtrfsOptions = {},
@@ -166,7 +166,7 @@ export async function assertBtrfs(directory: string): Promise<void> {
 }
 
 /** Parses the output of `btrfs subvolume show`. Exported for its test. */
-export function parseShow(output: string, target: string): Subvolume {
+export function parseSubvolumeShow(output: string, target: string): Subvolume {
   const fields = new Map<string, string>();
   // The output ends with the names of snapshots, which may contain anything.
   const [header = ''] = output.split(/^\s+Snapshot\(s\):/m);
@@ -194,7 +194,7 @@ const LIST_ENTRY =
   /^ID (\d+) gen (\d+) cgen (\d+) top level \d+ parent_uuid (\S+)\s+received_uuid (\S+)\s+uuid (\S+)\s+path (.*)$/s;
 
 /** Parses `btrfs subvolume list -uqRcg`. Names may contain line breaks. Exported for its test. */
-export function parseList(output: string): Omit<Subvolume, 'readonly'>[] {
+export function parseSubvolumeList(output: string): Omit<Subvolume, 'readonly'>[] {
   if (output === '') return [];
   const entries = output.replace(/\n$/, '').split(/\n(?=ID \d+ gen )/);
   const subvolumes = entries.flatMap((entry) => {
@@ -251,9 +251,9 @@ export async function lstatOrNull(target: string) {
  * Makes the kernel write out the file system's cached data. An abort does not stop the write-out.
  */
 export async function flushFilesystem(directory: string, { signal }: BtrfsOptions = {}): Promise<void> {
-  await run('sync', ['--file-system', directory], { signal });
+  await runCommand('sync', ['--file-system', directory], { signal });
 }
 
-function btrfs(args: string[], { signal }: BtrfsOptions): Promise<RunOutcome> {
-  return run('btrfs', args, { signal, label: `btrfs ${args[0]} ${args[1]}` });
+function btrfs(args: string[], { signal }: BtrfsOptions): Promise<CommandResult> {
+  return runCommand('btrfs', args, { signal, label: `btrfs ${args[0]} ${args[1]}` });
 }

@@ -7,12 +7,12 @@ import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { singleLine } from '../lib/output-block.ts';
 import { lstatOrNull } from './btrfs.ts';
-import { REMOVED } from './snapshot-name.ts';
-import type { Store } from './store.ts';
-import { keepOnlyCopy } from './unchanged.ts';
+import { REMOVED_LABEL } from './snapshot-name.ts';
+import type { VolumeStore } from './store.ts';
+import { snapshotIfOnlyCopy } from './unchanged.ts';
 
-export interface DriverDeps {
-  store: Pick<Store, 'create' | 'remove' | 'list'> & Parameters<typeof keepOnlyCopy>[0];
+export interface VolumeDriverDeps {
+  store: Pick<VolumeStore, 'create' | 'remove' | 'list'> & Parameters<typeof snapshotIfOnlyCopy>[0];
   /** Called before each mount, and takes at most 30 s. If it throws, Docker receives the error. */
   mayMount: (volume: string) => Promise<void>;
   /**
@@ -38,8 +38,8 @@ const CONTENT_TYPE = 'application/vnd.docker.plugins.v1.2+json';
  * (https://docs.docker.com/engine/extend/plugins_volume/). It responds with HTTP 200 and reports
  * errors in `Err`. An unknown call gets 404. The handler never throws.
  */
-export function volumeDriver(
-  deps: DriverDeps,
+export function createVolumeDriver(
+  deps: VolumeDriverDeps,
 ): (message: IncomingMessage, response: ServerResponse) => Promise<void> {
   const calls = driverCalls(deps);
   return async (message, response) => {
@@ -66,7 +66,7 @@ export function volumeDriver(
   };
 }
 
-function driverCalls({ store, mayMount, mayCreate, log }: DriverDeps): Map<string, Call> {
+function driverCalls({ store, mayMount, mayCreate, log }: VolumeDriverDeps): Map<string, Call> {
   const mountpoint = async (volume: string) => {
     if (await store.exists(volume)) return store.volumePath(volume);
     throw new CoveyError('not-found', `Volume ${volume} does not exist on this node.`);
@@ -85,7 +85,7 @@ function driverCalls({ store, mayMount, mayCreate, log }: DriverDeps): Map<strin
     'VolumeDriver.Remove': async ({ Name }) => {
       // `docker compose down -v` asks for no confirmation, and the volume may be the only copy of
       // its data.
-      const safetySnapshot = await keepOnlyCopy(store, Name, REMOVED);
+      const safetySnapshot = await snapshotIfOnlyCopy(store, Name, REMOVED_LABEL);
       // Docker's list of volumes may be outdated, so a missing volume is not an error.
       if (await store.remove(Name))
         log.info(
@@ -179,7 +179,7 @@ export interface DriverSocket {
  * Errors: `invalid` for a bad name, `conflict` if another process serves the socket or the path is
  * not a socket.
  */
-export async function serveDriver(
+export async function serveVolumeDriver(
   name: string,
   listener: RequestListener,
   { folder: directory = DOCKER_PLUGINS_DIR }: { folder?: string } = {},

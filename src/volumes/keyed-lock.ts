@@ -6,7 +6,7 @@ import { abortError } from '../lib/command.ts';
  */
 export type KeyedLock = <T>(key: string, work: () => Promise<T>, signal?: AbortSignal) => Promise<T>;
 
-export function keyedLock(): KeyedLock {
+export function createKeyedLock(): KeyedLock {
   const tails = new Map<string, Promise<unknown>>();
   return async (key, work, signal) => {
     const previous = tails.get(key) ?? Promise.resolve();

@@ -3,7 +3,7 @@ import { type FileHandle, lstat, open, opendir } from 'node:fs/promises';
 import { CoveyError } from '../lib/errors.ts';
 
 /** An entry of a directory. */
-export interface Entry {
+export interface VolumeEntry {
   name: string;
   kind: 'file' | 'folder' | 'link' | 'other';
   /** In bytes. */
@@ -21,7 +21,10 @@ const O_PATH = 0o10000000;
  * therefore cannot lead out of `root`, even if a directory is concurrently replaced with a link.
  * @throws CoveyError `invalid`, `not-found`, or `refused` for any other file type
  */
-export async function* lookAt(root: string, path: string): AsyncGenerator<Entry | Buffer, void, undefined> {
+export async function* readVolumePath(
+  root: string,
+  path: string,
+): AsyncGenerator<VolumeEntry | Buffer, void, undefined> {
   const names = path.split('/').filter((name) => name !== '');
   if (names.some((name) => name === '.' || name === '..' || name.includes('\0'))) {
     throw new CoveyError('invalid', `${JSON.stringify(path)} is not a valid path in a volume.`, {
@@ -69,14 +72,14 @@ async function openUnderRoot(root: string, names: readonly string[], path: strin
   }
 }
 
-async function* entriesOf(directory: string): AsyncGenerator<Entry, void, undefined> {
+async function* entriesOf(directory: string): AsyncGenerator<VolumeEntry, void, undefined> {
   for await (const { name } of await opendir(directory)) {
     const stats = await lstat(`${directory}/${name}`).catch(() => undefined); // removed concurrently
     if (stats) yield { name, kind: kindOf(stats), size: stats.size, modifiedAt: Math.floor(stats.mtimeMs) };
   }
 }
 
-function kindOf(stats: Stats): Entry['kind'] {
+function kindOf(stats: Stats): VolumeEntry['kind'] {
   if (stats.isFile()) return 'file';
   if (stats.isDirectory()) return 'folder';
   return stats.isSymbolicLink() ? 'link' : 'other';
@@ -84,14 +87,16 @@ function kindOf(stats: Stats): Entry['kind'] {
 
 async function* bytesOf(file: string): AsyncGenerator<Buffer, void, undefined> {
   await using opened = await open(file, constants.O_RDONLY);
-  yield* orNone(opened.createReadStream({ autoClose: false }));
+  yield* withAtLeastOneChunk(opened.createReadStream({ autoClose: false }));
 }
 
 /**
  * Yields the chunks of a file. An empty file yields one empty chunk, which distinguishes it from an
  * empty directory.
  */
-export async function* orNone(bytes: AsyncIterable<Buffer>): AsyncGenerator<Buffer, void, undefined> {
+export async function* withAtLeastOneChunk(
+  bytes: AsyncIterable<Buffer>,
+): AsyncGenerator<Buffer, void, undefined> {
   let isEmpty = true;
   for await (const each of bytes) {
     isEmpty = false;

@@ -1,10 +1,16 @@
 import { readdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
-import { readIfThere, writeIfChanged } from '../lib/files.ts';
+import { readIfExists, writeIfChanged } from '../lib/files.ts';
 import { singleLine } from '../lib/output-block.ts';
-import { assertSubvolume, deleteSubvolume, holdsSubvolumes, lstatOrNull, showSubvolume } from './btrfs.ts';
-import { HOW_TO_MEND, type Trouble } from './tell.ts';
+import {
+  assertSubvolume,
+  deleteSubvolume,
+  hasNestedSubvolumes,
+  lstatOrNull,
+  showSubvolume,
+} from './btrfs.ts';
+import { REMOVE_LEFTOVER_HINT, type VolumeLeftover } from './tell.ts';
 
 /**
  * The prefixes of the hidden names of a volume that is being created, and of one being replaced.
@@ -13,7 +19,7 @@ const STAGING_PREFIX = '.new@';
 const REPLACED_PREFIX = '.old@';
 
 /** Creates and replaces volumes in their directory. Calls for the same volume must not overlap. */
-export interface Places {
+export interface VolumeReplacer {
   /**
    * Creates or replaces a volume with the subvolume that `make` creates. The subvolume is renamed
    * into place, so a partial volume is never visible. Leftovers are deleted. If that fails, the
@@ -21,24 +27,24 @@ export interface Places {
    */
   replace(volume: string, make: (staging: string) => Promise<void>): Promise<void>;
   /** Returns the leftovers that could not be deleted and still exist. */
-  troubles(): Promise<Trouble[]>;
+  troubles(): Promise<VolumeLeftover[]>;
 }
 
 /** Returns the path for a temporary subvolume of the volume. It is deleted after a crash. */
-export const stagingOf = (volumesDir: string, volume: string) =>
+export const volumeStagingPath = (volumesDir: string, volume: string) =>
   path.join(volumesDir, `${STAGING_PREFIX}${volume}`);
 
 /**
  * Finishes or reverts the replacements that a crash interrupted.
  * @param saveLeftover saves the state of a volume that is at the path `leftover` as a snapshot
  */
-export async function openPlaces(
+export async function openVolumeReplacer(
   volumesDir: string,
   saveLeftover: (volume: string, leftover: string) => Promise<unknown>,
-): Promise<Places> {
-  const failed = new Map<string, Trouble>();
+): Promise<VolumeReplacer> {
+  const failed = new Map<string, VolumeLeftover>();
   const target = (volume: string) => path.join(volumesDir, volume);
-  const staging = (volume: string) => stagingOf(volumesDir, volume);
+  const staging = (volume: string) => volumeStagingPath(volumesDir, volume);
   const replaced = (volume: string) => path.join(volumesDir, `${REPLACED_PREFIX}${volume}`);
 
   /**
@@ -47,15 +53,16 @@ export async function openPlaces(
    */
   async function recover(volume: string, isSaved = false): Promise<void> {
     await tryCleanup(volume, replaced(volume), async () => {
-      if (!(await present(replaced(volume)))) return;
-      if (!(await present(target(volume)))) return rename(replaced(volume), target(volume));
+      if (!(await subvolumeExists(replaced(volume)))) return;
+      if (!(await subvolumeExists(target(volume)))) return rename(replaced(volume), target(volume));
       // A snapshot has its state, but without the nested subvolumes if an older version replaced
       // it.
-      if (!isSaved && (await holdsSubvolumes(replaced(volume)))) await saveLeftover(volume, replaced(volume));
+      if (!isSaved && (await hasNestedSubvolumes(replaced(volume))))
+        await saveLeftover(volume, replaced(volume));
       await deleteSubvolume(replaced(volume));
     });
     await tryCleanup(volume, staging(volume), async () => {
-      if (await present(staging(volume))) await deleteSubvolume(staging(volume));
+      if (await subvolumeExists(staging(volume))) await deleteSubvolume(staging(volume));
     });
   }
 
@@ -83,14 +90,14 @@ export async function openPlaces(
             'conflict',
             `${leftover} is in the way of volume ${volume}: ${blocker.error}`,
             {
-              hint: HOW_TO_MEND,
+              hint: REMOVE_LEFTOVER_HINT,
             },
           );
         }
       }
       try {
         await make(staging(volume));
-        if (await present(target(volume))) await rename(target(volume), replaced(volume));
+        if (await subvolumeExists(target(volume))) await rename(target(volume), replaced(volume));
         await rename(staging(volume), target(volume));
       } finally {
         // This ignores the caller's signal, because the leftovers must also be removed after an
@@ -100,7 +107,7 @@ export async function openPlaces(
     },
 
     async troubles() {
-      const found: Trouble[] = [];
+      const found: VolumeLeftover[] = [];
       for (const blocker of failed.values()) if (await lstatOrNull(blocker.path)) found.push(blocker);
       return found;
     },
@@ -108,7 +115,7 @@ export async function openPlaces(
 }
 
 /** Whether a subvolume exists at `target`. Errors: `conflict` if something else exists there. */
-export async function present(target: string): Promise<boolean> {
+export async function subvolumeExists(target: string): Promise<boolean> {
   try {
     await assertSubvolume(target);
     return true;
@@ -133,17 +140,17 @@ export async function markProvisional(volumesDir: string, volume: string, subvol
   await writeIfChanged(markerPath(volumesDir, volume), uuid, { sync: true });
 }
 
-export async function provisionalIn(volumesDir: string): Promise<string[]> {
+export async function listProvisionalVolumes(volumesDir: string): Promise<string[]> {
   const names = await listMarked(volumesDir);
   const found = await Promise.all(names.map((volume) => isProvisional(volumesDir, volume)));
   return names.filter((_, index) => found[index]).sort();
 }
 
 /** Removes the markers that a crash left for subvolumes that no longer exist. */
-export async function dropStaleMarks(volumesDir: string): Promise<void> {
-  const valid = await provisionalIn(volumesDir);
+export async function removeStaleProvisionalMarkers(volumesDir: string): Promise<void> {
+  const valid = await listProvisionalVolumes(volumesDir);
   for (const volume of await listMarked(volumesDir))
-    if (!valid.includes(volume)) await unmark(volumesDir, volume);
+    if (!valid.includes(volume)) await unmarkProvisional(volumesDir, volume);
 }
 
 const listMarked = async (volumesDir: string) =>
@@ -152,7 +159,7 @@ const listMarked = async (volumesDir: string) =>
     .map((name) => name.slice(MARKER_PREFIX.length));
 
 export async function isProvisional(volumesDir: string, volume: string): Promise<boolean> {
-  const mark = await readIfThere(markerPath(volumesDir, volume));
+  const mark = await readIfExists(markerPath(volumesDir, volume));
   if (mark === undefined) return false;
   try {
     return (await showSubvolume(path.join(volumesDir, volume))).uuid === mark;
@@ -163,6 +170,6 @@ export async function isProvisional(volumesDir: string, volume: string): Promise
   }
 }
 
-export async function unmark(volumesDir: string, volume: string): Promise<void> {
+export async function unmarkProvisional(volumesDir: string, volume: string): Promise<void> {
   await rm(markerPath(volumesDir, volume), { force: true });
 }

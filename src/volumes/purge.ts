@@ -2,13 +2,13 @@ import path from 'node:path';
 import { z } from 'zod';
 import { formatDuration } from '../lib/durations.ts';
 import type { Logger } from '../lib/logger.ts';
-import { mayBeLost, openStateFile } from '../lib/state-file.ts';
-import type { Replicas } from './replicas.ts';
-import { surplus } from './retention.ts';
-import { newestOf, type SnapshotName } from './snapshot-name.ts';
-import type { Snapshot, Store } from './store.ts';
+import { logStateLoss, openStateFile } from '../lib/state-file.ts';
+import type { ReplicationStates } from './replicas.ts';
+import { selectExpiredSnapshots } from './retention.ts';
+import { newestSnapshotOf, type SnapshotName } from './snapshot-name.ts';
+import type { VolumeSnapshot, VolumeStore } from './store.ts';
 import type { VolumeGuard } from './transfer/guard.ts';
-import type { Pins } from './transfer/pins.ts';
+import type { SnapshotPins } from './transfer/pins.ts';
 
 interface PurgeRequest {
   volume: string;
@@ -62,12 +62,12 @@ export interface Purger {
 const PART_MAX_AGE_MS = 14 * 24 * 3_600_000;
 
 export function createPurger(deps: {
-  store: Pick<Store, 'snapshots' | 'removeSnapshot'>;
-  pins: Pick<Pins, 'isPinned' | 'common'>;
-  replicas: Pick<Replicas, 'snapshots'>;
+  store: Pick<VolumeStore, 'snapshots' | 'removeSnapshot'>;
+  pins: Pick<SnapshotPins, 'isPinned' | 'common'>;
+  replicas: Pick<ReplicationStates, 'snapshots'>;
   guard: Pick<VolumeGuard, 'purge'>;
   /** Returns why the clock cannot be trusted for this volume, or null if nothing contradicts it. */
-  doubt: (volume: string, snapshots: readonly Snapshot[]) => string | null;
+  doubt: (volume: string, snapshots: readonly VolumeSnapshot[]) => string | null;
 }): Purger {
   const { store, pins, replicas, guard, doubt } = deps;
 
@@ -90,7 +90,7 @@ export function createPurger(deps: {
     const isProtected = (name: string) => referenced.has(name) || pins.isPinned(name);
     return {
       snapshots: all.length,
-      remove: surplus(all, { ages, now: Date.now(), isProtected }),
+      remove: selectExpiredSnapshots(all, { ages, now: Date.now(), isProtected }),
       held: null,
     };
   }
@@ -147,7 +147,7 @@ export async function openPurgeTimes(stateDir: string, logger: Pick<Logger, 'err
   const file = await openStateFile(path.join(stateDir, 'purges.json'), {
     schema: purgeTimesSchema,
     empty: {},
-    loss: mayBeLost(
+    loss: logStateLoss(
       logger,
       'every volume will be purged within the next hour, according to its retention pattern',
     ),
@@ -161,7 +161,7 @@ export async function openPurgeTimes(stateDir: string, logger: Pick<Logger, 'err
 }
 
 /** The result of comparing this node's clock with the clocks of the other nodes. */
-export interface ClockStanding {
+export interface ClockComparison {
   /** Describes how the clock is wrong, or is null if the other nodes do not contradict it. */
   wrong: string | null;
   /** The number of other nodes that have reported their time. */
@@ -185,19 +185,19 @@ const MAX_DOWNTIME_MS = 7 * 24 * 3_600_000;
  * nodes compares its clock with this time.
  * @param now in unix milliseconds
  */
-export function clockDoubt({
+export function findClockProblem({
   standing: { wrong, witnesses, hasOthers },
   snapshots,
   now,
   dueAt = now,
 }: {
-  standing: ClockStanding;
+  standing: ClockComparison;
   snapshots: readonly (SnapshotName & { subvolume: { readonly: boolean } })[];
   dueAt: number | undefined;
   now: number;
 }): string | null {
   if (wrong !== null) return wrong;
-  const newest = newestOf(snapshots.filter(({ subvolume }) => subvolume.readonly));
+  const newest = newestSnapshotOf(snapshots.filter(({ subvolume }) => subvolume.readonly));
   const ahead = (newest?.at ?? 0) / 1000 - now;
   if (newest && ahead > MAX_UTC_OFFSET_MS)
     return `snapshot ${newest.name} is dated ${formatDuration(ahead)} in the future, so the clock is or was wrong`;

@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { z } from 'zod';
 import type { Logger } from '../lib/logger.ts';
-import { mayBeLost, openStateFile } from '../lib/state-file.ts';
+import { logStateLoss, openStateFile } from '../lib/state-file.ts';
 
 /** The state of a volume's replication from this node to another. Times are unix milliseconds. */
 const replicationSchema = z.object({
@@ -17,14 +17,14 @@ const replicationSchema = z.object({
   pending: z.object({ snapshot: z.string(), at: z.number() }).nullable(),
 });
 
-export type Replication = z.output<typeof replicationSchema>;
+export type ReplicationState = z.output<typeof replicationSchema>;
 
 /**
  * The state of this node's replications. It is stored on disk, so that a restart does not change
  * their schedule. Errors: `failed` if the write fails. The change then still applies in memory.
  */
-export interface Replicas {
-  of(volume: string, peer: string): Replication;
+export interface ReplicationStates {
+  of(volume: string, peer: string): ReplicationState;
   /**
    * Returns the volume's snapshots that any replication refers to: common ones and pending ones.
    */
@@ -47,18 +47,18 @@ export interface Replicas {
 /** Volume -> peer -> replication state. */
 const fileSchema = z.record(z.string(), z.record(z.string(), replicationSchema));
 
-const INITIAL_STATE: Replication = { equalAt: 0, snapshot: null, failure: null, pending: null };
+const INITIAL_STATE: ReplicationState = { equalAt: 0, snapshot: null, failure: null, pending: null };
 
 /** Reads `replication.json` in the peer's state directory. Calls `onChange` after each change. */
-export async function openReplicas(
+export async function openReplicationStates(
   stateDir: string,
   logger: Pick<Logger, 'error'>,
   onChange: () => void = () => undefined,
-): Promise<Replicas> {
+): Promise<ReplicationStates> {
   const file = await openStateFile(path.join(stateDir, 'replication.json'), {
     schema: fileSchema,
     empty: {},
-    loss: mayBeLost(logger, 'every volume will be replicated again, incrementally'),
+    loss: logStateLoss(logger, 'every volume will be replicated again, incrementally'),
   });
   const current = file.value;
   const of = (volume: string, peer: string) => current()[volume]?.[peer] ?? INITIAL_STATE;
@@ -69,7 +69,7 @@ export async function openReplicas(
     return writing;
   }
 
-  function set(volume: string, peer: string, change: Partial<Replication>): Promise<void> {
+  function set(volume: string, peer: string, change: Partial<ReplicationState>): Promise<void> {
     return save({
       ...current(),
       [volume]: { ...current()[volume], [peer]: { ...of(volume, peer), ...change } },

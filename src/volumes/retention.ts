@@ -1,6 +1,6 @@
 import { bySnapshotDate, type SnapshotName } from './snapshot-name.ts';
 
-export type Candidate = SnapshotName & {
+export type RetentionCandidate = SnapshotName & {
   /** A writable snapshot is the remainder of an interrupted transfer. */
   subvolume: { readonly: boolean };
 };
@@ -22,15 +22,15 @@ export type Candidate = SnapshotName & {
  *   finer period cannot be the oldest in the coarser one. A period that spans the last age is
  *   therefore empty once its oldest snapshot expires.
  * - A snapshot with a synthetic date does not fill a period, and is retained up to the last age.
- *   `nextStamp` assigns such dates after a snapshot from a clock that was ahead, and all those
+ *   `nextSnapshotStamp` assigns such dates after a snapshot from a clock that was ahead, and all those
  *   snapshots would appear to be from the same moment.
  * - A snapshot that is retained anyway does not fill a period either. It may be deleted later, and
  *   another snapshot of its period must then remain.
  * @param ages in milliseconds, ascending. If empty, nothing expires.
  * @param now in unix milliseconds. Snapshots with a later date are retained.
  */
-export function surplus(
-  snapshots: readonly Candidate[],
+export function selectExpiredSnapshots(
+  snapshots: readonly RetentionCandidate[],
   {
     ages,
     now,
@@ -50,11 +50,11 @@ export function surplus(
     .map(({ name }) => name);
 }
 
-interface Dated extends Candidate {
+interface Dated extends RetentionCandidate {
   at: number;
 }
 
-function canExpire(snapshot: Candidate): snapshot is Dated {
+function canExpire(snapshot: RetentionCandidate): snapshot is Dated {
   const { kind, at, subvolume } = snapshot;
   return (kind === 'plain' || kind === 'sent') && at !== null && subvolume.readonly;
 }

@@ -21,29 +21,29 @@ export interface SnapshotName {
 const DATE = /^(\d{4})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d)\.(\d{1,6})$/;
 
 /** Labels the data that an old master still had after another node took over from its replica. */
-export const DIVERGED = 'diverged';
+export const DIVERGED_LABEL = 'diverged';
 
-export const BEFORE_RESTORE = 'before-restore';
+export const BEFORE_RESTORE_LABEL = 'before-restore';
 
-export const BEFORE_MIGRATE = 'before-migrate';
+export const BEFORE_MIGRATE_LABEL = 'before-migrate';
 
 /** Labels the data that a volume had when Docker removed it or another node's data replaced it. */
-export const REMOVED = 'removed';
+export const REMOVED_LABEL = 'removed';
 
 /** Labels the data that was downloaded from a backup. */
-export const FROM_BACKUP = 'from-backup';
+export const FROM_BACKUP_LABEL = 'from-backup';
 
 /** Labels the data that was written to a volume before an undo reverted or removed the volume. */
-export const UNDONE = 'undone';
+export const UNDONE_LABEL = 'undone';
 
 /** Whether the label marks an unrequested safety snapshot whose data a user may miss. */
 export const isOnlyCopy = ({ kind, mark }: Pick<SnapshotName, 'kind' | 'mark'>): boolean =>
-  kind === 'aside' && (mark === REMOVED || mark === UNDONE);
+  kind === 'aside' && (mark === REMOVED_LABEL || mark === UNDONE_LABEL);
 
 /**
  * Starts the label of a part of an initial copy (see transfer/parts.ts). Parts are never restored.
  */
-export const PART = 'part-';
+export const PART_LABEL_PREFIX = 'part-';
 
 /**
  * Parses any name. Returns null if it is not a snapshot name: it has no `@` or no volume, is
@@ -53,11 +53,11 @@ export function parseSnapshotName(name: string): SnapshotName | null {
   if (hasControlCharacter(name)) return null;
   const [volume = '', date, ...rest] = name.split('@');
   if (date === undefined || volume === '' || volume.startsWith('.')) return null;
-  const at = parseStamp(date);
+  const at = parseSnapshotStamp(date);
   const third = rest.length === 0 ? null : rest.join('@');
   if (third?.startsWith('+')) {
     const mark = third.slice(1);
-    const kind = at === null ? 'undated' : mark.startsWith(PART) ? 'part' : 'aside';
+    const kind = at === null ? 'undated' : mark.startsWith(PART_LABEL_PREFIX) ? 'part' : 'aside';
     return { name, volume, at, kind, mark };
   }
   if (at === null) return { name, volume, at, kind: 'undated', mark: third };
@@ -68,11 +68,11 @@ export function parseSnapshotName(name: string): SnapshotName | null {
  * Returns the name of a snapshot created at `at` (microseconds since the epoch), with a UTC date.
  */
 export function formatSnapshotName(volume: string, at: number, label?: string): string {
-  return `${volume}@${formatStamp(at)}${label === undefined ? '' : `@+${label}`}`;
+  return `${volume}@${formatSnapshotStamp(at)}${label === undefined ? '' : `@+${label}`}`;
 }
 
 /** Returns the plain snapshot with the latest date, or null if there is none. */
-export function newestOf<T extends SnapshotName>(names: Iterable<T>): T | null {
+export function newestSnapshotOf<T extends SnapshotName>(names: Iterable<T>): T | null {
   let newest: T | null = null;
   for (const name of names) {
     if (name.kind === 'plain' && (newest === null || bySnapshotDate(newest, name) < 0)) newest = name;
@@ -81,21 +81,24 @@ export function newestOf<T extends SnapshotName>(names: Iterable<T>): T | null {
 }
 
 const mayBeLast = ({ kind, mark }: SnapshotName) =>
-  kind === 'plain' || (kind === 'aside' && mark === REMOVED);
+  kind === 'plain' || (kind === 'aside' && mark === REMOVED_LABEL);
 
 /**
  * Returns the last state of a removed volume: its newest snapshot that is plain or labeled
  * `removed`.
  */
-export function lastOf<T extends SnapshotName>(names: readonly T[]): T | null {
+export function lastVolumeStateOf<T extends SnapshotName>(names: readonly T[]): T | null {
   return names.filter(mayBeLast).toSorted(bySnapshotDate).at(-1) ?? null;
 }
 
 /**
  * Returns the snapshots after which a new one with this label must sort, regardless of the clock.
  */
-export function precedingOf<T extends SnapshotName>(names: readonly T[], label: string | undefined): T[] {
-  const isPlainOrRemoved = label === undefined || label === REMOVED;
+export function precedingSnapshotsOf<T extends SnapshotName>(
+  names: readonly T[],
+  label: string | undefined,
+): T[] {
+  const isPlainOrRemoved = label === undefined || label === REMOVED_LABEL;
   return names.filter((name) => (isPlainOrRemoved ? mayBeLast(name) : name.mark === label));
 }
 
@@ -107,7 +110,7 @@ export function bySnapshotDate(a: SnapshotName, b: SnapshotName): number {
 /**
  * Converts `YYYY-MM-DDTHH:MM:SS.ffffff` to microseconds since the epoch. Returns null if invalid.
  */
-export function parseStamp(stamp: string): number | null {
+export function parseSnapshotStamp(stamp: string): number | null {
   const match = DATE.exec(stamp);
   if (!match) return null;
   const [, year, month, day, hour, minute, second, fraction = ''] = match;
@@ -119,7 +122,7 @@ export function parseStamp(stamp: string): number | null {
 }
 
 /** The inverse of `parseSnapshotStamp`, for whole microseconds in the years 0 to 9999. */
-export function formatStamp(at: number): string {
+export function formatSnapshotStamp(at: number): string {
   const ms = Math.floor(at / 1000);
   const micros = at - ms * 1000;
   return `${new Date(ms).toISOString().slice(0, -1)}${String(micros).padStart(3, '0')}`;
@@ -146,7 +149,7 @@ export function assertVolumeName(name: string): void {
 }
 
 /** Checks the label of a safety snapshot. Errors: `invalid`. */
-export function assertLabel(label: string): void {
+export function assertSnapshotLabel(label: string): void {
   if (/^[A-Za-z0-9][A-Za-z0-9._-]{0,39}$/.test(label)) return;
   throw new CoveyError('invalid', `The snapshot label ${JSON.stringify(label)} is invalid.`, {
     hint: 'Use 1 to 40 letters, digits, ".", "_" or "-", starting with a letter or digit.',

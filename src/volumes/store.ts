@@ -14,39 +14,44 @@ import {
   snapshotSubvolume,
   subvolumesIn,
 } from './btrfs.ts';
-import { keyedLock } from './keyed-lock.ts';
+import { createKeyedLock } from './keyed-lock.ts';
 import {
-  dropStaleMarks,
   isProvisional,
+  listProvisionalVolumes,
   markProvisional,
-  openPlaces,
-  present,
-  provisionalIn,
-  stagingOf,
-  unmark,
+  openVolumeReplacer,
+  removeStaleProvisionalMarkers,
+  subvolumeExists,
+  unmarkProvisional,
+  volumeStagingPath,
 } from './places.ts';
 import {
-  assertLabel,
+  assertSnapshotLabel,
   assertSnapshotName,
   assertVolumeName,
-  BEFORE_RESTORE,
+  BEFORE_RESTORE_LABEL,
   bySnapshotDate,
   formatSnapshotName,
-  newestOf,
+  newestSnapshotOf,
   parseSnapshotName,
-  precedingOf,
+  precedingSnapshotsOf,
   type SnapshotName,
 } from './snapshot-name.ts';
-import type { Trouble } from './tell.ts';
-import { endCopyOnWrite } from './transfer/copy-on-write.ts';
-import { copyFolder, copyWhole, innerSubvolumes, keepWhole } from './whole.ts';
+import type { VolumeLeftover } from './tell.ts';
+import { disableCopyOnWrite } from './transfer/copy-on-write.ts';
+import {
+  copyDirectoryToSubvolume,
+  copyWithNested,
+  listNestedSubvolumes,
+  snapshotWithNested,
+} from './whole.ts';
 
 /**
  * The volumes and snapshots of a node, in Buttervolume's layout. Calls for the same volume run one
  * at a time. Errors: `invalid` for a bad volume name, `conflict` if a plain directory has the
  * volume's path. That directory is left unchanged.
  */
-export interface Store {
+export interface VolumeStore {
   readonly root: string;
   volumePath(volume: string): string;
   /** Returns the path of a snapshot, whether or not it exists. Errors: `invalid`. */
@@ -61,7 +66,7 @@ export interface Store {
   /** Returns the sorted names of the live volumes that are placeholders and will be replaced. */
   provisional(): Promise<string[]>;
   /** Returns the leftovers that could not be deleted. Each blocks the replacement of its volume. */
-  troubles(): Promise<Trouble[]>;
+  troubles(): Promise<VolumeLeftover[]>;
   /** Maps each live volume that has nested subvolumes to their paths in the volume. */
   subvolumes(): Promise<Map<string, string[]>>;
   /**
@@ -85,9 +90,9 @@ export interface Store {
    */
   flush(options?: BtrfsOptions): Promise<void>;
   /** Returns the snapshots of one or all volumes, oldest first. `parts` is meant for transfers. */
-  snapshots(volume?: string, options?: { parts: boolean }): Promise<Snapshot[]>;
+  snapshots(volume?: string, options?: { parts: boolean }): Promise<VolumeSnapshot[]>;
   /** Returns the latest plain snapshot that is complete and has a valid date. */
-  newest(volume: string): Promise<Snapshot | null>;
+  newest(volume: string): Promise<VolumeSnapshot | null>;
   /** Deletes a snapshot. Returns whether it existed. */
   removeSnapshot(snapshot: string, options?: BtrfsOptions): Promise<boolean>;
   /**
@@ -110,22 +115,22 @@ export interface Store {
   clone(volume: string, to: string, options?: BtrfsOptions): Promise<void>;
 }
 
-export type Snapshot = SnapshotName & { subvolume: Subvolume };
+export type VolumeSnapshot = SnapshotName & { subvolume: Subvolume };
 
 /**
  * Opens the store, which only one process may use, and repairs what a crash left behind. Errors:
  * `refused` if `root` is not on BTRFS.
  */
-export async function openStore(root: string): Promise<Store> {
+export async function openVolumeStore(root: string): Promise<VolumeStore> {
   await assertBtrfs(root);
   const volumesDir = path.join(root, 'volumes');
   const snapshotsDir = path.join(root, 'snapshots');
   for (const directory of [volumesDir, snapshotsDir]) await mkdir(directory, { recursive: true });
-  const replacer = await openPlaces(volumesDir, (volume, leftover) =>
-    snapshotPathAs(volume, leftover, BEFORE_RESTORE),
+  const replacer = await openVolumeReplacer(volumesDir, (volume, leftover) =>
+    snapshotPathAs(volume, leftover, BEFORE_RESTORE_LABEL),
   );
-  await dropStaleMarks(volumesDir);
-  const locked = keyedLock();
+  await removeStaleProvisionalMarkers(volumesDir);
+  const locked = createKeyedLock();
 
   const volumePath = (volume: string) => {
     assertVolumeName(volume);
@@ -139,7 +144,7 @@ export async function openStore(root: string): Promise<Store> {
     signal?: AbortSignal,
   ): Promise<string> {
     const source = volumePath(volume);
-    if (!(await present(source)))
+    if (!(await subvolumeExists(source)))
       throw new CoveyError('not-found', `Volume ${volume} is missing from the volume store of this node.`, {
         hint: 'Run `covey status` to find the cause. If the volume previously used the local driver, deploy the app again to copy its data to BTRFS. If it was deleted, restore it with `covey restore`.',
       });
@@ -152,15 +157,17 @@ export async function openStore(root: string): Promise<Store> {
     label: string | undefined,
     signal?: AbortSignal,
   ) {
-    const preceding = precedingOf(await snapshots(volume), label);
-    const name = formatSnapshotName(volume, nextStamp(preceding), label);
-    await keepWhole(source, path.join(snapshotsDir, name), stagingOf(volumesDir, volume), { signal });
+    const preceding = precedingSnapshotsOf(await snapshots(volume), label);
+    const name = formatSnapshotName(volume, nextSnapshotStamp(preceding), label);
+    await snapshotWithNested(source, path.join(snapshotsDir, name), volumeStagingPath(volumesDir, volume), {
+      signal,
+    });
     return name;
   }
 
-  async function snapshots(volume?: string, { parts } = { parts: false }): Promise<Snapshot[]> {
+  async function snapshots(volume?: string, { parts } = { parts: false }): Promise<VolumeSnapshot[]> {
     if (volume !== undefined) assertVolumeName(volume);
-    const found: Snapshot[] = [];
+    const found: VolumeSnapshot[] = [];
     for (const subvolume of await subvolumesIn(snapshotsDir)) {
       const name = parseSnapshotName(path.basename(subvolume.path));
       if (!name || (name.kind === 'part' && !parts)) continue;
@@ -171,7 +178,7 @@ export async function openStore(root: string): Promise<Store> {
 
   // Buttervolume received directly into this directory, so a writable snapshot is incomplete.
   const newest = async (volume: string) =>
-    newestOf((await snapshots(volume)).filter(({ subvolume }) => subvolume.readonly));
+    newestSnapshotOf((await snapshots(volume)).filter(({ subvolume }) => subvolume.readonly));
 
   async function resolveSnapshot(volume: string, snapshot: string | null): Promise<string> {
     const name = snapshot ?? (await newest(volume))?.name;
@@ -192,24 +199,24 @@ export async function openStore(root: string): Promise<Store> {
     exists: async (volume) => isSubvolume(volumePath(volume)),
     newest,
     troubles: replacer.troubles,
-    subvolumes: () => innerSubvolumes(volumesDir),
+    subvolumes: () => listNestedSubvolumes(volumesDir),
 
     async create(volume, { copyOnWrite = true, signal } = {}) {
       const target = volumePath(volume);
       // Docker calls this whenever an app starts, and must not wait for the lock during a long
       // snapshot.
-      if (await present(target)) return false;
+      if (await subvolumeExists(target)) return false;
       return locked(volume, async () => {
-        if (await present(target)) return false;
+        if (await subvolumeExists(target)) return false;
         await replacer.replace(volume, async (staging) => {
-          if (await present(target))
+          if (await subvolumeExists(target))
             throw new CoveyError(
               'conflict',
               `Cannot create volume ${volume}: it was just recovered from an interrupted operation.`,
               { hint: 'Try again to use the recovered volume.' },
             );
           await createSubvolume(staging, { signal });
-          if (!copyOnWrite) await endCopyOnWrite(staging, signal);
+          if (!copyOnWrite) await disableCopyOnWrite(staging, signal);
         });
         return true;
       });
@@ -218,14 +225,14 @@ export async function openStore(root: string): Promise<Store> {
     async remove(volume, { signal } = {}) {
       const target = volumePath(volume);
       return locked(volume, async () => {
-        if (!(await present(target))) return false;
+        if (!(await subvolumeExists(target))) return false;
         await deleteSubvolume(target, { signal });
-        await unmark(volumesDir, volume);
+        await unmarkProvisional(volumesDir, volume);
         return true;
       });
     },
 
-    provisional: () => provisionalIn(volumesDir),
+    provisional: () => listProvisionalVolumes(volumesDir),
 
     // This runs no `btrfs` command, because the node's loop calls it whenever a record changes.
     async list() {
@@ -236,17 +243,17 @@ export async function openStore(root: string): Promise<Store> {
 
     async snapshot(volume, { label, signal } = {}) {
       assertVolumeName(volume);
-      if (label !== undefined) assertLabel(label);
+      if (label !== undefined) assertSnapshotLabel(label);
       return locked(volume, () => snapshotVolume(volume, label, signal));
     },
 
     async snapshotDirectory(volume, directory, { label, copyOnWrite, signal }) {
       assertVolumeName(volume);
       if ((await readdir(directory)).length === 0) return null;
-      const staging = stagingOf(volumesDir, volume);
+      const staging = volumeStagingPath(volumesDir, volume);
       return locked(volume, async () => {
         try {
-          await copyFolder(directory, staging, { signal, copyOnWrite });
+          await copyDirectoryToSubvolume(directory, staging, { signal, copyOnWrite });
           return await snapshotPathAs(volume, staging, label, signal);
         } finally {
           // This ignores the caller's signal, because the copy must also be removed after an abort.
@@ -260,7 +267,7 @@ export async function openStore(root: string): Promise<Store> {
     async removeSnapshot(snapshot, { signal } = {}) {
       const target = snapshotPath(snapshot);
       return locked(assertSnapshotName(snapshot).volume, async () => {
-        if (!(await present(target))) return false;
+        if (!(await subvolumeExists(target))) return false;
         await deleteSubvolume(target, { signal });
         return true;
       });
@@ -276,13 +283,15 @@ export async function openStore(root: string): Promise<Store> {
       return locked(to, async () => {
         const from = await resolveSnapshot(volume, snapshot);
         const needsSafetySnapshot =
-          savesOldState && (await present(target)) && !(await isProvisional(volumesDir, to));
-        const safetySnapshot = needsSafetySnapshot ? await snapshotVolume(to, BEFORE_RESTORE, signal) : null;
+          savesOldState && (await subvolumeExists(target)) && !(await isProvisional(volumesDir, to));
+        const safetySnapshot = needsSafetySnapshot
+          ? await snapshotVolume(to, BEFORE_RESTORE_LABEL, signal)
+          : null;
         await replacer.replace(to, async (staging) => {
           await snapshotSubvolume(snapshotPath(from), staging, { readonly: false, signal });
           if (provisional) await markProvisional(volumesDir, to, staging);
         });
-        if (!provisional) await unmark(volumesDir, to);
+        if (!provisional) await unmarkProvisional(volumesDir, to);
         return { from, kept: safetySnapshot };
       });
     },
@@ -302,8 +311,8 @@ export async function openStore(root: string): Promise<Store> {
       const source = volumePath(volume);
       const target = volumePath(to);
       await locked(to, async () => {
-        if (await present(target)) throw new CoveyError('conflict', `Volume ${to} already exists.`);
-        await replacer.replace(to, (staging) => copyWhole(source, staging, { signal }));
+        if (await subvolumeExists(target)) throw new CoveyError('conflict', `Volume ${to} already exists.`);
+        await replacer.replace(to, (staging) => copyWithNested(source, staging, { signal }));
       });
     },
   };
@@ -314,7 +323,7 @@ export async function openStore(root: string): Promise<Store> {
  * `others`, so that the newest snapshot sorts last although old names use local time and clocks can
  * be set back.
  */
-export function nextStamp(others: Pick<SnapshotName, 'at'>[]): number {
+export function nextSnapshotStamp(others: Pick<SnapshotName, 'at'>[]): number {
   // The fraction avoids reusing a name that was deleted on this node but not on the replica.
   const fraction = Number((process.hrtime.bigint() / 1000n) % 1000n);
   const latest = others.reduce((max, { at }) => Math.max(max, at ?? 0), 0);
@@ -325,7 +334,7 @@ export function nextStamp(others: Pick<SnapshotName, 'at'>[]): number {
  * Calls `onChange` when a volume or a snapshot is created or removed. An error stops the watch and
  * is passed to `onError`.
  */
-export function watchStore(
+export function watchVolumeStore(
   root: string,
   { onChange, onError }: { onChange: () => void; onError: (error: Error) => void },
 ): { close(): void } {

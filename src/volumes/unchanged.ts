@@ -2,23 +2,23 @@ import { stat } from 'node:fs/promises';
 import { CoveyError } from '../lib/errors.ts';
 import {
   type BtrfsOptions,
-  holdsSubvolumes,
+  hasNestedSubvolumes,
   type Subvolume,
   showSubvolume,
   syncFilesystem,
 } from './btrfs.ts';
-import { lastOf, REMOVED } from './snapshot-name.ts';
-import type { Store } from './store.ts';
-import { startSend } from './transfer/child.ts';
-import { readChangedAt, unknownHead } from './transfer/stream-head.ts';
+import { lastVolumeStateOf, REMOVED_LABEL } from './snapshot-name.ts';
+import type { VolumeStore } from './store.ts';
+import { startBtrfsSend } from './transfer/child.ts';
+import { invalidSendStreamError, readLastTransaction } from './transfer/stream-head.ts';
 
 /**
  * Whether the live volume is unchanged since `snapshot` was created from it. True is certain, but
  * false is not: a read may change an access time, another snapshot may advance the generation, and
  * a restored volume is always treated as changed. Errors: `not-found`.
  */
-export async function isUnchangedSince(
-  store: Pick<Store, 'root' | 'volumePath' | 'snapshotPath'>,
+export async function isVolumeUnchangedSince(
+  store: Pick<VolumeStore, 'root' | 'volumePath' | 'snapshotPath'>,
   volume: string,
   snapshot: string,
   options: BtrfsOptions = {},
@@ -29,26 +29,26 @@ export async function isUnchangedSince(
   if (
     snapshotInfo === null ||
     !isStateOf(snapshotInfo, before) ||
-    !(await isUntouched(snapshotInfo, options))
+    !(await isSnapshotUnmodified(snapshotInfo, options))
   )
     return false;
   // A write that is only in the page cache has not advanced the generation yet.
   await syncFilesystem(store.root, options);
   if (!isStateOf(snapshotInfo, await live())) return false;
   // Nested subvolumes have their own generations, so their changes are not detected.
-  return !(await holdsSubvolumes(store.volumePath(volume), options));
+  return !(await hasNestedSubvolumes(store.volumePath(volume), options));
 }
 
 /**
  * Snapshots a volume, or returns null if its newest snapshot has that state. Errors: `not-found`.
  */
 export async function snapshotIfChanged(
-  store: Parameters<typeof isUnchangedSince>[0] & Pick<Store, 'newest' | 'snapshot'>,
+  store: Parameters<typeof isVolumeUnchangedSince>[0] & Pick<VolumeStore, 'newest' | 'snapshot'>,
   volume: string,
   options: BtrfsOptions = {},
 ): Promise<string | null> {
   const newest = await store.newest(volume);
-  if (newest !== null && (await isUnchangedSince(store, volume, newest.name, options))) return null;
+  if (newest !== null && (await isVolumeUnchangedSince(store, volume, newest.name, options))) return null;
   return store.snapshot(volume, options);
 }
 
@@ -59,7 +59,7 @@ const savedVolumes = new Set<string>();
  * Runs `remove`, which makes Docker remove a volume whose state is already saved, and keeps the
  * driver from saving it again. The driver cannot detect this if the volume has nested subvolumes.
  */
-export async function removeKept(volume: string, remove: () => Promise<void>): Promise<void> {
+export async function removeSavedVolume(volume: string, remove: () => Promise<void>): Promise<void> {
   savedVolumes.add(volume);
   try {
     await remove();
@@ -72,8 +72,8 @@ export async function removeKept(volume: string, remove: () => Promise<void>): P
  * Saves a volume as a safety snapshot before it is removed. Returns null if nothing would be lost:
  * a snapshot has its state, or the volume is empty, provisional or missing.
  */
-export async function keepOnlyCopy(
-  store: Pick<Store, 'root' | 'exists' | 'provisional' | 'volumePath' | 'snapshots' | 'snapshot'>,
+export async function snapshotIfOnlyCopy(
+  store: Pick<VolumeStore, 'root' | 'exists' | 'provisional' | 'volumePath' | 'snapshots' | 'snapshot'>,
   volume: string,
   label: string,
   options: BtrfsOptions = {},
@@ -85,7 +85,7 @@ export async function keepOnlyCopy(
   await syncFilesystem(store.root, options);
   const live = await showSubvolume(store.volumePath(volume), options);
   const all = (await store.snapshots()).filter(({ subvolume }) => subvolume.readonly);
-  const last = label === REMOVED ? lastOf(all.filter((one) => one.volume === volume)) : null;
+  const last = label === REMOVED_LABEL ? lastVolumeStateOf(all.filter((one) => one.volume === volume)) : null;
   // For a removed volume, only the last snapshot qualifies: a restore uses it, and older ones may
   // be purged.
   for (const { subvolume } of last ? [last] : all)
@@ -97,8 +97,8 @@ export async function keepOnlyCopy(
  * Whether a volume still has the state of a snapshot that was created from it, or from which it was
  * restored. True is certain.
  */
-export async function isStillAt(
-  store: Pick<Store, 'root' | 'exists' | 'volumePath' | 'snapshotPath'>,
+export async function isVolumeAtSnapshot(
+  store: Pick<VolumeStore, 'root' | 'exists' | 'volumePath' | 'snapshotPath'>,
   volume: string,
   snapshot: string,
   options: BtrfsOptions = {},
@@ -113,8 +113,8 @@ export async function isStillAt(
 /**
  * Returns the UUIDs of the snapshots that the volumes were restored from. Skips missing volumes.
  */
-export async function originsOf(
-  store: Pick<Store, 'volumePath'>,
+export async function readVolumeOrigins(
+  store: Pick<VolumeStore, 'volumePath'>,
   volumes: readonly string[],
 ): Promise<Set<string>> {
   const found = await Promise.all(volumes.map((volume) => showIfExists(store.volumePath(volume), {})));
@@ -125,8 +125,8 @@ export async function originsOf(
  * Whether `snapshot` was created from the current subvolume, and not from one that a restore has
  * since replaced. Errors: `not-found` if the volume does not exist.
  */
-export async function isMadeOf(
-  store: Pick<Store, 'volumePath' | 'snapshotPath'>,
+export async function isSnapshotOfCurrentVolume(
+  store: Pick<VolumeStore, 'volumePath' | 'snapshotPath'>,
   volume: string,
   snapshot: string,
   options: BtrfsOptions = {},
@@ -163,7 +163,9 @@ async function hasStateOf(snapshotInfo: Subvolume, live: Subvolume, options: Btr
   const hasSameState =
     isStateOf(snapshotInfo, live) || (isOrigin && live.generation === live.createdAtGeneration);
   return (
-    hasSameState && (await isUntouched(snapshotInfo, options)) && !(await holdsSubvolumes(live.path, options))
+    hasSameState &&
+    (await isSnapshotUnmodified(snapshotInfo, options)) &&
+    !(await hasNestedSubvolumes(live.path, options))
   );
 }
 
@@ -181,7 +183,10 @@ async function showIfExists(target: string, options: BtrfsOptions): Promise<Subv
  * its UUID, but removes its received UUID, so a snapshot that has one is unmodified. Errors: those
  * of `btrfs send`.
  */
-export async function isUntouched(snapshot: Subvolume, { signal }: BtrfsOptions = {}): Promise<boolean> {
+export async function isSnapshotUnmodified(
+  snapshot: Subvolume,
+  { signal }: BtrfsOptions = {},
+): Promise<boolean> {
   const { uuid, receivedUuid, generation, createdAtGeneration, path } = snapshot;
   // The generation can also advance when a snapshot is created from this one, as in a restore.
   if (receivedUuid !== null || generation === createdAtGeneration) return true;
@@ -199,16 +204,21 @@ const unmodifiedCache = new Map<string, boolean>();
  */
 async function changedAt(snapshot: string, signal: AbortSignal | undefined): Promise<number> {
   const stop = new AbortController();
-  const child = startSend(snapshot, null, 1, AbortSignal.any([stop.signal, ...(signal ? [signal] : [])]));
+  const child = startBtrfsSend(
+    snapshot,
+    null,
+    1,
+    AbortSignal.any([stop.signal, ...(signal ? [signal] : [])]),
+  );
   try {
     let head = Buffer.alloc(0);
     for await (const chunk of child.stream) {
       head = Buffer.concat([head, chunk as Buffer]);
-      const found = readChangedAt(head);
+      const found = readLastTransaction(head);
       if (found !== undefined) return found;
     }
     await child.done;
-    throw unknownHead();
+    throw invalidSendStreamError();
   } finally {
     stop.abort();
     await child.done.catch(() => undefined); // already thrown above, or caused by the abort

@@ -2,19 +2,19 @@ import { randomUUID } from 'node:crypto';
 import { constants } from 'node:fs';
 import { access, type FileHandle, mkdir, open, readlink, realpath, rmdir, statfs } from 'node:fs/promises';
 import path from 'node:path';
-import { run } from '../lib/command.ts';
+import { runCommand } from '../lib/command.ts';
 import { CoveyError } from '../lib/errors.ts';
 import { hasCode } from '../lib/files.ts';
 import {
   type BtrfsOptions,
   createSubvolume,
   deleteSubvolume,
-  holdsSubvolumes,
+  hasNestedSubvolumes,
   isSubvolume,
   snapshotSubvolume,
   subvolumesIn,
 } from './btrfs.ts';
-import { endCopyOnWrite } from './transfer/copy-on-write.ts';
+import { disableCopyOnWrite } from './transfer/copy-on-write.ts';
 
 /** The inode number of the empty directory that stands in for a nested subvolume in a snapshot. */
 const PLACEHOLDER_INODE = 2;
@@ -28,10 +28,14 @@ const MAX_ATTEMPTS = 5;
  * something at `copy`.
  * Errors: those of `snapshotSubvolume`, and `conflict` if the nested subvolumes keep moving.
  */
-export async function copyWhole(source: string, copy: string, options: BtrfsOptions = {}): Promise<void> {
+export async function copyWithNested(
+  source: string,
+  copy: string,
+  options: BtrfsOptions = {},
+): Promise<void> {
   for (let attempt = 1; ; attempt++) {
     await snapshotSubvolume(source, copy, { ...options, readonly: false });
-    if (!(await holdsSubvolumes(source, options))) return;
+    if (!(await hasNestedSubvolumes(source, options))) return;
     const live = Buffer.from(await realpath(source));
     if (await fillPlaceholders({ live, snapshot: copy, filled: Buffer.from(copy), copy }, options)) return;
     if (attempt === MAX_ATTEMPTS) {
@@ -51,17 +55,17 @@ export async function copyWhole(source: string, copy: string, options: BtrfsOpti
  * Like `copyWithNested`, but read-only and atomic. An intermediate copy, if needed, is at
  * `staging`.
  */
-export async function keepWhole(
+export async function snapshotWithNested(
   source: string,
   target: string,
   staging: string,
   options: BtrfsOptions = {},
 ): Promise<void> {
-  if (!(await holdsSubvolumes(source, options)))
+  if (!(await hasNestedSubvolumes(source, options)))
     return snapshotSubvolume(source, target, { ...options, readonly: true });
   if (await isSubvolume(staging)) await deleteSubvolume(staging, options);
   try {
-    await copyWhole(source, staging, options);
+    await copyWithNested(source, staging, options);
     // Creating the snapshot also writes all of the copy's data to disk.
     await snapshotSubvolume(staging, target, { ...options, readonly: true });
   } finally {
@@ -84,7 +88,7 @@ export async function assertCopyable(
   // Both programs exit with 1 if a running app deletes a file. Unreadable files fail the copy.
   const runOptions = { signal, timeoutMs: 0, accept: [0, 1] };
   const bytes = Number.parseInt(
-    (await run('du', ['--summarize', '--block-size=1', directory], runOptions)).stdout,
+    (await runCommand('du', ['--summarize', '--block-size=1', directory], runOptions)).stdout,
     10,
   );
   const { bavail, bsize } = await statfs(target);
@@ -98,7 +102,7 @@ export async function assertCopyable(
   const onLine = (line: string) => {
     if (/^\d+$/.test(line)) devices.add(line);
   };
-  await run('find', [directory, '-xdev', '-type', 'd', '-printf', '%D\\n'], { ...runOptions, onLine });
+  await runCommand('find', [directory, '-xdev', '-type', 'd', '-printf', '%D\\n'], { ...runOptions, onLine });
   if (devices.size > 1)
     throw new CoveyError(
       'refused',
@@ -110,21 +114,22 @@ export async function assertCopyable(
  * Copies a directory from any file system into a new subvolume. An error may leave something at
  * `copy`. Errors: those of `assertCopyable`.
  */
-export async function copyFolder(
+export async function copyDirectoryToSubvolume(
   directory: string,
   copy: string,
   { signal, copyOnWrite = true }: BtrfsOptions & { copyOnWrite?: boolean | undefined },
 ): Promise<void> {
   await assertCopyable(directory, path.dirname(copy), { signal });
   await createSubvolume(copy, { signal });
-  if (!copyOnWrite) await endCopyOnWrite(copy, signal);
+  if (!copyOnWrite) await disableCopyOnWrite(copy, signal);
   const args = ['--archive', '--reflink=auto', '--one-file-system', `${directory}/.`, copy];
-  await run('cp', args, { signal, timeoutMs: 0 });
+  await runCommand('cp', args, { signal, timeoutMs: 0 });
 }
 
 /** Maps the name of each volume that has nested subvolumes to their paths in the volume. */
-export async function innerSubvolumes(directory: string): Promise<Map<string, string[]>> {
-  const list = async (...args: string[]) => (await run('btrfs', ['subvolume', 'list', ...args])).stdout;
+export async function listNestedSubvolumes(directory: string): Promise<Map<string, string[]>> {
+  const list = async (...args: string[]) =>
+    (await runCommand('btrfs', ['subvolume', 'list', ...args])).stdout;
   const parentIds = new Set(
     [...(await list(directory)).matchAll(/^ID \d+ gen \d+ top level (\d+) /gm)].map(([, id]) => Number(id)),
   );
@@ -167,7 +172,11 @@ async function fillPlaceholders(paths: FillPaths, options: BtrfsOptions): Promis
     '%P\\0',
   ];
   const { signal } = options;
-  const found = await run('find', [snapshot, ...findArgs], { signal, timeoutMs: 0, encoding: 'latin1' });
+  const found = await runCommand('find', [snapshot, ...findArgs], {
+    signal,
+    timeoutMs: 0,
+    encoding: 'latin1',
+  });
   for (const name of found.stdout.split('\0').slice(0, -1)) {
     const inside = (directory: Buffer) => Buffer.concat([directory, Buffer.from(`/${name}`, 'latin1')]);
     if (!(await fillPlaceholder({ live: inside(live), filled: inside(filled), copy }, options))) return false;
@@ -190,7 +199,7 @@ async function fillPlaceholder(
   const snapshot = path.join(copy, `.covey-${randomUUID()}`);
   await snapshotSubvolume(`${linkTo(from)}/`, snapshot, { readonly: true, signal });
   const args = ['--archive', '--reflink=auto', `${snapshot}/.`, `${linkTo(to)}/`];
-  await run('cp', args, { signal, timeoutMs: 0 });
+  await runCommand('cp', args, { signal, timeoutMs: 0 });
   const isFilled = await fillPlaceholders({ live, snapshot, filled, copy }, { signal });
   await deleteSubvolume(snapshot, { signal });
   return isFilled;

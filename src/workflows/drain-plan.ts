@@ -8,7 +8,7 @@ interface Placement {
   slave: string;
 }
 
-export interface Move {
+export interface DrainMove {
   app: string;
   repo: string;
   branch: string;
@@ -18,7 +18,7 @@ export interface Move {
 
 export interface DrainPlan {
   /** Sorted by app name. */
-  moves: Move[];
+  moves: DrainMove[];
   /** Apps that keep their replica on the node. */
   replicas: string[];
   /** Apps with services on the node because of the `covey.nodes` label. No move affects those. */
@@ -56,7 +56,7 @@ export function planDrain(
 ): DrainPlan {
   const { node, to, replicas } = spec;
   assertDrainable(spec, nodes);
-  assertSpared(node, { apps, nodes });
+  assertQuorumSurvives(node, { apps, nodes });
   const isAlive = (name: string) => nodes.some((each) => each.name === name && each.state === 'alive');
   const loads = trackLoads(nodes, node);
   const sorted = apps.toSorted((a, b) => (a.name < b.name ? -1 : 1));
@@ -79,7 +79,7 @@ export function planDrain(
     const other = loads.idlest('slaves', master);
     return other === undefined ? '' : loads.assign(other, 'slaves');
   };
-  const moved = [...mastered, ...(replicas ? replicated : [])].map((app): Move => {
+  const moved = [...mastered, ...(replicas ? replicated : [])].map((app): DrainMove => {
     const { name, repo, branch } = app;
     const master = masters.get(name) ?? app.master;
     const from = { master: app.master, slave: app.slave };
@@ -88,13 +88,13 @@ export function planDrain(
   return {
     moves: moved.toSorted((a, b) => (a.app < b.app ? -1 : 1)),
     replicas: replicas ? [] : replicated.map(({ name }) => name),
-    services: servicesOn(node, readable),
+    services: appsWithServicesOn(node, readable),
     unreadable: sorted.filter(({ error }) => error !== '').map(({ name, error }) => ({ app: name, error })),
   };
 }
 
 /** Returns the sorted names of the multi-node apps that have services on the node. */
-export function servicesOn(node: string, apps: readonly MultiNodeApp[]): string[] {
+export function appsWithServicesOn(node: string, apps: readonly MultiNodeApp[]): string[] {
   const found = apps.filter(({ balanced }) => balanced.some((each) => each.node === node));
   return found.map(({ name }) => name).toSorted();
 }
@@ -156,7 +156,7 @@ function assertDrainable({ node, to }: DrainSpec, nodes: readonly NodeSummary[])
  * Checks that all quorum services can do without the node.
  * @throws CoveyError `refused` if the node runs a member that a service needs, `not-found`
  */
-export function assertSpared(
+export function assertQuorumSurvives(
   node: string,
   {
     apps,

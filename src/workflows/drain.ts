@@ -10,8 +10,8 @@ import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { joinSentences } from '../lib/output-block.ts';
 import { createWarning, readProgressWarning } from '../lib/warnings.ts';
 import type { ClusterCalls } from './calls.ts';
-import { type Move, planDrain } from './drain-plan.ts';
-import { planWarnings, warned } from './warnings.ts';
+import { type DrainMove, planDrain } from './drain-plan.ts';
+import { planWarningFields, warningAsProgress } from './warnings.ts';
 
 interface DrainOptions {
   node: string;
@@ -24,7 +24,7 @@ interface DrainOptions {
 }
 
 /** Each move yields `started`, any number of `progress` events, and then `moved` or `failed`. */
-export type DrainEvent = { move: Move } & (
+export type DrainEvent = { move: DrainMove } & (
   | { kind: 'started' | 'moved' }
   | { kind: 'progress'; progress: Progress }
   | { kind: 'failed'; error: CoveyError }
@@ -32,7 +32,7 @@ export type DrainEvent = { move: Move } & (
 
 /** Moves the apps one at a time. Continues after a failed move, and throws only after an abort. */
 export async function* runDrain(
-  moves: readonly Move[],
+  moves: readonly DrainMove[],
   { node, deployOptions, listApps, deploy, signal }: DrainOptions,
 ): AsyncGenerator<DrainEvent> {
   for (const move of moves) {
@@ -68,7 +68,7 @@ export async function planDrainOperation(
   { call }: Pick<ClusterCalls, 'call'>,
   request: object,
   signal: AbortSignal,
-): Promise<{ plan: Plan; moves: readonly Move[] }> {
+): Promise<{ plan: Plan; moves: readonly DrainMove[] }> {
   const { node, ...options } = drainRequestSchema.parse(request);
   const [{ apps }, { nodes }] = await Promise.all([
     call<AppsReply>('Apps', {}, signal),
@@ -111,13 +111,13 @@ export async function planDrainOperation(
       from: '',
       expected: null,
       steps,
-      ...planWarnings(warnings),
+      ...planWarningFields(warnings),
     },
     moves,
   };
 }
 
-const stepTitle = ({ app, from, to }: Move): string =>
+const stepTitle = ({ app, from, to }: DrainMove): string =>
   from.master === to.master
     ? to.slave
       ? `move the replica of ${app} to ${to.slave}`
@@ -162,11 +162,11 @@ function* toProgress(event: DrainEvent, node: string): Generator<Progress> {
     const { step } = event.progress;
     const warning = readProgressWarning(event.progress);
     if (step) yield update('RUNNING', `${step.title} on ${step.node}`);
-    if (warning) yield warned(app, { ...warning, message: `${app}: ${warning.message}` });
+    if (warning) yield warningAsProgress(app, { ...warning, message: `${app}: ${warning.message}` });
   } else if (event.kind === 'failed') {
     const { message, hint } = event.error;
     yield update('FAILED', message);
-    yield warned(
+    yield warningAsProgress(
       app,
       createWarning('app-not-moved', {
         node,

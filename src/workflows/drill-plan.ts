@@ -1,6 +1,6 @@
-import type { Target } from '../drill/connections/asker.ts';
-import type { Failure, Summary } from '../drill/report.ts';
-import { type Site, sitesOf } from '../drill/sites.ts';
+import type { DrillTarget } from '../drill/connections/asker.ts';
+import type { DrillFailure, DrillSummary } from '../drill/report.ts';
+import { type DrillSite, selectDrillSites } from '../drill/sites.ts';
 import type { App__Output as App } from '../generated/covey/v1/App.ts';
 import type { Node__Output as Node } from '../generated/covey/v1/Node.ts';
 import { CoveyError } from '../lib/errors.ts';
@@ -9,7 +9,7 @@ import { CoveyError } from '../lib/errors.ts';
 export const DEFAULT_DRILL_RATE = 50;
 
 /** One operation of a drill, with the statistics of the requests that started during it. */
-export interface Phase extends Summary {
+export interface DrillPhase extends DrillSummary {
   phase: 'redeploy' | 'there' | 'back';
   /** The app's master after this phase. */
   master: string;
@@ -29,12 +29,12 @@ export interface Drill {
   /** Requests per second, across all sites and nodes. */
   rate: number;
   /** The baseline: the statistics under load before the first operation. */
-  before: Summary;
-  phases: Phase[];
-  all: Summary;
+  before: DrillSummary;
+  phases: DrillPhase[];
+  all: DrillSummary;
   /** The statistics for each node that requests were sent through. */
   nodes: { node: string; requests: number; failed: number }[];
-  failures: Failure[];
+  failures: DrillFailure[];
 }
 
 interface DrillSpec {
@@ -48,7 +48,7 @@ interface DrillSpec {
 type AppSummary = Pick<App, 'name' | 'master' | 'slave'>;
 type NodeSummary = Pick<Node, 'name' | 'state' | 'version' | 'masters'>;
 
-const EMPTY_SUMMARY: Summary = { requests: 0, failed: 0, retried: 0, p99Ms: 0, longestMs: 0 };
+const EMPTY_SUMMARY: DrillSummary = { requests: 0, failed: 0, retried: 0, p99Ms: 0, longestMs: 0 };
 
 /**
  * Plans the phases of a drill, all at the running commit: redeploy in place, move, and move back.
@@ -60,7 +60,7 @@ export function planDrill(
   nodes: readonly NodeSummary[],
 ): Pick<Drill, 'before' | 'phases' | 'all' | 'nodes'> {
   const { master, slave } = app;
-  const phase = (name: Phase['phase'], placement: Pick<Phase, 'master' | 'slave'>): Phase => ({
+  const phase = (name: DrillPhase['phase'], placement: Pick<DrillPhase, 'master' | 'slave'>): DrillPhase => ({
     phase: name,
     ...placement,
     state: 'planned',
@@ -115,8 +115,8 @@ function validateTarget(to: string, { name, master }: AppSummary, nodes: readonl
  * Returns the sites that a drill sends requests to.
  * @throws CoveyError `refused` if the app has no such site or is in maintenance
  */
-export function drillable(app: App, path: string | undefined): Site[] {
-  const sites = sitesOf(app.urls, path);
+export function drillSitesOf(app: App, path: string | undefined): DrillSite[] {
+  const sites = selectDrillSites(app.urls, path);
   if (sites.length === 0) {
     throw new CoveyError('refused', `${app.name} has no site that the drill can send requests to.`, {
       hint: 'Run the drill on an app whose CADDYFILE has a hostname as its site address.',
@@ -129,7 +129,11 @@ export function drillable(app: App, path: string | undefined): Site[] {
 }
 
 /** Returns a target for each combination of a site and a live node. */
-export function targetsOf(planned: Drill, sites: readonly Site[], nodes: readonly Node[]): Target[] {
+export function drillTargetsOf(
+  planned: Drill,
+  sites: readonly DrillSite[],
+  nodes: readonly Node[],
+): DrillTarget[] {
   const through = nodes.filter(({ name }) => planned.nodes.some(({ node }) => node === name));
   return through.flatMap(({ name, address }) =>
     sites.map((site) => ({ node: name, address, port: site.scheme === 'https' ? 443 : 80, site })),

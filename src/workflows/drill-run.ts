@@ -1,22 +1,22 @@
-import { startLoad } from '../drill/load.ts';
-import type { Lane } from '../drill/look.ts';
-import { newRecorder, type Sample, type Summary } from '../drill/report.ts';
+import { startDrillLoad } from '../drill/load.ts';
+import type { DrillLane } from '../drill/look.ts';
+import { createDrillRecorder, type DrillSample, type DrillSummary } from '../drill/report.ts';
 import type { App__Output as App } from '../generated/covey/v1/App.ts';
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 import { joinSentences, singleLine } from '../lib/output-block.ts';
 import { sleepOrThrow } from '../lib/sleep.ts';
-import type { Drill, Phase } from './drill-plan.ts';
+import type { Drill, DrillPhase } from './drill-plan.ts';
 
 /** The front end of a drill, which runs its operations and displays its progress. */
-export interface Driller {
+export interface DrillDriver {
   signal: AbortSignal;
   /** Runs a deploy, and returns the bytes of volume data that were transferred between nodes. */
   deploy(request: object): Promise<number>;
   /** Returns the app's current master. */
   master(): Promise<string>;
   /** Called before each phase. `home` is the move back after a failed drill. */
-  onPhase(next: { phase: Phase['phase'] | 'home'; master: string }): void;
-  onSample?(sample: Sample): void;
+  onPhase(next: { phase: DrillPhase['phase'] | 'home'; master: string }): void;
+  onSample?(sample: DrillSample): void;
 }
 
 /** Failures within this time after an operation are attributed to that operation. */
@@ -31,16 +31,16 @@ const BASELINE_MS = 2_000;
  */
 export async function runDrill(
   drill: Drill,
-  { app, lanes, driver }: { app: App; lanes: readonly Lane[]; driver: Driller },
+  { app, lanes, driver }: { app: App; lanes: readonly DrillLane[]; driver: DrillDriver },
 ): Promise<CoveyError | undefined> {
   const { signal } = driver;
   const { phases, rate } = drill;
-  const recorder = newRecorder(drill.nodes.map(({ node }) => node));
-  const onSample = (sample: Sample) => {
+  const recorder = createDrillRecorder(drill.nodes.map(({ node }) => node));
+  const onSample = (sample: DrillSample) => {
     recorder.add(sample);
     driver.onSample?.(sample);
   };
-  const load = startLoad({ lanes, rate, onSample }, BASELINE_PHASE);
+  const load = startDrillLoad({ lanes, rate, onSample }, BASELINE_PHASE);
   let failure: CoveyError | undefined;
   try {
     await load.waitForAllLanes(signal);
@@ -70,7 +70,7 @@ export async function runDrill(
 const BASELINE_PHASE = 'before';
 
 /** Failures that the load alone causes must not be attributed to the operations. */
-function assertBaselineHealthy({ requests, failed }: Summary, rate: number): void {
+function assertBaselineHealthy({ requests, failed }: DrillSummary, rate: number): void {
   if (failed === 0) return;
   throw new CoveyError(
     'refused',
@@ -81,7 +81,7 @@ function assertBaselineHealthy({ requests, failed }: Summary, rate: number): voi
   );
 }
 
-async function runPhase(phase: Phase, app: App, driver: Driller): Promise<void> {
+async function runPhase(phase: DrillPhase, app: App, driver: DrillDriver): Promise<void> {
   const startedAt = performance.now();
   phase.state = 'failed';
   try {
@@ -98,18 +98,18 @@ const deploy = (
   { repo, branch }: App,
   { master, slave }: Pick<App, 'master' | 'slave'>,
   wait: boolean,
-  driver: Driller,
+  driver: DrillDriver,
 ): Promise<number> => driver.deploy({ repo, branch, master, slave, wait, sameCommit: true });
 
 /**
  * Makes one attempt to move the app back after a failed drill, unless the drill was aborted.
  * @returns the failure, with a hint on how to move the app back if it may still be elsewhere
  */
-export async function bringHome(
+export async function moveBackAfterDrill(
   { phases }: Drill,
   app: App,
   failure: CoveyError,
-  driver: Driller,
+  driver: DrillDriver,
 ): Promise<CoveyError> {
   const { name, master, slave } = app;
   if (!phases.some(({ phase, state }) => phase !== 'redeploy' && state !== 'planned')) return failure;

@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import { lanesOf } from '../drill/look.ts';
-import type { Sample } from '../drill/report.ts';
-import { urlOf } from '../drill/sites.ts';
+import { openDrillLanes } from '../drill/look.ts';
+import type { DrillSample } from '../drill/report.ts';
+import { drillSiteUrl } from '../drill/sites.ts';
 import type { App__Output as App } from '../generated/covey/v1/App.ts';
 import type { AppReply__Output as AppReply } from '../generated/covey/v1/AppReply.ts';
 import type { AppsReply__Output as AppsReply } from '../generated/covey/v1/AppsReply.ts';
@@ -11,9 +11,9 @@ import type { Progress__Output as Progress } from '../generated/covey/v1/Progres
 import { sleep } from '../lib/sleep.ts';
 import { createWarning } from '../lib/warnings.ts';
 import type { ClusterCalls } from './calls.ts';
-import { DEFAULT_DRILL_RATE, type Drill, drillable, planDrill, targetsOf } from './drill-plan.ts';
-import { bringHome, type Driller, runDrill } from './drill-run.ts';
-import { planWarnings, warned } from './warnings.ts';
+import { DEFAULT_DRILL_RATE, type Drill, drillSitesOf, drillTargetsOf, planDrill } from './drill-plan.ts';
+import { type DrillDriver, moveBackAfterDrill, runDrill } from './drill-run.ts';
+import { planWarningFields, warningAsProgress } from './warnings.ts';
 
 /** The interval between progress updates, and the initial width of a bucket. */
 const UPDATE_INTERVAL_MS = 1_000;
@@ -24,7 +24,7 @@ const MAX_BUCKETS = 240;
 const drillRequestSchema = z.object({ app: z.string().min(1) });
 
 /** Request statistics over time, in buckets of `span` milliseconds. It is sent to the browser. */
-export interface Load {
+export interface DrillLoadSeries {
   span: number;
   requests: number[];
   failed: number[];
@@ -33,10 +33,13 @@ export interface Load {
 }
 
 /** Returns the series with one more request added. */
-export function loaded(load: Load, sample: Pick<Sample, 'at' | 'wait' | 'problem'>): Load {
+export function addDrillSample(
+  load: DrillLoadSeries,
+  sample: Pick<DrillSample, 'at' | 'wait' | 'problem'>,
+): DrillLoadSeries {
   const { at, wait, problem } = sample;
   const index = Math.floor(at / load.span);
-  if (index >= MAX_BUCKETS) return loaded(mergeBuckets(load), sample);
+  if (index >= MAX_BUCKETS) return addDrillSample(mergeBuckets(load), sample);
   const grown = (numbers: readonly number[]) =>
     Array.from({ length: Math.max(numbers.length, index + 1) }, (_, each) => numbers[each] ?? 0);
   const [requests, failed, longest] = [grown(load.requests), grown(load.failed), grown(load.longest)];
@@ -46,7 +49,7 @@ export function loaded(load: Load, sample: Pick<Sample, 'at' | 'wait' | 'problem
   return { span: load.span, requests, failed, longest };
 }
 
-function mergeBuckets({ span, requests, failed, longest }: Load): Load {
+function mergeBuckets({ span, requests, failed, longest }: DrillLoadSeries): DrillLoadSeries {
   const pairs = (numbers: readonly number[], join: (a: number, b: number) => number) =>
     numbers.flatMap((each, index) => (index % 2 === 0 ? [join(each, numbers[index + 1] ?? 0)] : []));
   const add = (a: number, b: number) => a + b;
@@ -61,7 +64,7 @@ function mergeBuckets({ span, requests, failed, longest }: Load): Load {
 /**
  * Plans a drill as an operation. It also checks that the user may deploy, before any load is sent.
  */
-export async function drillSteps(
+export async function planDrillOperation(
   { call }: Pick<ClusterCalls, 'call'>,
   request: object,
   signal: AbortSignal,
@@ -71,12 +74,12 @@ export async function drillSteps(
     call<AppReply & { app: App }>('App', { app: name }, signal),
     call<NodesReply>('Nodes', {}, signal),
   ]);
-  const sites = drillable(app, undefined);
+  const sites = drillSitesOf(app, undefined);
   const { repo, branch } = app;
   await call('Plan', { deploy: { repo, branch, sameCommit: true } }, signal);
   const drill: Drill = {
     app: name,
-    sites: sites.map(urlOf),
+    sites: sites.map(drillSiteUrl),
     rate: DEFAULT_DRILL_RATE,
     failures: [],
     ...planDrill(app, { to: '', redeployOnly: false }, nodes),
@@ -97,24 +100,24 @@ export async function drillSteps(
     target: '',
     from: '',
     expected: null,
-    ...planWarnings([createWarning('drill-load', { app: name, message })]),
+    ...planWarningFields([createWarning('drill-load', { app: name, message })]),
   };
-  return { plan, drill, app, targets: targetsOf(drill, sites, nodes) };
+  return { plan, drill, app, targets: drillTargetsOf(drill, sites, nodes) };
 }
 
 /** Runs a drill like `covey drill`, and yields its progress and request statistics every second. */
-export async function* drill(
+export async function* runDrillOperation(
   calls: ClusterCalls,
   request: object,
   signal: AbortSignal,
-): AsyncGenerator<Progress & { load?: Load }> {
-  const { plan, drill, app, targets } = await drillSteps(calls, request, signal);
+): AsyncGenerator<Progress & { load?: DrillLoadSeries }> {
+  const { plan, drill, app, targets } = await planDrillOperation(calls, request, signal);
   yield { plan } as Progress;
-  const lanes = await lanesOf(targets, { signal });
-  let load: Load = { span: UPDATE_INTERVAL_MS, requests: [], failed: [], longest: [] };
+  const lanes = await openDrillLanes(targets, { signal });
+  let load: DrillLoadSeries = { span: UPDATE_INTERVAL_MS, requests: [], failed: [], longest: [] };
   let detail = '';
   let current = '';
-  const driver: Driller = {
+  const driver: DrillDriver = {
     signal,
     deploy: async (deployRequest) => {
       let sent = 0;
@@ -132,7 +135,7 @@ export async function* drill(
       current = phase;
     },
     onSample: (sample) => {
-      load = loaded(load, sample);
+      load = addDrillSample(load, sample);
     },
   };
   const stepUpdates = () =>
@@ -151,12 +154,12 @@ export async function* drill(
   while (!isFinished) {
     await Promise.race([running, sleep(UPDATE_INTERVAL_MS)]); // The delay is the update interval.
     yield* stepUpdates();
-    yield { load } as Progress & { load: Load };
+    yield { load } as Progress & { load: DrillLoadSeries };
   }
   const failure = await running;
   for (const { atMs, node, way, problem } of drill.failures) {
     const message = `A request through ${node} (${way}) failed after ${(atMs / 1000).toFixed(1)} s: ${problem}.`;
-    yield warned(drill.app, createWarning('drill-request-failed', { node, message }));
+    yield warningAsProgress(drill.app, createWarning('drill-request-failed', { node, message }));
   }
-  if (failure) throw await bringHome(drill, app, failure, driver);
+  if (failure) throw await moveBackAfterDrill(drill, app, failure, driver);
 }

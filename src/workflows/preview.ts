@@ -4,14 +4,14 @@ import type { MigrateRequest__Output as MigrateRequest } from '../generated/cove
 import { asCoveyError, CoveyError } from '../lib/errors.ts';
 
 /** The RPCs that create a preview. Their errors are passed on. */
-export interface TryOutCalls {
+export interface PreviewCalls {
   /** Returns the name of the deployed app. */
   deploy(request: DeployRequest): Promise<string>;
   follow(app: string): Promise<unknown>;
   migrate(request: MigrateRequest): Promise<unknown>;
 }
 
-export interface TryOut {
+export interface PreviewSpec {
   /** The app to copy. */
   source: { name: string; repo: string; master: string; slave: string; volumes: readonly string[] };
   branch: string;
@@ -36,7 +36,7 @@ export interface TryOut {
  * preview's name. If the copy fails, the preview keeps running, and the error explains how to copy
  * the data later.
  */
-export async function makeTryOut(calls: TryOutCalls, spec: TryOut): Promise<string> {
+export async function deployPreview(calls: PreviewCalls, spec: PreviewSpec): Promise<string> {
   const { source, branch, label, until, isNew, data, wait } = spec;
   const master = spec.master ?? (isNew ? source.slave || source.master : '');
   const name = await calls.deploy({
@@ -58,7 +58,7 @@ export async function makeTryOut(calls: TryOutCalls, spec: TryOut): Promise<stri
   return name;
 }
 
-async function copyData(calls: TryOutCalls, from: string, to: string, wait: boolean): Promise<void> {
+async function copyData(calls: PreviewCalls, from: string, to: string, wait: boolean): Promise<void> {
   const byName = (name: string) => ({ name, repo: '', branch: '' });
   const options = { noUpdate: false, wait, planOnly: false, requestId: randomUUID() };
   try {

@@ -15,12 +15,14 @@ const withDefaults = (warning: Problem): ProblemMessage => ({
   ...warning,
 });
 
-export const planWarnings = (warnings: readonly Problem[]): Pick<Plan, 'warnings' | 'warningDetails'> => ({
+export const planWarningFields = (
+  warnings: readonly Problem[],
+): Pick<Plan, 'warnings' | 'warningDetails'> => ({
   warnings: warnings.map(problemText),
   warningDetails: warnings.map(withDefaults),
 });
 
-export const warned = (app: string, warning: Problem): Progress => ({
+export const warningAsProgress = (app: string, warning: Problem): Progress => ({
   plan: null,
   step: null,
   outcome: null,

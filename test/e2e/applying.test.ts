@@ -8,11 +8,11 @@ import {
   must,
   NODES,
   type NodeName,
-  on,
   type PublishedApp,
   publish,
+  requestVia,
   rootCertificate,
-  through,
+  runOn,
 } from './support.ts';
 
 const HOST = 'applying.lab';
@@ -29,7 +29,7 @@ async function expectServed(host = HOST, timeoutMs = 60_000): Promise<void> {
     NODES.flatMap((node) =>
       [{}, { ca }].map((scheme) =>
         eventually(
-          () => through(node, { host, path: '/release', ...scheme }),
+          () => requestVia(node, { host, path: '/release', ...scheme }),
           ({ status, body }) => status === 200 && body === 'one\n',
           timeoutMs,
         ),
@@ -63,7 +63,7 @@ describe('a manual edit of a record', () => {
         const startedAt = performance.now();
         await expectServed(host);
         times.push(performance.now() - startedAt);
-        const oldHostResponse = await through('node2', { host: HOST, path: '/release' });
+        const oldHostResponse = await requestVia('node2', { host: HOST, path: '/release' });
         expect(oldHostResponse.status).toBe(503);
       }
     } finally {
@@ -122,12 +122,12 @@ describe('a cluster without a Consul majority', () => {
   };
 
   it('keeps serving its apps, even across a reboot, and deploys again once the majority returns', async () => {
-    const { status } = await through('node2', { host: HOST, path: '/notes', form: { text: 'kept' } });
+    const { status } = await requestVia('node2', { host: HOST, path: '/notes', form: { text: 'kept' } });
     expect(status).toBe(201);
     await consul('kill');
     try {
       await eventually(
-        () => on('node1', ['consul', 'kv', 'put', 'any', 'x']),
+        () => runOn('node1', ['consul', 'kv', 'put', 'any', 'x']),
         ({ exitCode }) => exitCode !== 0,
       );
       await expectServed();
@@ -136,7 +136,7 @@ describe('a cluster without a Consul majority', () => {
       await lab.kill('node1');
       await lab.start('node1');
       await expectServed(HOST, 240_000);
-      expect((await through('node3', { host: HOST, path: '/notes' })).body).toBe('text=kept\n');
+      expect((await requestVia('node3', { host: HOST, path: '/notes' })).body).toBe('text=kept\n');
     } finally {
       await consul('start');
     }
@@ -149,6 +149,6 @@ describe('a cluster without a Consul majority', () => {
     await deploy('node3', app.http, '--master', 'node2', '--slave', 'node1', '--wait');
     ca = await rootCertificate('node2');
     await expectServed();
-    expect((await through('node3', { host: HOST, path: '/notes' })).body).toBe('text=kept\n');
+    expect((await requestVia('node3', { host: HOST, path: '/notes' })).body).toBe('text=kept\n');
   });
 });

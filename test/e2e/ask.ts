@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as lab from '../../lab/lab.ts';
-import { type Connection, connect } from '../../src/rpc/connection.ts';
+import { connectToPeer as connect, type PeerConnection } from '../../src/rpc/connection.ts';
 import { loadTls } from '../../src/rpc/tls.ts';
 import { must, type NodeName } from './support.ts';
 
@@ -10,7 +10,7 @@ import { must, type NodeName } from './support.ts';
  * Connects to a machine's peer from the test process, with that node's certificate. Use it for
  * events that are over before a CLI process could start.
  */
-export async function talkTo(node: NodeName): Promise<Connection> {
+export async function connectToPeer(node: NodeName): Promise<PeerConnection> {
   const directory = await mkdtemp(join(tmpdir(), 'covey-e2e-'));
   try {
     const read = async (name: string) => {

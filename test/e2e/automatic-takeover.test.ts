@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
 import type { Problem } from '../../src/lib/problem.ts';
-import { sign } from './placement.ts';
+import { postNote } from './placement.ts';
 import {
   covey,
   deploy,
@@ -11,13 +11,13 @@ import {
   must,
   NODES,
   type NodeName,
-  on,
   type PublishedApp,
   publish,
+  requestVia,
+  runOn,
   shortName,
-  through,
 } from './support.ts';
-import { forgetWrites, overlaps, writingApp, writings } from './writing.ts';
+import { clearWriteLogs, overlaps, writePeriods, writerCompose } from './writing.ts';
 
 const HOST = 'automatic.lab';
 /** The required maximum time from the loss of the master to the app's next response. */
@@ -41,13 +41,13 @@ async function failoverProblems(node: NodeName): Promise<string[]> {
 async function waitUntilReady(slave: NodeName, observer: NodeName, note: string): Promise<void> {
   const newest = `cat "$(ls -d /var/lib/buttervolume/snapshots/${app.project}_data@* | grep -v '@.*@' | tail -n 1)/notes"`;
   await eventually(
-    () => on(slave, ['sh', '-c', newest]),
+    () => runOn(slave, ['sh', '-c', newest]),
     ({ stdout }) => stdout.includes(`text=${note}`),
   );
   await eventually(
     async () => ({
       problems: await failoverProblems(observer),
-      lease: await on(observer, ['consul', 'kv', 'get', '-recurse', 'covey/lease/']),
+      lease: await runOn(observer, ['consul', 'kv', 'get', '-recurse', 'covey/lease/']),
     }),
     ({ problems, lease }) => problems.length === 0 && lease.stdout.includes(app.name),
   );
@@ -60,7 +60,7 @@ async function waitUntilReady(slave: NodeName, observer: NodeName, note: string)
  */
 async function timeUntilServed(node: NodeName, note: string, since: number): Promise<number> {
   await eventually(
-    () => through(node, { host: HOST, path: '/notes', within: 1_000 }),
+    () => requestVia(node, { host: HOST, path: '/notes', within: 1_000 }),
     ({ status, body }) => status === 200 && body.includes(`text=${note}`),
     60_000,
   );
@@ -85,20 +85,20 @@ const waitUntilAlive = (observer: NodeName, node: NodeName) =>
   );
 
 beforeAll(async () => {
-  app = await publish('automatic', { compose: writingApp(HOST) });
+  app = await publish('automatic', { compose: writerCompose(HOST) });
   await destroy(app.http);
   await dropSnapshots(app);
-  await forgetWrites();
+  await clearWriteLogs();
   await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
-  await sign('node3', HOST, 'one');
+  await postNote('node3', HOST, 'one');
 });
 afterAll(async () => {
   for (const node of NODES) await lab.heal(node);
-  for (const node of NODES) await on(node, ['docker', 'start', 'covey-consul', 'covey-peer']);
+  for (const node of NODES) await runOn(node, ['docker', 'start', 'covey-consul', 'covey-peer']);
   await Promise.all(NODES.map(waitUntilHealthy));
   await Promise.all(NODES.map((node) => waitUntilAlive('node3', node)));
   await destroy(app.http);
-  await forgetWrites();
+  await clearWriteLogs();
 });
 
 describe('automatic failover', () => {
@@ -110,7 +110,7 @@ describe('automatic failover', () => {
     await waitUntilHealthy('node1');
     // Wait longer than an unrenewed lease would last.
     await eventually(
-      () => writings(['node1']),
+      () => writePeriods(['node1']),
       (all) => (all.at(-1)?.to ?? 0) > since + 15_000,
     );
     expect(await startedAt('node1')).toBe(before);
@@ -144,19 +144,19 @@ describe('automatic failover', () => {
       120_000,
     );
     await waitUntilAlive('node3', 'node1');
-    expect(overlaps(await writings())).toEqual([]);
+    expect(overlaps(await writePeriods())).toEqual([]);
   });
 
   it('stops the app on a partitioned master before the slave starts it', async () => {
     await deploy('node3', app.http, '--master', 'node2', '--slave', 'node1');
-    await sign('node3', HOST, 'two');
+    await postNote('node3', HOST, 'two');
     await waitUntilReady('node1', 'node3', 'two');
     const since = Date.now();
     await lab.partition('node2');
     const elapsedMs = await timeUntilServed('node3', 'two', since);
     console.log(`served again ${elapsedMs} ms after the master was cut off`);
     expect(elapsedMs).toBeLessThan(MAX_FAILOVER_MS);
-    const all = await writings();
+    const all = await writePeriods();
     expect(overlaps(all)).toEqual([]);
     const last = Math.max(...all.filter(({ node }) => node === 'node2').map(({ to }) => to));
     const first = all.find(({ node, from }) => node === 'node1' && from > since)?.from ?? 0;
@@ -169,7 +169,7 @@ describe('automatic failover', () => {
   it('does not happen without a Consul majority, and the app is stopped until the majority returns', async () => {
     // The previously partitioned master may still hold the app's lock for its cleanup.
     await deploy('node3', app.http, '--master', 'node1', '--slave', 'node3', '--wait');
-    await sign('node3', HOST, 'three');
+    await postNote('node3', HOST, 'three');
     await waitUntilReady('node3', 'node2', 'three');
     const since = Date.now();
     for (const node of ['node1', 'node2'] as const)
@@ -188,6 +188,6 @@ describe('automatic failover', () => {
     for (const node of ['node1', 'node2'] as const) await must(node, 'docker', 'start', 'covey-consul');
     await timeUntilServed('node3', 'three', since);
     expect(await recordAt('node3')).toMatchObject({ master: 'node1', slave: 'node3' });
-    expect(overlaps(await writings())).toEqual([]);
+    expect(overlaps(await writePeriods())).toEqual([]);
   });
 });

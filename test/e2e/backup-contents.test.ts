@@ -8,10 +8,10 @@ import {
   eventually,
   must,
   NODES,
-  on,
   type PublishedApp,
   publish,
-  through,
+  requestVia,
+  runOn,
 } from './support.ts';
 
 const HOST = 'contents.lab';
@@ -40,10 +40,10 @@ let app: PublishedApp;
 const clean = async () => {
   await destroy(app.http);
   await dropSnapshots(app);
-  await on('node2', ['consul', 'kv', 'delete', 'covey/backup-store']);
-  await on('node2', ['consul', 'kv', 'delete', '-recurse', 'covey/users/contents-']);
-  await on('node2', ['consul', 'kv', 'delete', '-recurse', 'covey/backup-upkeep/']);
-  await on('node2', ['rm', '-rf', BACKUPS]);
+  await runOn('node2', ['consul', 'kv', 'delete', 'covey/backup-store']);
+  await runOn('node2', ['consul', 'kv', 'delete', '-recurse', 'covey/users/contents-']);
+  await runOn('node2', ['consul', 'kv', 'delete', '-recurse', 'covey/backup-upkeep/']);
+  await runOn('node2', ['rm', '-rf', BACKUPS]);
 };
 
 beforeAll(async () => {
@@ -54,17 +54,17 @@ afterAll(clean);
 
 const release = () =>
   eventually(
-    () => through('node3', { host: HOST, path: '/release' }),
+    () => requestVia('node3', { host: HOST, path: '/release' }),
     ({ status }) => status === 200,
   );
 
 it('a restore from backup brings back the app’s data, its exact image and the cluster’s users', async () => {
   await deploy('node2', app.http, '--master', 'node1', '--slave', 'node2');
   const { body: originalRelease } = await release();
-  await through('node3', { host: HOST, path: '/notes', method: 'POST', form: { text: 'kept' } });
+  await requestVia('node3', { host: HOST, path: '/notes', method: 'POST', form: { text: 'kept' } });
   await must('node2', 'mkdir', BACKUPS);
   const set = ['covey', 'backup-store', BACKUPS, '--between', '01:00-01:01', '--zone', 'UTC'];
-  expect((await on('node2', set, { input: PASSWORD })).exitCode).toBe(0);
+  expect((await runOn('node2', set, { input: PASSWORD })).exitCode).toBe(0);
   await must('node2', 'covey', 'user', 'add', 'contents-anna', '--role', 'viewer');
   expect(await must('node2', 'covey', 'backup', '--consul')).toContain(
     'Saved the cluster data in Consul as of ',
@@ -94,7 +94,7 @@ it('the scheduled check finds a damaged repository, and status reports it', asyn
   await must('node2', 'covey', 'backup-store', '--between', 'none', '--keep', '1d:1w');
   for (const task of ['check', 'prune'])
     await eventually(
-      () => on('node2', ['consul', 'kv', 'get', `covey/backup-upkeep/${task}`]),
+      () => runOn('node2', ['consul', 'kv', 'get', `covey/backup-upkeep/${task}`]),
       ({ stdout }) => /^\{"good":.*"node":"node2"/.test(stdout),
     );
   await must('node2', 'sh', '-c', `rm "$(find ${BACKUPS}/data -type f | head -n 1)"`);

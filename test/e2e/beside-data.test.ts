@@ -8,9 +8,9 @@ import {
   NODES,
   type PublishedApp,
   publish,
-  through,
+  requestVia,
 } from './support.ts';
-import { visiting } from './visiting.ts';
+import { startTraffic } from './visiting.ts';
 
 const REPO = 'beside-data';
 const HOST = `${REPO}.lab`;
@@ -95,13 +95,13 @@ async function onlyContainer(service: string): Promise<string> {
 
 async function expectRelease(name: string): Promise<void> {
   for (const node of NODES) {
-    const { status, body } = await through(node, { host: HOST, path: '/release' });
+    const { status, body } = await requestVia(node, { host: HOST, path: '/release' });
     expect(`${status} ${body.trim()}`).toBe(`200 ${name}`);
   }
 }
 
 /** Returns the number of requests to the `db` service, including this one. */
-const count = async () => Number((await through('node2', { host: HOST, path: '/count' })).body);
+const count = async () => Number((await requestVia('node2', { host: HOST, path: '/count' })).body);
 
 beforeAll(async () => {
   app = await publishRelease('one');
@@ -115,7 +115,7 @@ it('a start-first deploy replaces only the stateless service, and no request is 
   const [web, db] = [await onlyContainer('web'), await onlyContainer('db')];
   const before = await count();
   await publishRelease('two');
-  const traffic = visiting(HOST, '/count');
+  const traffic = startTraffic(HOST, '/count');
   const { stdout } = await deploy('node3', app.http, ...PLACEMENT);
   expect((await traffic.end()).failed).toEqual([]);
   expect(stdout).toContain('start the new containers of web alongside the old ones');
@@ -129,7 +129,7 @@ it('a start-first deploy replaces only the stateless service, and no request is 
 it('a start-first deploy that fails leaves the old containers running and loses no write', async () => {
   const [web, db] = [await onlyContainer('web'), await onlyContainer('db')];
   await publishRelease('broken', { web: '    command: "false"' });
-  const traffic = visiting(HOST, '/count');
+  const traffic = startTraffic(HOST, '/count');
   const before = await count();
   const { exitCode, stderr } = await covey('node3', 'deploy', app.http, 'master', ...PLACEMENT);
   const after = await count();
@@ -142,7 +142,7 @@ it('a start-first deploy that fails leaves the old containers running and loses 
 
 it('a code-only rollback also starts the new containers first and leaves the database running', async () => {
   const db = await onlyContainer('db');
-  const traffic = visiting(HOST, '/count');
+  const traffic = startTraffic(HOST, '/count');
   const rollback = await covey('node2', 'rollback', app.name, '--code-only', '--yes');
   expect(`${rollback.exitCode} ${rollback.stderr}`).toMatch(/^0 /);
   expect(rollback.stdout).toContain('start the new containers of web alongside the old ones');
@@ -165,7 +165,7 @@ it('a deploy that changes a service with data holds requests and replaces that s
   const db = await onlyContainer('db');
   const before = await count();
   await publishRelease('three', { db: '    environment: { CHANGED: "1" }' });
-  const traffic = visiting(HOST, '/count');
+  const traffic = startTraffic(HOST, '/count');
   const { stdout } = await deploy('node3', app.http, ...PLACEMENT);
   expect((await traffic.end()).failed).toEqual([]);
   expect(stdout).toContain('hold new requests');

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { coordinatorDies } from './coordinator.ts';
-import { drill, expectUnnoticed } from './drilling.ts';
+import { crashCoordinator } from './coordinator.ts';
+import { drill, expectNoFailedRequests } from './drilling.ts';
 import {
   covey,
   deploy,
@@ -11,10 +11,10 @@ import {
   type PublishedApp,
   publish,
   record,
+  requestVia,
   rootCertificate,
-  through,
 } from './support.ts';
-import { visiting } from './visiting.ts';
+import { startTraffic } from './visiting.ts';
 
 const REPO = 'beside';
 const HOST = `${REPO}.lab`;
@@ -58,7 +58,7 @@ async function expectSingleContainer(name: string): Promise<string> {
   expect(others).toEqual([]);
   expect(only.split(' ')[1]).toBe(`${app.project}-web-1`);
   for (const node of NODES) {
-    const { status, body } = await through(node, { host: HOST, path: '/release' });
+    const { status, body } = await requestVia(node, { host: HOST, path: '/release' });
     expect(`${status} ${body.trim()}`).toBe(`200 ${name}`);
   }
   return only;
@@ -70,7 +70,7 @@ beforeAll(async () => {
   await deploy('node3', app.http, ...PLACEMENT);
   const ca = await rootCertificate('node1');
   await eventually(
-    () => through('node1', { host: HOST, path: '/release', ca }),
+    () => requestVia('node1', { host: HOST, path: '/release', ca }),
     ({ status }) => status === 200,
   );
 });
@@ -80,7 +80,7 @@ describe('a start-first deploy of an app without data', () => {
   it('replaces the previous release without holding or failing a request', async () => {
     const before = await expectSingleContainer('one');
     await publishRelease('two');
-    const traffic = visiting(HOST, '/release');
+    const traffic = startTraffic(HOST, '/release');
     const { stdout } = await deploy('node3', app.http, ...PLACEMENT);
     expect((await traffic.end()).failed).toEqual([]);
     expect(stdout).toContain('start the new containers alongside the old ones');
@@ -89,7 +89,7 @@ describe('a start-first deploy of an app without data', () => {
   });
 
   it('also applies to rollbacks, and no request fails', async () => {
-    const traffic = visiting(HOST, '/release');
+    const traffic = startTraffic(HOST, '/release');
     for (const name of ['one', 'two']) {
       const { stdout, stderr, exitCode } = await covey('node2', 'rollback', app.name, '--yes');
       expect(`${exitCode} ${stderr}`).toMatch(/^0 /);
@@ -100,14 +100,14 @@ describe('a start-first deploy of an app without data', () => {
   });
 
   it('fails no request in a drill over HTTP and HTTPS through every node', async () => {
-    expectUnnoticed(await drill(app, 'node2', ['--redeploy-only']), HOST);
+    expectNoFailedRequests(await drill(app, 'node2', ['--redeploy-only']), HOST);
     await expectSingleContainer('two');
   });
 
   it('leaves the previous release running if the new one does not start', async () => {
     const before = await expectSingleContainer('two');
     await publishRelease('broken', '    command: "false"');
-    const traffic = visiting(HOST, '/release');
+    const traffic = startTraffic(HOST, '/release');
     const { exitCode, stderr } = await covey('node3', 'deploy', app.http, 'master', ...PLACEMENT);
     expect(exitCode).not.toBe(0);
     expect(stderr).toContain('The operation was undone.');
@@ -117,7 +117,7 @@ describe('a start-first deploy of an app without data', () => {
 
   it('is not used if `covey.beside` is false: requests are held and the container keeps its name', async () => {
     await publishRelease('three', '    labels:\n      covey.beside: "false"');
-    const traffic = visiting(HOST, '/release');
+    const traffic = startTraffic(HOST, '/release');
     const { stdout } = await deploy('node3', app.http, ...PLACEMENT);
     expect((await traffic.end()).failed).toEqual([]);
     expect(stdout).toContain('hold new requests');
@@ -127,7 +127,7 @@ describe('a start-first deploy of an app without data', () => {
 
 describe('the coordinator of a start-first deploy dies', () => {
   const killCoordinatorAt = (point: string, node: 'node1' | 'node2' = 'node2') =>
-    coordinatorDies({
+    crashCoordinator({
       node,
       point,
       command: ['deploy', app.http, 'master', ...PLACEMENT],
@@ -137,14 +137,14 @@ describe('the coordinator of a start-first deploy dies', () => {
   it('the previous release keeps running if it dies before the commit', async () => {
     const before = await expectSingleContainer('three');
     await publishRelease('four');
-    const traffic = visiting(HOST, '/release');
+    const traffic = startTraffic(HOST, '/release');
     await killCoordinatorAt('begin:commit@node2');
     expect((await traffic.end()).failed).toEqual([]);
     expect(await expectSingleContainer('three')).toBe(before);
   });
 
   it('the previous release is still retired if it dies after the commit', async () => {
-    const traffic = visiting(HOST, '/release');
+    const traffic = startTraffic(HOST, '/release');
     await killCoordinatorAt('begin:retire@node1');
     expect((await traffic.end()).failed).toEqual([]);
     await expectSingleContainer('four');
@@ -152,7 +152,7 @@ describe('the coordinator of a start-first deploy dies', () => {
 
   it('no request fails if it dies after the commit on the app’s own master', async () => {
     await publishRelease('five');
-    const traffic = visiting(HOST, '/release');
+    const traffic = startTraffic(HOST, '/release');
     await killCoordinatorAt('begin:retire@node1', 'node1');
     expect((await traffic.end()).failed).toEqual([]);
     await expectSingleContainer('five');

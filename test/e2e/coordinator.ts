@@ -1,7 +1,7 @@
 import { arm } from './faulty.ts';
-import { covey, eventually, must, type NodeName, on, type PublishedApp } from './support.ts';
+import { covey, eventually, must, type NodeName, type PublishedApp, runOn } from './support.ts';
 
-export interface Death {
+export interface CoordinatorCrash {
   /** The coordinator, whose peer is killed. */
   node: NodeName;
   /** The fault point at which the peer is killed. */
@@ -21,7 +21,13 @@ export interface Death {
  * Kills a coordinator's peer in the middle of an operation and restarts it. Returns when the
  * operation's journal is gone.
  */
-export async function coordinatorDies({ node, point, command, of, meanwhile }: Death): Promise<void> {
+export async function crashCoordinator({
+  node,
+  point,
+  command,
+  of,
+  meanwhile,
+}: CoordinatorCrash): Promise<void> {
   const fault = await arm(node, point, 'wait');
   const operation = covey(node, ...command);
   await fault.reached();
@@ -35,7 +41,7 @@ export async function coordinatorDies({ node, point, command, of, meanwhile }: D
     180_000,
   );
   await eventually(
-    () => on('node1', ['consul', 'kv', 'get', `covey/journal/${of.name}`]),
+    () => runOn('node1', ['consul', 'kv', 'get', `covey/journal/${of.name}`]),
     ({ exitCode }) => exitCode !== 0,
     180_000,
   );

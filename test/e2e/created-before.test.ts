@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { arm, disarm } from './faulty.ts';
-import { expectAt, sign } from './placement.ts';
+import { expectAt, postNote } from './placement.ts';
 import {
   composeFile,
   covey,
@@ -22,7 +22,7 @@ beforeAll(async () => {
   await destroy(app.http);
   await dropSnapshots(app);
   await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2', '--wait');
-  await sign('node1', HOST, 'one');
+  await postNote('node1', HOST, 'one');
 });
 afterAll(async () => {
   for (const node of ['node2', 'node3'] as const) await disarm(node);
@@ -55,7 +55,7 @@ it('a move creates the new containers while the app still runs, and starts those
   expect(await volumes()).toEqual([`.provisional@${volume()}`, volume()]);
   // The container must not be able to start before its data has arrived.
   await expect(must('node2', 'docker', 'start', id)).rejects.toThrow('whose master is node1');
-  await sign('node3', HOST, 'two');
+  await postNote('node3', HOST, 'two');
   await point.release();
   await moving;
   expect(await container()).toEqual([id, 'running']);

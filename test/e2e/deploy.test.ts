@@ -7,12 +7,12 @@ import {
   eventually,
   must,
   NODES,
-  on,
   type PublishedApp,
   publish,
   record,
+  requestVia,
   rootCertificate,
-  through,
+  runOn,
 } from './support.ts';
 
 const HOST = 'deploy.lab';
@@ -27,8 +27,8 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await destroy(app.http);
-  await on('node1', ['consul', 'kv', 'delete', 'covey/backup-store']);
-  await on('node2', ['rm', '-r', BACKUPS]);
+  await runOn('node1', ['consul', 'kv', 'delete', 'covey/backup-store']);
+  await runOn('node2', ['rm', '-r', BACKUPS]);
 });
 
 describe('a new app', () => {
@@ -70,7 +70,7 @@ describe('a new app', () => {
 
   it('is reachable with `covey exec` and `covey logs` from other nodes', async () => {
     const command = ['sh', '-c', 'cat; echo seen > /proc/1/fd/1; exit 7'];
-    const result = await on('node3', ['covey', 'exec', app.name, '--', ...command], { input: 'given' });
+    const result = await runOn('node3', ['covey', 'exec', app.name, '--', ...command], { input: 'given' });
     expect([result.exitCode, result.stdout]).toEqual([7, 'given']);
     await eventually(
       () => covey('node2', 'logs', app.name),
@@ -80,12 +80,12 @@ describe('a new app', () => {
 
   it.each(NODES)('is served over HTTP and HTTPS through %s', async (node) => {
     const ca = await rootCertificate('node1');
-    expect(await through(node, { host: HOST, path: '/release' })).toMatchObject({
+    expect(await requestVia(node, { host: HOST, path: '/release' })).toMatchObject({
       status: 200,
       body: 'one\n',
     });
     const tls = await eventually(
-      () => through(node, { host: HOST, path: '/release', ca }),
+      () => requestVia(node, { host: HOST, path: '/release', ca }),
       ({ status }) => status === 200,
     );
     expect(tls.body).toBe('one\n');
@@ -116,7 +116,7 @@ describe('a new app', () => {
       ),
     ).toContain('max-size:10m');
     expect(await must('node2', 'ls', directory)).toContain('docker-compose.yml');
-    expect((await on('node3', ['ls', directory])).exitCode).not.toBe(0);
+    expect((await runOn('node3', ['ls', directory])).exitCode).not.toBe(0);
     expect(
       await must('node1', 'btrfs', 'subvolume', 'show', `/var/lib/buttervolume/volumes/${app.project}_data`),
     ).toContain('UUID');
@@ -127,17 +127,19 @@ describe('a new app', () => {
   });
 
   it("does not receive requests for an undeclared host, which get HAProxy's 503", async () => {
-    expect((await through('node2', { host: 'nobody.lab' })).status).toBe(503);
+    expect((await requestVia('node2', { host: 'nobody.lab' })).status).toBe(503);
   });
 });
 
 describe('a redeploy', () => {
   it('keeps the data, snapshots it first, and removes the previous release directory', async () => {
-    expect((await through('node3', { host: HOST, path: '/notes', form: { text: 'kept' } })).status).toBe(201);
+    expect((await requestVia('node3', { host: HOST, path: '/notes', form: { text: 'kept' } })).status).toBe(
+      201,
+    );
     app = await publish('deploy', { release: 'two' });
     await deploy('node2', app.http, '--master', 'node1', '--slave', 'node2');
-    expect((await through('node2', { host: HOST, path: '/release' })).body).toBe('two\n');
-    expect((await through('node3', { host: HOST, path: '/notes' })).body).toBe('text=kept\n');
+    expect((await requestVia('node2', { host: HOST, path: '/release' })).body).toBe('two\n');
+    expect((await requestVia('node3', { host: HOST, path: '/notes' })).body).toBe('text=kept\n');
     const current = await record(app.name);
     expect(current).toMatchObject({ previous_deploy_id: firstRecord.deploy_id, commit: app.commit });
     const snapshots = await must('node1', 'ls', '/var/lib/buttervolume/snapshots');
@@ -219,11 +221,11 @@ describe('a broken release', () => {
       expect(exitCode).not.toBe(0);
       expect(stderr).toMatch(message);
       expect(await record(app.name)).toEqual(before);
-      expect(await through('node2', { host: HOST, path: '/release' })).toMatchObject({
+      expect(await requestVia('node2', { host: HOST, path: '/release' })).toMatchObject({
         status: 200,
         body: 'two\n',
       });
-      expect((await through('node3', { host: HOST, path: '/notes' })).body).toBe('text=kept\n');
+      expect((await requestVia('node3', { host: HOST, path: '/notes' })).body).toBe('text=kept\n');
       for (const node of ['node1', 'node2']) {
         const directories = (await must(node, 'ls', '/deploy'))
           .split('\n')
@@ -237,7 +239,7 @@ describe('a broken release', () => {
 describe('an app that follows its branch', () => {
   const expectRelease = (text: string) =>
     eventually(
-      () => through('node2', { host: HOST, path: '/release' }),
+      () => requestVia('node2', { host: HOST, path: '/release' }),
       ({ body }) => body === `${text}\n`,
       180_000,
     );
@@ -266,7 +268,7 @@ it('the slave sends a backup to the configured backup store', async () => {
   // A repository left by an earlier run would belong to another cluster.
   await must('node2', 'sh', '-c', `rm -rf ${BACKUPS} && mkdir ${BACKUPS}`);
   const input = 'RESTIC_PASSWORD=correct horse battery staple\n';
-  const set = await on('node2', ['covey', 'backup-store', BACKUPS], { input });
+  const set = await runOn('node2', ['covey', 'backup-store', BACKUPS], { input });
   expect([set.exitCode, set.stderr]).toEqual([0, '']);
   const { exitCode, stdout } = await covey('node2', 'backup', app.name);
   expect([exitCode, stdout]).toEqual([0, expect.stringContaining(`${app.name}: done`)]);
@@ -287,7 +289,7 @@ describe('destroy', () => {
       expect(await must(node, 'ls', '/deploy')).not.toContain(app.name);
       expect(await must(node, 'ls', '/var/lib/buttervolume/volumes')).not.toContain(app.project);
       expect(await must(node, 'consul-api', 'agent/services')).not.toContain(app.name);
-      expect((await through(node, { host: HOST })).status).toBe(503);
+      expect((await requestVia(node, { host: HOST })).status).toBe(503);
     }
     expect(await must('node1', 'ls', '/var/lib/buttervolume/snapshots')).toContain(`${app.project}_data@`);
   });
@@ -297,6 +299,6 @@ describe('destroy', () => {
     const { exitCode, stderr } = await covey('node2', ...restoreArgs);
     expect([exitCode, stderr]).toEqual([0, '']);
     expect(await record(app.name)).toMatchObject({ master: 'node2', commit: lastRecord?.commit });
-    expect((await through('node3', { host: HOST, path: '/notes' })).body).toBe('text=kept\n');
+    expect((await requestVia('node3', { host: HOST, path: '/notes' })).body).toBe('text=kept\n');
   });
 });

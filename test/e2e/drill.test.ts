@@ -1,22 +1,22 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { drill, drilledApp, expectUnnoticed, HOST } from './drilling.ts';
+import { deployDrillApp, drill, expectNoFailedRequests, HOST } from './drilling.ts';
 import { expectAt } from './placement.ts';
 import { covey, destroy, type PublishedApp } from './support.ts';
 
 let app: PublishedApp;
 beforeAll(async () => {
-  app = await drilledApp();
+  app = await deployDrillApp();
 });
 afterAll(() => destroy(app.http));
 
 describe('a drill over HTTP and HTTPS through every node', () => {
   it('fails no request while the app is redeployed, moved to its slave and moved back', async () => {
-    expectUnnoticed(await drill(app, 'node1'));
+    expectNoFailedRequests(await drill(app, 'node1'));
     await expectAt(app, HOST, { master: 'node1', slave: 'node2', notes: ['one'] });
   });
 
   it('fails no request while the app is moved to a third node and back', async () => {
-    expectUnnoticed(await drill(app, 'node2', ['--to', 'node3']));
+    expectNoFailedRequests(await drill(app, 'node2', ['--to', 'node3']));
     await expectAt(app, HOST, { master: 'node1', slave: 'node2', notes: ['one'] });
   });
 });

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { z } from 'zod';
-import { sign } from './placement.ts';
+import { postNote } from './placement.ts';
 import {
   covey,
   deploy,
@@ -8,11 +8,11 @@ import {
   eventually,
   NODES,
   type NodeName,
-  on,
   type PublishedApp,
   publish,
+  requestVia,
   rootCertificate,
-  through,
+  runOn,
 } from './support.ts';
 
 /** The host name of the drill's app. */
@@ -28,20 +28,20 @@ const drillSchema = z.object({
 });
 
 /** Deploys the app with master node1 and slave node2, and writes the note `one`. */
-export async function drilledApp(): Promise<PublishedApp> {
+export async function deployDrillApp(): Promise<PublishedApp> {
   const app = await publish('drill');
   await destroy(app.http);
   await deploy('node1', app.http, '--master', 'node1', '--slave', 'node2');
   const ca = await rootCertificate('node1');
   await eventually(
-    () => through('node1', { host: HOST, path: '/release', ca }),
+    () => requestVia('node1', { host: HOST, path: '/release', ca }),
     ({ status }) => status === 200,
   );
-  await sign('node3', HOST, 'one');
+  await postNote('node3', HOST, 'one');
   return app;
 }
 
-export async function allAreBack(): Promise<void> {
+export async function waitForAllNodes(): Promise<void> {
   for (const node of NODES)
     await eventually(
       () => covey(node, 'nodes'),
@@ -58,7 +58,7 @@ export async function drill(
   onLine?: (line: string) => void,
 ) {
   const argv = ['covey', 'drill', app.name, ...OPTIONS, ...extraArgs];
-  const { stdout, stderr, exitCode } = await on(node, argv, onLine && { onLine });
+  const { stdout, stderr, exitCode } = await runOn(node, argv, onLine && { onLine });
   const last = stdout.trim().split('\n').at(-1) ?? '';
   // A drill that fails to start prints only the error.
   if (!last.includes('"phases"')) throw new Error(`${exitCode}: ${stdout}${stderr}`);
@@ -66,7 +66,7 @@ export async function drill(
 }
 
 /** Checks that every phase finished and that no request failed through any node. */
-export function expectUnnoticed(
+export function expectNoFailedRequests(
   { report, stderr, exitCode }: Awaited<ReturnType<typeof drill>>,
   host = HOST,
 ): void {

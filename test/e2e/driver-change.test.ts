@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { sign } from './placement.ts';
+import { postNote } from './placement.ts';
 import {
   composeFile,
   covey,
@@ -11,8 +11,8 @@ import {
   type PublishedApp,
   publish,
   record,
+  requestVia,
   shortName,
-  through,
 } from './support.ts';
 
 const HOST = 'seeds.lab';
@@ -25,14 +25,14 @@ beforeEach(async () => {
   volume = `${app.project}_data`;
   await destroy(app.http);
   await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
-  await sign('node1', HOST, 'barley');
+  await postNote('node1', HOST, 'barley');
 });
 afterEach(async () => {
   await destroy(app.http);
   await dropSnapshots(app);
 });
 
-const notes = async () => (await through('node3', { host: HOST, path: '/notes' })).body;
+const notes = async () => (await requestVia('node3', { host: HOST, path: '/notes' })).body;
 const driver = async () =>
   (await must('node1', 'docker', 'volume', 'inspect', '--format', '{{.Driver}}', volume)).trim();
 

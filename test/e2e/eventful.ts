@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { z } from 'zod';
-import { leaderOf } from './moves.ts';
+import { consulLeader } from './moves.ts';
 import {
   composeFile,
   covey,
@@ -8,10 +8,10 @@ import {
   eventually,
   must,
   NODES,
-  on,
   type PublishedApp,
   publish,
   record,
+  runOn,
 } from './support.ts';
 
 const LOG = '/deploy/.events-test';
@@ -59,7 +59,7 @@ const claimSchema = z.object({
 /** Returns the stored state of these events, read through any node whose Consul is running. */
 async function claims(ids: readonly string[]) {
   for (const node of NODES) {
-    const { stdout, exitCode } = await on(node, [...['consul-api', 'kv/covey/event/?recurse=1&stale=1']]);
+    const { stdout, exitCode } = await runOn(node, [...['consul-api', 'kv/covey/event/?recurse=1&stale=1']]);
     if (exitCode !== 0 || !stdout.startsWith('[')) continue;
     const entries = JSON.parse(stdout) as { Value: string }[];
     return entries
@@ -75,7 +75,7 @@ async function claims(ids: readonly string[]) {
  */
 async function handledEventIds(app: PublishedApp): Promise<string[]> {
   const lines: string[] = [];
-  for (const node of NODES) lines.push(...(await on(node, ['cat', LOG])).stdout.split('\n'));
+  for (const node of NODES) lines.push(...(await runOn(node, ['cat', LOG])).stdout.split('\n'));
   return lines
     .filter((line) => line.includes(` ${app.name}-`))
     .toSorted()
@@ -89,7 +89,7 @@ async function handledEventIds(app: PublishedApp): Promise<string[]> {
  * @param count the number of apps
  * @param rounds the number of events per app
  */
-export async function eventful(count: number, rounds: number): Promise<void> {
+export async function expectEventsHandledOnce(count: number, rounds: number): Promise<void> {
   const apps = await publishApps(count);
   try {
     await fireAndCheck(apps, rounds);
@@ -126,7 +126,7 @@ async function fireAndCheck(apps: readonly PublishedApp[], rounds: number): Prom
   await waitForFinished(1);
   await must('node1', 'docker', 'restart', '--time', '0', 'covey-peer');
   await waitForFinished(total * 0.2);
-  await must(await leaderOf(), 'docker', 'restart', '--time', '0', 'covey-consul');
+  await must(await consulLeader(), 'docker', 'restart', '--time', '0', 'covey-consul');
   await waitForFinished(total * 0.4);
   await must('node2', 'docker', 'restart', '--time', '0', 'covey-peer');
   await waitForFinished(total * 0.6);

@@ -1,5 +1,5 @@
 import { it } from 'vitest';
-import { eventful } from './eventful.ts';
+import { expectEventsHandledOnce } from './eventful.ts';
 
 it('ten events from three nodes are each handled once, in order per app, while peers and Consul restart', () =>
-  eventful(5, 2));
+  expectEventsHandledOnce(5, 2));

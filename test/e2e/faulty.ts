@@ -1,10 +1,10 @@
-import { must, NODES, type NodeName, on, type PublishedApp } from './support.ts';
+import { must, NODES, type NodeName, type PublishedApp, runOn } from './support.ts';
 
 /** The directory in which a peer checks for armed fault points (src/lib/faults.ts). */
 const FAULTS_DIR = '/var/lib/covey/faults';
 
 /** An armed fault point of a node's peer. */
-export interface Held {
+export interface ArmedPoint {
   /** Resolves once the peer has reached the point. */
   reached(): Promise<void>;
   /** Lets a peer that is waiting at the point continue. */
@@ -15,7 +15,11 @@ export interface Held {
  * Arms a fault point. The next time that the node's peer reaches it, the peer fails the step, dies
  * or waits.
  */
-export async function arm(node: NodeName, point: string, mode: 'fail' | 'kill' | 'wait'): Promise<Held> {
+export async function arm(
+  node: NodeName,
+  point: string,
+  mode: 'fail' | 'kill' | 'wait',
+): Promise<ArmedPoint> {
   await must(node, 'mkdir', '-p', FAULTS_DIR);
   // Remove a stale marker first: a machine that lost power may still have one.
   const script = 'rm -f "$2.reached" && printf %s "$1" > "$2.new" && mv "$2.new" "$2"';
@@ -35,7 +39,7 @@ export async function arm(node: NodeName, point: string, mode: 'fail' | 'kill' |
  * Removes all armed fault points of a node. Failures are ignored, because the machine may be off.
  */
 export async function disarm(node: NodeName): Promise<void> {
-  await on(node, ['rm', '-rf', FAULTS_DIR]);
+  await runOn(node, ['rm', '-rf', FAULTS_DIR]);
 }
 
 /**
@@ -51,14 +55,15 @@ async function gitBlockRule(node: NodeName): Promise<string[]> {
 export async function cutOffGit({ http }: PublishedApp, ...nodes: NodeName[]): Promise<void> {
   for (const node of nodes) {
     await must(node, 'iptables', '-w', '-I', ...(await gitBlockRule(node)));
-    if ((await on(node, ['git', 'ls-remote', http])).exitCode === 0) throw new Error(`${node} reaches git`);
+    if ((await runOn(node, ['git', 'ls-remote', http])).exitCode === 0)
+      throw new Error(`${node} reaches git`);
   }
 }
 /** Removes every copy of the rule that blocks the git server. */
-export async function joinGit(nodes: readonly NodeName[] = NODES): Promise<void> {
+export async function reconnectGit(nodes: readonly NodeName[] = NODES): Promise<void> {
   for (const node of nodes) {
     const rule = await gitBlockRule(node);
-    while ((await on(node, ['iptables', '-w', '-C', ...rule])).exitCode === 0)
+    while ((await runOn(node, ['iptables', '-w', '-C', ...rule])).exitCode === 0)
       await must(node, 'iptables', '-w', '-D', ...rule);
   }
 }

@@ -15,13 +15,13 @@ import {
   must,
   NODES,
   type NodeName,
-  on,
   type PublishedApp,
   publish,
   record,
-  through,
+  requestVia,
+  runOn,
 } from './support.ts';
-import { FOLDER } from './writing.ts';
+import { WRITE_LOG_DIR } from './writing.ts';
 
 /** The pause between two writes of a client. */
 const WRITE_INTERVAL_MS = 1_000;
@@ -52,7 +52,7 @@ const compose = (name: string, hasFailover: boolean): string => `services:
             sleep 0.2;
           }' &
         exec perl /srv/server.pl
-    volumes: ["data:/data", "${FOLDER}:/writes"]
+    volumes: ["data:/data", "${WRITE_LOG_DIR}:/writes"]
     networks: [cluster_default]
 volumes:
   data:
@@ -70,8 +70,8 @@ type Named = Pick<PublishedApp, 'name' | 'project' | 'http'>;
  * An operation on an app, with the label `what`. In `roles`, `old` is the current master, `next`
  * the future master, and `third` the coordinator.
  */
-export interface Work {
-  member: Member;
+export interface FleetOperation {
+  member: FleetApp;
   what: string;
   argv: string[];
   roles: Roles;
@@ -97,7 +97,7 @@ export type OperationName = keyof typeof OPERATIONS;
 export const operations = Object.keys(OPERATIONS) as OperationName[];
 
 /** An app's nodes, and a node that it does not use. */
-export interface Place {
+export interface Placement {
   master: NodeName;
   slave: NodeName | null;
   /** A node that is neither master nor slave. It becomes the slave if the app has none. */
@@ -105,18 +105,23 @@ export interface Place {
 }
 
 /** Returns the placement of each app. Throws if an app has no record. */
-export async function places(members: readonly Member[]): Promise<Place[]> {
+export async function placementsOf(members: readonly FleetApp[]): Promise<Placement[]> {
   const all = await records();
   return members.map(({ app }) => {
     const current = all.get(app.name);
     if (current === undefined) throw new Error(`Consul has no record of ${app.name}`);
-    const { master, slave } = current as unknown as Place;
+    const { master, slave } = current as unknown as Placement;
     return { master, slave, free: NODES.find((node) => node !== master && node !== slave) as NodeName };
   });
 }
 
 /** Returns an operation on a deployed app. */
-export function workOn(member: Member, placement: Place, what: OperationName, third: NodeName): Work {
+export function createOperation(
+  member: FleetApp,
+  placement: Placement,
+  what: OperationName,
+  third: NodeName,
+): FleetOperation {
   const { master: old, slave, free } = placement;
   const operation: { goes?: 'slave' | 'third'; argv(app: Named, roles: Roles): string[] } = OPERATIONS[what];
   const next = { slave: slave ?? free, third: free, stays: old }[operation.goes ?? 'stays'];
@@ -125,7 +130,10 @@ export function workOn(member: Member, placement: Place, what: OperationName, th
 }
 
 /** Runs an operation. Returns undefined on success, and otherwise the error. */
-export async function perform({ argv, roles }: Work, ...extraArgs: string[]): Promise<string | undefined> {
+export async function runOperation(
+  { argv, roles }: FleetOperation,
+  ...extraArgs: string[]
+): Promise<string | undefined> {
   const { exitCode, stdout, stderr } = await covey(roles.third, ...argv, ...extraArgs);
   return exitCode === 0 ? undefined : `${exitCode}: ${stderr.trim() || stdout.trim().split('\n').at(-1)}`;
 }
@@ -134,14 +142,18 @@ export async function perform({ argv, roles }: Work, ...extraArgs: string[]): Pr
  * Returns a repeatable form of an operation. A move becomes a deploy, because the interrupted move
  * may have been finished.
  */
-export const again = (work: Work): Work =>
+export const repeatable = (work: FleetOperation): FleetOperation =>
   work.argv[0] === 'move' ? { ...work, argv: moveArgs(work.member.app, work.roles) } : work;
 
 /**
  * Arms a step's fault point on the operation's coordinator. It triggers for whichever app reaches
  * it first.
  */
-export async function armStep({ roles }: Work, step: StepName, mode: 'wait' | 'fail'): Promise<void> {
+export async function armStep(
+  { roles }: FleetOperation,
+  step: StepName,
+  mode: 'wait' | 'fail',
+): Promise<void> {
   const [kind, role] = step.split('@') as [string, keyof Roles];
   await arm(roles.third, `begin:${kind}@${roles[role]}`, mode);
 }
@@ -179,13 +191,13 @@ export async function doneSince(time: number): Promise<PastOperations> {
     .filter(({ outcome, errorMessage }) => outcome === 'done' || errorMessage.includes(SAVED_BY_UNDO));
 }
 
-export type Member = Awaited<ReturnType<typeof join>>;
+export type FleetApp = Awaited<ReturnType<typeof createFleetApp>>;
 
 /**
  * Returns a fleet app and its client. Reuses the app of an earlier run if its compose file is the
  * same. Otherwise publishes a new app, without deploying it.
  */
-export async function join(name: string, hasFailover: boolean) {
+export async function createFleetApp(name: string, hasFailover: boolean) {
   const host = `${name}.lab`;
   const http = `http://git/${name}.git`;
   const app = { ...identify(http, 'master'), http };
@@ -209,7 +221,7 @@ export async function join(name: string, hasFailover: boolean) {
       const node = NODES[sent % NODES.length] as NodeName;
       const text = `${runId}-${sent++}`;
       const form = { host, path: '/notes', form: { text }, within: 10_000 };
-      const page = await through(node, form).catch(() => undefined); // A failed request is not acknowledged.
+      const page = await requestVia(node, form).catch(() => undefined); // A failed request is not acknowledged.
       if (page?.status === 201) {
         acknowledged.add(text);
         written += 1;
@@ -237,7 +249,7 @@ export async function join(name: string, hasFailover: boolean) {
     checkRows: async (done: PastOperations): Promise<{ lost: string[]; aside: number }> => {
       const expectedRows = [...acknowledged];
       const page = await eventually(
-        () => through('node3', { host, path: '/notes' }),
+        () => requestVia('node3', { host, path: '/notes' }),
         ({ status }) => status === 200,
         300_000,
       );
@@ -263,7 +275,7 @@ async function isDeployedWith({ name }: Named, text: string): Promise<boolean> {
   const found = await record(name);
   if (found === undefined) return false;
   const path = `/deploy/${name}-${found.deploy_id}/docker-compose.yml`;
-  return (await on(`${found.master}`, ['cat', path])).stdout === text;
+  return (await runOn(`${found.master}`, ['cat', path])).stdout === text;
 }
 
 function missingRows(rows: readonly string[], notes: string): string[] {

@@ -2,9 +2,9 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
 import type { ContainerStatus__Output as Container } from '../../src/generated/covey/v1/ContainerStatus.ts';
 import type { NodeStatus__Output as NodeStatus } from '../../src/generated/covey/v1/NodeStatus.ts';
-import type { Connection } from '../../src/rpc/connection.ts';
+import type { PeerConnection } from '../../src/rpc/connection.ts';
 import { clusterMethods } from '../../src/rpc/proto.ts';
-import { talkTo } from './ask.ts';
+import { connectToPeer } from './ask.ts';
 import {
   covey,
   deploy,
@@ -21,13 +21,13 @@ import {
 const MAX_PROPAGATION_MS = 2_000;
 
 let app: PublishedApp;
-const peers = new Map<NodeName, Connection>();
+const peers = new Map<NodeName, PeerConnection>();
 
 beforeAll(async () => {
   app = await publish('gossip');
   await destroy(app.http);
   await deploy('node2', app.http, '--master', 'node1', '--slave', 'node2');
-  for (const node of NODES) peers.set(node, await talkTo(node));
+  for (const node of NODES) peers.set(node, await connectToPeer(node));
 });
 afterAll(async () => {
   for (const peer of peers.values()) peer.close();
@@ -51,7 +51,7 @@ async function waitUntilHealthy(): Promise<void> {
 
 /** Returns the status of the node `of`, as reported by `observer`. */
 async function statusSeenBy(observer: NodeName, of: NodeName): Promise<NodeStatus> {
-  const reply = await (peers.get(observer) as Connection).call(clusterMethods.Status, {});
+  const reply = await (peers.get(observer) as PeerConnection).call(clusterMethods.Status, {});
   const found = reply.nodes.find(({ name }) => name === of);
   if (!found) throw new Error(`${observer} does not know ${of}`);
   return found;

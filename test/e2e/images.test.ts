@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { docker } from '../../lab/docker.ts';
 import * as lab from '../../lab/lab.ts';
 import { names } from '../../lab/settings.ts';
-import { cutOffGit, joinGit } from './faulty.ts';
+import { cutOffGit, reconnectGit } from './faulty.ts';
 import {
   composeFile,
   covey,
@@ -13,11 +13,11 @@ import {
   must,
   NODES,
   type NodeName,
-  on,
   type PublishedApp,
   publish,
   record,
-  through,
+  requestVia,
+  runOn,
 } from './support.ts';
 
 /** The host names of two apps that use the same image name. */
@@ -30,7 +30,7 @@ let one: PublishedApp;
 let two: PublishedApp;
 
 const servedRelease = async (node: NodeName, host: string) =>
-  (await through(node, { host, path: '/release' })).body.trim();
+  (await requestVia(node, { host, path: '/release' })).body.trim();
 /** Checks the release that each app serves through every node. */
 async function expectReleases(releaseOfOne: string, releaseOfTwo: string): Promise<void> {
   for (const node of NODES)
@@ -60,7 +60,7 @@ const waitForNodeState = (node: NodeName, state: string, observer: NodeName) =>
   );
 
 beforeAll(async () => {
-  await joinGit();
+  await reconnectGit();
   one = await publish('images-one', { compose: compose(HOSTS.one), release: 'one' });
   two = await publish('images-two', { compose: compose(HOSTS.two), release: 'two' });
   for (const app of [one, two]) {
@@ -71,7 +71,7 @@ beforeAll(async () => {
   await deploy('node1', two.http, '--master', 'node1', '--slave', 'node2');
 });
 afterAll(async () => {
-  await joinGit();
+  await reconnectGit();
   for (const app of [one, two]) await destroy(app.http);
 });
 
@@ -150,7 +150,7 @@ it('a deployed app moves, boots, rolls back and fails over without git or any re
 });
 
 it('a slave that missed a release fetches it when it returns, and can fail over with it', async () => {
-  await joinGit();
+  await reconnectGit();
   await waitForNodeState('node3', 'alive', 'node1');
   for (const release of ['last but one', 'last']) {
     one = await publish('images-one', { compose: compose(HOSTS.one), release });
@@ -170,7 +170,7 @@ it('a slave that missed a release fetches it when it returns, and can fail over 
   const script =
     'cd "$1" && test -e covey.compose.yml && docker compose config --images | xargs docker image inspect -f {{.Id}}';
   await eventually(
-    () => on('node2', ['sh', '-c', script, 'sh', directory]),
+    () => runOn('node2', ['sh', '-c', script, 'sh', directory]),
     ({ exitCode, stdout }) => exitCode === 0 && stdout.trim() === image,
     180_000,
   );

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
-import { formatStamp } from '../../src/volumes/snapshot-name.ts';
-import { buttervolume, originalApp, v1Site } from './inherited.ts';
-import { expectAt, sign } from './placement.ts';
+import { formatSnapshotStamp } from '../../src/volumes/snapshot-name.ts';
+import { buttervolume, deployLegacyApp, v1Site } from './inherited.ts';
+import { expectAt, postNote } from './placement.ts';
 import {
   composeFile,
   covey,
@@ -12,11 +12,11 @@ import {
   eventually,
   must,
   NODES,
-  on,
   type PublishedApp,
   publish,
   record,
-  through,
+  requestVia,
+  runOn,
 } from './support.ts';
 
 const HOST = 'inherited.lab';
@@ -24,7 +24,7 @@ const HOUR_MS = 3_600_000;
 const MB = 1024 * 1024;
 const DATA_MB = 4;
 /** Returns a date in Buttervolume's format, in the local time of a node at UTC+2. */
-const hoursAgo = (hours: number) => formatStamp((Date.now() - hours * HOUR_MS + 2 * HOUR_MS) * 1000);
+const hoursAgo = (hours: number) => formatSnapshotStamp((Date.now() - hours * HOUR_MS + 2 * HOUR_MS) * 1000);
 const LONG_AGO = '2018-01-02T03:04:05.000006';
 const SENT = hoursAgo(30);
 const LAST = hoursAgo(5);
@@ -41,7 +41,7 @@ let compose: string;
 async function expectServed(notes: string): Promise<void> {
   for (const node of NODES) {
     const page = await eventually(
-      () => through(node, { host: HOST, path: '/notes' }),
+      () => requestVia(node, { host: HOST, path: '/notes' }),
       ({ status }) => status === 200,
       120_000,
     );
@@ -73,7 +73,7 @@ beforeAll(async () => {
   await store.write('node1', 'text=first\ntext=second\n');
   await store.snapshot('node1', LAST);
   await store.write('node1', 'text=first\ntext=second\ntext=third\n');
-  original = await originalApp(app, { host: HOST, master: 'node1', slave: 'node2', volume });
+  original = await deployLegacyApp(app, { host: HOST, master: 'node1', slave: 'node2', volume });
   container = await containerIdAndStart();
 });
 afterAll(async () => {
@@ -155,7 +155,7 @@ describe('an app deployed by covey’s predecessor', () => {
       `${pluginsDir}/covey-absent.json`,
     );
     const startedAt = Date.now();
-    const { stderr } = await on('node1', [
+    const { stderr } = await runOn('node1', [
       'docker',
       'volume',
       'create',
@@ -187,7 +187,7 @@ describe('an app deployed by covey’s predecessor', () => {
   });
 
   it('is moved to its slave with its data by a covey deploy', async () => {
-    await sign('node2', HOST, 'fourth');
+    await postNote('node2', HOST, 'fourth');
     await deploy('node3', app.http, '--master', 'node2', '--slave', 'node1', '--wait');
     await expectAt(app, HOST, { master: 'node2', slave: 'node1', notes: ['first', 'second', 'fourth'] });
   });

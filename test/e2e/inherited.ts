@@ -1,5 +1,5 @@
 import * as lab from '../../lab/lab.ts';
-import { must, type NodeName, on, type PublishedApp } from './support.ts';
+import { must, type NodeName, type PublishedApp, runOn } from './support.ts';
 
 const STORE = '/var/lib/buttervolume';
 const DATE = '2018-01-02T030405.000006';
@@ -45,7 +45,7 @@ export function buttervolume(volume: string) {
     send: async (from: NodeName, to: NodeName, date: string) => {
       const stream = await must(from, 'sh', '-c', 'btrfs send -q "$1" | base64', 'sh', snapshotPath(date));
       const receive = ['sh', '-c', 'base64 -d | btrfs receive "$1"', 'sh', `${STORE}/snapshots`];
-      const { exitCode, stderr } = await on(to, receive, { input: stream });
+      const { exitCode, stderr } = await runOn(to, receive, { input: stream });
       if (exitCode !== 0) throw new Error(`${to} did not receive: ${stderr}`);
     },
     /**
@@ -72,7 +72,7 @@ export function buttervolume(volume: string) {
  * Deploys the app as covey's predecessor did: a record without covey's additional fields, a
  * directory named by date, and a container with underscores in its name. Returns the record.
  */
-export async function originalApp(
+export async function deployLegacyApp(
   app: PublishedApp,
   options: { host: string; master: NodeName; slave: NodeName; volume: string },
 ): Promise<Record<string, unknown>> {

@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
-import { coordinatorDies } from './coordinator.ts';
+import { crashCoordinator } from './coordinator.ts';
 import { arm, disarm } from './faulty.ts';
-import { sign } from './placement.ts';
+import { postNote } from './placement.ts';
 import {
   covey,
   destroy,
@@ -9,11 +9,11 @@ import {
   eventually,
   must,
   type NodeName,
-  on,
   type PublishedApp,
   publish,
   record,
-  through,
+  requestVia,
+  runOn,
 } from './support.ts';
 
 const STORE = '/var/lib/buttervolume';
@@ -67,9 +67,9 @@ async function deploy(branch: Branch, ...placement: string[]): Promise<void> {
 }
 
 const notes = async (branch: Branch, via: NodeName = 'node3') =>
-  (await through(via, { host: HOST[branch], path: '/notes' })).body;
+  (await requestVia(via, { host: HOST[branch], path: '/notes' })).body;
 const inMaintenance = async () =>
-  (await on('node1', ['consul', 'kv', 'get', `maintenance/${qualif.name}`])).exitCode === 0;
+  (await runOn('node1', ['consul', 'kv', 'get', `maintenance/${qualif.name}`])).exitCode === 0;
 const startedAt = () =>
   must('node1', 'docker', 'inspect', '--format', '{{.State.StartedAt}} {{.Id}}', `${prod.project}-web-1`);
 const snapshots = async (node: NodeName, { project }: PublishedApp) =>
@@ -86,7 +86,7 @@ function startWriter(): { stop(): Promise<string[]> } {
   const writing = (async () => {
     while (!stopped) {
       const text = `w${written.length}-${Date.now()}`;
-      await sign('node3', HOST.prod, text);
+      await postNote('node3', HOST.prod, text);
       written.push(`text=${text}`);
     }
   })();
@@ -114,7 +114,7 @@ async function migrateUnderLoad(target: NodeName): Promise<{ taken: string; kept
   await point.reached();
   expect(await inMaintenance()).toBe(true);
   await eventually(
-    () => through('node2', { host: HOST.qualif, path: '/notes' }),
+    () => requestVia('node2', { host: HOST.qualif, path: '/notes' }),
     ({ status }) => status === 503,
   );
   await point.release();
@@ -141,14 +141,14 @@ beforeAll(async () => {
   await Promise.all(['prod', 'qualif'].map((branch) => destroy(prod.http, branch)));
   for (const app of [prod, qualif]) await dropSnapshots(app);
   await Promise.all([deploy('prod', '--master', 'node1'), deploy('qualif', '--master', 'node1')]);
-  await sign('node3', HOST.prod, 'of-prod');
-  await sign('node3', HOST.qualif, 'of-qualif');
+  await postNote('node3', HOST.prod, 'of-prod');
+  await postNote('node3', HOST.qualif, 'of-qualif');
   await must('node1', 'sh', '-c', 'echo own > "$0"', `${STORE}/volumes/${qualif.project}_config/mine`);
   await must('node1', 'sh', '-c', 'echo other > "$0"', `${STORE}/volumes/${prod.project}_config/mine`);
 });
 afterEach(() => disarm('node3'));
 afterAll(async () => {
-  await on('node3', ['docker', 'start', 'covey-peer']);
+  await runOn('node3', ['docker', 'start', 'covey-peer']);
   await Promise.all(['prod', 'qualif'].map((branch) => destroy(prod.http, branch)));
 });
 
@@ -176,7 +176,7 @@ it('a migration across nodes also updates the target’s slave and leaves no sna
   expect(await snapshots('node2', prod)).toEqual([]);
   expect(await must('node2', 'cat', '/var/lib/covey/pins.json')).toContain(qualif.project);
   for (const node of ['node1', 'node2'] as const)
-    expect((await on(node, ['cat', '/var/lib/covey/pins.json'])).stdout).not.toContain(prod.project);
+    expect((await runOn(node, ['cat', '/var/lib/covey/pins.json'])).stdout).not.toContain(prod.project);
   const replicas = await snapshots('node3', qualif);
   const newest = replicas.filter(
     (name) => name.startsWith(`${qualif.project}_data@`) && !name.includes('@+'),
@@ -188,7 +188,7 @@ it('a migration is undone completely if post_migrate.sh fails', async () => {
   const poison = `${STORE}/volumes/${prod.project}_data/poison`;
   await must('node1', 'touch', poison);
   const before = { data: await notes('qualif'), record: await record(qualif.name), ran: await startedAt() };
-  await sign('node3', HOST.prod, 'newer');
+  await postNote('node3', HOST.prod, 'newer');
   const { exitCode, stderr } = await runMigration();
   await must('node1', 'rm', poison);
   expect([exitCode, stderr]).toEqual([2, expect.stringMatching(/post_migrate.*The operation was undone\./s)]);
@@ -205,7 +205,7 @@ it('a migration is undone completely if post_migrate.sh fails', async () => {
 
 it('a migration is undone, including its maintenance mode, if its coordinator dies', async () => {
   const before = await notes('qualif');
-  await coordinatorDies({ node: 'node3', point: 'begin:start@node2', command: migrateArgs(), of: qualif });
+  await crashCoordinator({ node: 'node3', point: 'begin:start@node2', command: migrateArgs(), of: qualif });
   const targetNotes = () => notes('qualif', 'node1');
   await eventually(targetNotes, (body) => body === before, 180_000);
   expect(await inMaintenance()).toBe(false);
@@ -230,5 +230,5 @@ it('a migrate event with `update: false` skips update.sh and preserves an existi
     (text) => text.includes('text=newer\n'),
   );
   expect(body.endsWith('text=cleaned\n')).toBe(true);
-  expect((await on('node2', ['cat', `${directory}/both`])).exitCode).not.toBe(0);
+  expect((await runOn('node2', ['cat', `${directory}/both`])).exitCode).not.toBe(0);
 });

@@ -6,9 +6,9 @@ import {
   eventually,
   must,
   NODES,
-  on,
   type PublishedApp,
   publish,
+  runOn,
 } from './support.ts';
 
 const curl = (node: string, path: string) =>
@@ -34,7 +34,7 @@ describe('a peer’s monitoring endpoints', () => {
     for (const node of NODES) {
       expect(JSON.parse(await curl(node, '/healthz'))).toEqual({ healthy: true });
       const ready = await eventually(
-        async () => (await on(node, ['curl', '--silent', 'http://127.0.0.1:7702/readyz'])).stdout,
+        async () => (await runOn(node, ['curl', '--silent', 'http://127.0.0.1:7702/readyz'])).stdout,
         (body) => JSON.parse(body || '{}').ready === true,
         60_000,
       );

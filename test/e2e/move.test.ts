@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { expectAt, sign } from './placement.ts';
+import { expectAt, postNote } from './placement.ts';
 import { covey, deploy, destroy, type PublishedApp, publish, record } from './support.ts';
 
 const HOST = 'move.lab';
@@ -15,7 +15,7 @@ afterAll(() => destroy(app.http));
 // The acceptance matrix (acceptance/table.ts) covers the successful moves.
 describe('an app with data', () => {
   it('stays on its master if the new release does not start on the target node', async () => {
-    await sign('node1', HOST, 'one');
+    await postNote('node1', HOST, 'one');
     const before = await record(app.name);
     await publish('move', { release: 'broken', files: { 'server.pl': 'die "no luck\\n";' } });
     const moving = ['move', app.name, '--to', 'node1', '--slave', 'node2'];

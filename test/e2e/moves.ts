@@ -18,7 +18,7 @@ import {
   type PublishedApp,
   publish,
   record,
-  through,
+  requestVia,
 } from './support.ts';
 
 /** The steps of a move in order, each with the role of the node that runs it. */
@@ -75,7 +75,7 @@ export const FAULTS = {
   'the machine of the new master is off': machineDies('next'),
   'Consul loses its leader': {
     strike: async () => {
-      leader = await leaderOf();
+      leader = await consulLeader();
       await must(leader, 'docker', 'kill', 'covey-consul');
     },
     mend: async () => leader && must(leader, 'docker', 'start', 'covey-consul'),
@@ -100,7 +100,7 @@ export const FAULTS = {
 export type FaultName = keyof typeof FAULTS;
 
 /** Returns the node that is Consul's current leader. */
-export async function leaderOf(): Promise<NodeName> {
+export async function consulLeader(): Promise<NodeName> {
   const output = await must('node3', 'consul-api', 'status/leader');
   for (const node of NODES) if (output.includes(`"${await lab.address(node)}:`)) return node;
   throw new Error(`no leader: ${output}`);
@@ -137,7 +137,7 @@ export async function movingApp(repo: string) {
       while (isWriting) {
         const text = `note${written++}`;
         // A failed request is not acknowledged.
-        const page = await through(via, { host, path: '/notes', form: { text } }).catch(() => undefined);
+        const page = await requestVia(via, { host, path: '/notes', form: { text } }).catch(() => undefined);
         if (page?.status === 201) acknowledged.add(text);
         await new Promise((resolve) => setTimeout(resolve, 50)); // The delay sets the client's write rate.
       }
@@ -188,7 +188,7 @@ export async function movingApp(repo: string) {
         // A coordinator that was powered off still has the armed fault point.
         await disarm(roles.third);
       }
-      await settled([app]);
+      await waitUntilIdle([app]);
       await expectIntact();
       await deploy(roles.third, app.http, ...command(roles).slice(3), '--wait');
       expect(await record(app.name)).toMatchObject({ master: roles.next, slave: roles.old });
@@ -204,7 +204,7 @@ export async function movingApp(repo: string) {
       } finally {
         await stopWriting();
       }
-      await settled([app]);
+      await waitUntilIdle([app]);
       await expectIntact();
       const { master: now } = (await record(app.name)) as { master: NodeName };
       master = now;
@@ -221,7 +221,7 @@ export async function movingApp(repo: string) {
    */
   async function expectIntact(): Promise<void> {
     const page = await eventually(
-      () => through('node3', { host, path: '/notes' }),
+      () => requestVia('node3', { host, path: '/notes' }),
       ({ status }) => status === 200,
       120_000,
     );
@@ -236,7 +236,7 @@ export async function movingApp(repo: string) {
  * Waits until all peers are ready, all Consul members are alive, and the apps have neither a
  * journal nor a lock.
  */
-export async function settled(
+export async function waitUntilIdle(
   apps: readonly Pick<PublishedApp, 'name'>[],
   timeoutMs = 180_000,
 ): Promise<void> {

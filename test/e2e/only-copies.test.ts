@@ -7,8 +7,8 @@ import {
   dropSnapshots,
   eventually,
   must,
-  on,
   publish,
+  runOn,
 } from './support.ts';
 
 const SNAPSHOTS = '/var/lib/buttervolume/snapshots';
@@ -43,7 +43,7 @@ it('at most one of two apps starts if both are deployed at once with the same vo
   onTestFinished(async () => {
     for (const { http } of apps) await destroy(http);
     // The snapshot exists only if one of the apps started.
-    await on('node1', ['sh', '-c', `btrfs subvolume delete ${SNAPSHOTS}/contested@*`]);
+    await runOn('node1', ['sh', '-c', `btrfs subvolume delete ${SNAPSHOTS}/contested@*`]);
   });
   const results = await Promise.all(
     apps.map(({ http }, at) => covey(`node${at + 2}`, 'deploy', http, 'master', '--master', 'node1')),

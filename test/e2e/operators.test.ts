@@ -10,12 +10,12 @@ import {
   must,
   NODES,
   type NodeName,
-  on,
   type PublishedApp,
   publish,
   record,
+  requestVia,
   rootCertificate,
-  through,
+  runOn,
 } from './support.ts';
 
 const HOST = 'operators.lab';
@@ -69,7 +69,7 @@ describe('consul event', () => {
     expect(
       (
         await eventually(
-          () => through('node2', { host: HOST, path: '/release' }),
+          () => requestVia('node2', { host: HOST, path: '/release' }),
           ({ status }) => status === 200,
         )
       ).body,
@@ -83,7 +83,7 @@ describe('consul event', () => {
     await fireEvent('node2', 'deploy', `{"repo": "${name}"}`);
     for (const node of NODES) {
       await eventually(
-        () => on(node, ['docker', 'logs', '--since', '5m', 'covey-peer']),
+        () => runOn(node, ['docker', 'logs', '--since', '5m', 'covey-peer']),
         ({ stdout }) =>
           stdout.includes(`Unknown event name: ${name}`) &&
           stdout.includes('Wrong event payload format. Please provide json: '),
@@ -102,7 +102,7 @@ describe('maintenance', () => {
     await must('node2', ...(put ? [...put, key, 'x'] : ['covey', 'maintenance', 'on', app.name]));
     for (const node of NODES) {
       const page = await eventually(
-        () => through(node, { host: HOST, path: '/any/path' }),
+        () => requestVia(node, { host: HOST, path: '/any/path' }),
         ({ status }) => status === 503,
       );
       expect(page.headers['retry-after']).toMatch(/^\d+$/);
@@ -112,7 +112,7 @@ describe('maintenance', () => {
     await must('node3', ...(remove ? [...remove, key] : ['covey', 'maintenance', 'off', app.name]));
     for (const node of NODES) {
       await eventually(
-        () => through(node, { host: HOST, path: '/release' }),
+        () => requestVia(node, { host: HOST, path: '/release' }),
         ({ status }) => status === 200,
       );
     }
@@ -165,7 +165,7 @@ describe('a manual edit of a record', () => {
         ({ stdout }) => stdout.includes(`app/${app.name} is not valid JSON`),
       );
       for (const node of NODES)
-        expect((await through(node, { host: HOST, path: '/release' })).status).toBe(200);
+        expect((await requestVia(node, { host: HOST, path: '/release' })).status).toBe(200);
     } finally {
       await must('node1', 'consul', 'kv', 'put', key, good.trim());
     }
@@ -180,13 +180,13 @@ describe('a manual edit of a record', () => {
 describe('a peer that is killed', () => {
   it('does not interrupt apps and routes, and can be restarted', async () => {
     await must('node1', 'docker', 'kill', 'covey-peer');
-    expect((await through('node3', { host: HOST, path: '/release' })).body).toBe('one\n');
+    expect((await requestVia('node3', { host: HOST, path: '/release' })).body).toBe('one\n');
     await must('node1', 'docker', 'start', 'covey-peer');
     await eventually(
       () => must('node1', 'covey', 'health'),
       () => true,
     );
-    expect((await through('node3', { host: HOST, path: '/release' })).body).toBe('one\n');
+    expect((await requestVia('node3', { host: HOST, path: '/release' })).body).toBe('one\n');
   });
 
   it('stops an app after its restart if the record now names another master', async () => {
@@ -209,7 +209,7 @@ describe('a peer that is killed', () => {
         'debian:trixie-slim',
         'true',
       ];
-      const { exitCode, stderr } = await on('node1', mount);
+      const { exitCode, stderr } = await runOn('node1', mount);
       expect(exitCode).not.toBe(0);
       expect(stderr).toMatch(/whose master is node2/);
     } finally {
@@ -217,7 +217,7 @@ describe('a peer that is killed', () => {
     }
     await must('node1', 'docker', 'restart', 'covey-peer');
     await eventually(
-      () => through('node3', { host: HOST, path: '/notes' }),
+      () => requestVia('node3', { host: HOST, path: '/notes' }),
       ({ status }) => status === 200,
     );
     await deploy('node1', app.http, '--master', 'node1', '--slave', 'node2');
@@ -241,12 +241,12 @@ describe('nodes that disagree about an app’s master', () => {
     await setRoute('node1', HOST, 'node-node2');
     try {
       const startedAt = Date.now();
-      expect((await through('node2', { host: HOST, path: '/release' })).status).toBe(503);
-      await expect(through('node2', { host: HOST, path: '/release', ca })).rejects.toThrow();
+      expect((await requestVia('node2', { host: HOST, path: '/release' })).status).toBe(503);
+      await expect(requestVia('node2', { host: HOST, path: '/release', ca })).rejects.toThrow();
       expect(Date.now() - startedAt).toBeLessThan(10_000);
     } finally {
       await setRoute('node1', HOST, 'node-node1');
     }
-    expect((await through('node2', { host: HOST, path: '/release', ca })).status).toBe(200);
+    expect((await requestVia('node2', { host: HOST, path: '/release', ca })).status).toBe(200);
   });
 });

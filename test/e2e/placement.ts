@@ -1,6 +1,14 @@
 import { expect } from 'vitest';
 import { records } from './keys.ts';
-import { eventually, mustAll, NODES, type NodeName, type PublishedApp, record, through } from './support.ts';
+import {
+  eventually,
+  mustAll,
+  NODES,
+  type NodeName,
+  type PublishedApp,
+  record,
+  requestVia,
+} from './support.ts';
 
 /** The roles in a move: the app moves from `old` to `next`, and `third` coordinates. */
 export interface Roles {
@@ -45,12 +53,12 @@ function resourcesOfApp(app: Named, all: Awaited<ReturnType<typeof listResources
 }
 
 /** Returns a summary of an app's resources on a node. */
-export const held = async (app: PublishedApp, node: NodeName) =>
+export const resourcesOn = async (app: PublishedApp, node: NodeName) =>
   resourcesOfApp(app, await listResources(node));
 
 /** Adds a line to the app's notes. */
-export async function sign(node: NodeName, host: string, text: string): Promise<void> {
-  expect((await through(node, { host, path: '/notes', form: { text } })).status).toBe(201);
+export async function postNote(node: NodeName, host: string, text: string): Promise<void> {
+  expect((await requestVia(node, { host, path: '/notes', form: { text } })).status).toBe(201);
 }
 
 /**
@@ -106,7 +114,7 @@ export async function expectAt(
   const { master, slave, notes } = expected;
   expect(await record(app.name)).toMatchObject({ master, slave });
   for (const node of NODES) {
-    const page = await through(node, { host, path: '/notes' });
+    const page = await requestVia(node, { host, path: '/notes' });
     expect([page.status, page.body]).toEqual([200, notes.map((note) => `text=${note}\n`).join('')]);
   }
   await expectRoles(app);

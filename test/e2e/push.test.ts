@@ -17,7 +17,7 @@ import {
   NODES,
   type NodeName,
   record,
-  through,
+  requestVia,
 } from './support.ts';
 
 const HOST = 'pushed.lab';
@@ -75,7 +75,7 @@ async function push(node: NodeName, release: string, ...args: string[]): Promise
 
 async function expectServed(release: string, nodes: readonly NodeName[] = NODES): Promise<void> {
   for (const node of nodes) {
-    const page = await through(node, { host: HOST, path: '/release' });
+    const page = await requestVia(node, { host: HOST, path: '/release' });
     expect([node, page.status, page.body]).toEqual([node, 200, `${release}\n`]);
   }
 }
@@ -84,7 +84,9 @@ it('`covey push` deploys a local repository, and the app can then be moved, even
   await run(['git', 'init', '--quiet', '--initial-branch=master'], { cwd: shop });
   await push('node3', 'one', '--master', 'node1', '--slave', 'node2');
   await expectServed('one');
-  expect((await through('node3', { host: HOST, path: '/notes', form: { text: 'kept' } })).status).toBe(201);
+  expect((await requestVia('node3', { host: HOST, path: '/notes', form: { text: 'kept' } })).status).toBe(
+    201,
+  );
 
   await push('node1', 'two');
   await expectServed('two');
@@ -108,5 +110,5 @@ it('`covey push` deploys a local repository, and the app can then be moved, even
   await expectServed('three', ['node2', 'node3']);
   await push('node2', 'four');
   await expectServed('four', ['node2', 'node3']);
-  expect((await through('node2', { host: HOST, path: '/notes' })).body).toBe('text=kept\n');
+  expect((await requestVia('node2', { host: HOST, path: '/notes' })).body).toBe('text=kept\n');
 });

@@ -11,8 +11,8 @@ import {
   type PublishedApp,
   publish,
   record,
+  requestVia,
   shortName,
-  through,
 } from './support.ts';
 
 let app: PublishedApp;
@@ -90,7 +90,7 @@ describe('an impossible deploy is rejected and changes nothing', () => {
       expect(stderr).toMatch(/Cannot use node3 as the master: Consul reports the node as "failed"/);
       expect(exitCode).not.toBe(0);
       // The other nodes keep serving, and a deploy among them succeeds.
-      expect((await through('node2', { host: 'refusals.lab', path: '/release' })).status).toBe(200);
+      expect((await requestVia('node2', { host: 'refusals.lab', path: '/release' })).status).toBe(200);
       await deploy('node2', app.http, '--master', 'node1');
     } finally {
       await lab.start('node3');
@@ -101,7 +101,7 @@ describe('an impossible deploy is rejected and changes nothing', () => {
       );
     }
     const page = await eventually(
-      () => through('node3', { host: 'refusals.lab', path: '/release' }),
+      () => requestVia('node3', { host: 'refusals.lab', path: '/release' }),
       ({ status }) => status === 200,
     );
     expect(page.body).toBe('one\n');

@@ -1,4 +1,4 @@
-import { eventually, must, on } from './support.ts';
+import { eventually, must, runOn } from './support.ts';
 
 /** The address of a machine's local registry. Docker allows plain HTTP only on loopback. */
 export const REGISTRY = '127.0.0.1:5000';
@@ -11,7 +11,7 @@ export async function startRegistry(node: string, { password = '' } = {}): Promi
   if (password !== '') {
     const hashing = ['caddy', 'hash-password', '--plaintext', password];
     const hash = await must(node, 'docker', 'exec', 'covey-caddy', ...hashing);
-    await on(node, ['tee', '/tmp/registry.htpasswd'], { input: `ops:${hash}` });
+    await runOn(node, ['tee', '/tmp/registry.htpasswd'], { input: `ops:${hash}` });
     auth = 'auth: { htpasswd: { realm: lab, path: /tmp/registry.htpasswd } }';
   }
   const settings = `version: 0.1
@@ -19,12 +19,12 @@ storage: { filesystem: { rootdirectory: /tmp/registry } }
 http: { addr: "${REGISTRY}" }
 ${auth}
 `;
-  await on(node, ['tee', '/tmp/registry.yml'], { input: settings });
+  await runOn(node, ['tee', '/tmp/registry.yml'], { input: settings });
   const start =
     'setsid docker-registry serve /tmp/registry.yml > /tmp/registry.log 2>&1 & echo $! > /tmp/registry.pid';
   await must(node, 'sh', '-c', start);
   await eventually(
-    () => on(node, ['bash', '-c', `exec 3<>/dev/tcp/${REGISTRY.replace(':', '/')}`]),
+    () => runOn(node, ['bash', '-c', `exec 3<>/dev/tcp/${REGISTRY.replace(':', '/')}`]),
     ({ exitCode }) => exitCode === 0,
   );
 }

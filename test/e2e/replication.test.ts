@@ -10,7 +10,7 @@ import {
   type NodeName,
   type PublishedApp,
   publish,
-  through,
+  requestVia,
 } from './support.ts';
 
 const HOST = 'replication.lab';
@@ -42,7 +42,7 @@ beforeAll(async () => {
 afterAll(() => destroy(app.http));
 
 const postNote = async (node: NodeName, text: string) =>
-  expect((await through(node, { host: HOST, path: '/notes', form: { text } })).status).toBe(201);
+  expect((await requestVia(node, { host: HOST, path: '/notes', form: { text } })).status).toBe(201);
 
 /** Returns the notes in a node's newest snapshot of the volume. */
 const notesOn = (node: NodeName) =>
@@ -140,7 +140,7 @@ describe('a volume with the label covey.snapshot, without a slave', () => {
       ['one', 'text=one\n'],
       ['two', 'text=one\ntext=two\n'],
     ] as const) {
-      expect((await through('node3', { host, path: '/notes', form: { text } })).status).toBe(201);
+      expect((await requestVia('node3', { host, path: '/notes', form: { text } })).status).toBe(201);
       await eventually(
         () => must('node1', 'sh', '-c', newest),
         (found) => found === notes,

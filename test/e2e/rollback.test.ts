@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { coordinatorDies } from './coordinator.ts';
+import { crashCoordinator } from './coordinator.ts';
 import { arm, disarm } from './faulty.ts';
-import { expectAt, sign } from './placement.ts';
+import { expectAt, postNote } from './placement.ts';
 import {
   composeFile,
   covey,
@@ -9,12 +9,12 @@ import {
   destroy,
   dropSnapshots,
   must,
-  on,
   type PublishedApp,
   publish,
   record,
+  requestVia,
+  runOn,
   shortName,
-  through,
 } from './support.ts';
 
 const HOST = 'rollback.lab';
@@ -34,7 +34,7 @@ async function deployRelease(text: string): Promise<void> {
 }
 /** Checks the served release and notes, and that no node has leftovers. */
 async function expectServed(text: string, ...notes: string[]): Promise<void> {
-  expect((await through('node2', { host: HOST, path: '/release' })).body).toBe(`${text}\n`);
+  expect((await requestVia('node2', { host: HOST, path: '/release' })).body).toBe(`${text}\n`);
   await expectAt(app, HOST, { master: 'node1', slave: 'node2', notes });
 }
 async function image(): Promise<string> {
@@ -69,21 +69,21 @@ beforeAll(async () => {
   await destroy(app.http);
   await dropSnapshots(app);
   await deploy('node3', app.http, ...deployment);
-  await sign('node3', HOST, 'first');
+  await postNote('node3', HOST, 'first');
   const one = await image();
   firstDeployId = String((await record(app.name))?.deploy_id);
   await deployRelease('two');
-  await sign('node3', HOST, 'second');
+  await postNote('node3', HOST, 'second');
   images = [one, await image()];
   expect(images[1]).not.toBe(one);
 });
 afterEach(() => disarm('node3'));
 afterAll(async () => {
-  await on('node3', ['docker', 'start', 'covey-peer']);
+  await runOn('node3', ['docker', 'start', 'covey-peer']);
   await destroy(app.http);
   const retainedImages = await must('node1', 'docker', 'images', '--quiet', `covey-kept/${app.project}`);
   expect(retainedImages).toBe('');
-  expect((await on('node1', ['consul', 'kv', 'get', `covey/releases/${app.name}`])).exitCode).not.toBe(0);
+  expect((await runOn('node1', ['consul', 'kv', 'get', `covey/releases/${app.name}`])).exitCode).not.toBe(0);
 });
 
 describe('a rollback', () => {
@@ -114,7 +114,7 @@ describe('a rollback', () => {
 
   it('is undone if its coordinator dies', async () => {
     const command = ['rollback', app.name, '--yes'];
-    await coordinatorDies({ node: 'node3', point: 'end:restore@node1', command, of: app });
+    await crashCoordinator({ node: 'node3', point: 'end:restore@node1', command, of: app });
     await expectServed('two', 'first', 'second');
   });
 

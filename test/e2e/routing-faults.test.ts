@@ -11,8 +11,8 @@ import {
   type PublishedApp,
   publish,
   record,
+  requestVia,
   shortName,
-  through,
 } from './support.ts';
 
 const HOST = 'shared-host.lab';
@@ -47,7 +47,7 @@ afterAll(async () => {
 });
 
 async function expectBothServed(node: string): Promise<void> {
-  const get = async (path: string) => (await through(node, { host: HOST, path })).body.trim();
+  const get = async (path: string) => (await requestVia(node, { host: HOST, path })).body.trim();
   await eventually(
     () => Promise.all([get('/release'), get('/api/release')]),
     (releases) => releases.join() === 'front,api',
@@ -73,8 +73,8 @@ it('rejects a move of one of two apps that share a host, and the commands in the
   };
 
   await run(commands.slice(0, 2));
-  expect((await through('node3', { host: HOST, path: '/api/release' })).body.trim()).toBe('api');
-  expect((await through('node3', { host: HOST, path: '/release' })).status).toBe(503);
+  expect((await requestVia('node3', { host: HOST, path: '/api/release' })).body.trim()).toBe('api');
+  expect((await requestVia('node3', { host: HOST, path: '/release' })).status).toBe(503);
   expect((await covey('node1', 'status')).stdout).toContain(`${HOST} is split between nodes`);
 
   await run(commands.slice(2));

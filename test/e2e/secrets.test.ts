@@ -11,7 +11,7 @@ import {
   NODES,
   type PublishedApp,
   publish,
-  through,
+  requestVia,
 } from './support.ts';
 
 const HOST = 'secrets.lab';
@@ -30,7 +30,7 @@ const compose = `${composeFile(
 const hashOf = (value: string) => createHash('sha256').update(value).digest('hex');
 const expectSecretServed = (value: string) =>
   eventually(
-    () => through('node3', { host: HOST, path: '/release' }),
+    () => requestVia('node3', { host: HOST, path: '/release' }),
     ({ body }) => body.trim() === hashOf(value),
     180_000,
   );

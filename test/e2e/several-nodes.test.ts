@@ -1,7 +1,14 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
 import type { Problem } from '../../src/lib/problem.ts';
-import { expectOn, HOST, publishOn, releases, running, severalApp } from './several.ts';
+import {
+  expectOn,
+  HOST,
+  publishMultiNodeApp,
+  publishOn,
+  releaseDirsByNode,
+  servedReleases,
+} from './several.ts';
 import {
   covey,
   deploy,
@@ -11,11 +18,11 @@ import {
   NODES,
   type PublishedApp,
   record,
+  requestVia,
   rootCertificate,
   shortName,
-  through,
 } from './support.ts';
-import { visiting } from './visiting.ts';
+import { startTraffic } from './visiting.ts';
 
 let app: PublishedApp;
 
@@ -29,7 +36,7 @@ async function hasImage(node: string, id: string): Promise<boolean> {
 }
 
 beforeAll(async () => {
-  app = await severalApp();
+  app = await publishMultiNodeApp();
 });
 afterAll(() => destroy(app.http));
 
@@ -41,10 +48,10 @@ describe('a service with `covey.nodes: all`', () => {
       balanced: { nodes: ['node1', 'node2', 'node3'], services: ['web'], hosts: [HOST] },
     });
     await expectOn(app, NODES);
-    expect(await releases()).toEqual(['200 one']);
+    expect(await servedReleases()).toEqual(['200 one']);
     const ca = await rootCertificate('node1');
     await eventually(
-      () => releases(ca),
+      () => servedReleases(ca),
       (found) => `${found}` === '200 one',
     );
   });
@@ -114,13 +121,13 @@ describe('a service with `covey.nodes: all`', () => {
   it('is updated node by node without a failed request', async () => {
     await publishOn('all', 'two');
     const before = await Promise.all(NODES.map(imageOn));
-    const traffic = visiting(HOST, '/release');
+    const traffic = startTraffic(HOST, '/release');
     await deploy('node2', app.http, '--master', 'node1');
     const { failed, served } = await traffic.end();
     expect(failed).toEqual([]);
     for (const node of NODES) expect(served[node]).toBeGreaterThan(10);
     await expectOn(app, NODES);
-    expect(await releases()).toEqual(['200 two']);
+    expect(await servedReleases()).toEqual(['200 two']);
     // Every node retains the previous image, so a rollback works even after another node is lost.
     const hasPreviousImage = await Promise.all(
       NODES.map((node, index) => hasImage(node, before[index] ?? '')),
@@ -137,7 +144,7 @@ describe('a lost node', () => {
     while (Date.now() - lostAt < 8_000) {
       for (const node of ['node1', 'node2']) {
         const sentAt = Date.now();
-        const status = await through(node, { host: HOST, path: '/release' }).then(
+        const status = await requestVia(node, { host: HOST, path: '/release' }).then(
           (page) => page.status,
           () => 0,
         );
@@ -153,14 +160,16 @@ describe('a lost node', () => {
     const { stdout } = await deploy('node1', app.http, '--master', 'node2');
     expect(stdout).toContain('node3 is skipped for now');
     expect((await record(app.name))?.balanced).toMatchObject({ nodes: ['node2', 'node1', 'node3'] });
-    await expect(through('node1', { host: HOST, path: '/release' })).resolves.toMatchObject({ status: 200 });
+    await expect(requestVia('node1', { host: HOST, path: '/release' })).resolves.toMatchObject({
+      status: 200,
+    });
   });
 
   it('runs the current release when it returns', async () => {
     await lab.start('node3');
     await expectOn(app, NODES);
     await eventually(
-      () => releases(),
+      () => servedReleases(),
       (found) => `${found}` === '200 four',
     );
   });
@@ -169,7 +178,7 @@ describe('a lost node', () => {
 describe('destroying an app on several nodes', () => {
   it('removes its containers and directories from every node', async () => {
     await destroy(app.http);
-    expect(await running(app)).toEqual({});
+    expect(await releaseDirsByNode(app)).toEqual({});
     for (const node of NODES) expect(await must(node, 'ls', '/deploy')).not.toContain(app.name);
   });
 });

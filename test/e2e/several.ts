@@ -6,8 +6,8 @@ import {
   type PublishedApp,
   publish,
   record,
+  requestVia,
   rootCertificate,
-  through,
 } from './support.ts';
 
 export const HOST = 'several.lab';
@@ -32,7 +32,7 @@ networks:
 `;
 
 /** Returns the service's release directory for each node on which it runs. */
-export async function running(app: PublishedApp): Promise<Record<string, string>> {
+export async function releaseDirsByNode(app: PublishedApp): Promise<Record<string, string>> {
   const found: Record<string, string> = {};
   for (const node of NODES) {
     const format = '{{.Names}} {{.Label "com.docker.compose.project.working_dir"}}';
@@ -48,18 +48,18 @@ export async function expectOn(app: PublishedApp, nodes: readonly string[]): Pro
   const directory = `/deploy/${app.name}-${(await record(app.name))?.deploy_id}`;
   const expected = Object.fromEntries(nodes.map((node) => [node, directory]));
   await eventually(
-    () => running(app),
+    () => releaseDirsByNode(app),
     (found) => JSON.stringify(found) === JSON.stringify(expected),
     120_000,
   );
 }
 
 /** Sends several requests through each node and returns the distinct responses. */
-export async function releases(ca?: string): Promise<string[]> {
+export async function servedReleases(ca?: string): Promise<string[]> {
   const found = new Set<string>();
   for (const node of NODES) {
     for (let count = 0; count < 6; count += 1) {
-      const { status, body } = await through(node, { host: HOST, path: '/release', ...(ca && { ca }) });
+      const { status, body } = await requestVia(node, { host: HOST, path: '/release', ...(ca && { ca }) });
       found.add(`${status} ${body.trim()}`);
     }
   }
@@ -73,7 +73,7 @@ export const publishOn = (nodes: string, release: string, extra?: string): Promi
   publish('several', { compose: compose(nodes, extra), release });
 
 /** Publishes the app without deploying it. */
-export async function severalApp(): Promise<PublishedApp> {
+export async function publishMultiNodeApp(): Promise<PublishedApp> {
   // Wait for the shared root CA. Until then, a new machine issues certificates under its own root.
   await eventually(
     () => Promise.all(NODES.map(rootCertificate)),

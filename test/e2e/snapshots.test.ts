@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { coordinatorDies } from './coordinator.ts';
+import { crashCoordinator } from './coordinator.ts';
 import { disarm } from './faulty.ts';
-import { expectAt, sign } from './placement.ts';
+import { expectAt, postNote } from './placement.ts';
 import {
   composeFile,
   covey,
@@ -11,12 +11,12 @@ import {
   eventually,
   must,
   type NodeName,
-  on,
   type PublishedApp,
   publish,
   record,
+  requestVia,
+  runOn,
   shortName,
-  through,
 } from './support.ts';
 
 const HOST = 'snapshots.lab';
@@ -59,7 +59,7 @@ beforeAll(async () => {
   await destroy(app.http);
   await dropSnapshots(app);
   await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
-  await sign('node3', HOST, 'one');
+  await postNote('node3', HOST, 'one');
   // Wait for the snapshot of the first replication. The next one is an hour away.
   await eventually(
     async () =>
@@ -69,9 +69,9 @@ beforeAll(async () => {
 });
 afterEach(() => disarm('node3'));
 afterAll(async () => {
-  await on('node3', ['docker', 'start', 'covey-peer']);
-  await on('node1', ['btrfs', 'subvolume', 'delete', `${STORE}/volumes/snapshots-trial`]);
-  await on('node1', ['btrfs', 'subvolume', 'delete', `${STORE}/volumes/snapshots-rescue`]);
+  await runOn('node3', ['docker', 'start', 'covey-peer']);
+  await runOn('node1', ['btrfs', 'subvolume', 'delete', `${STORE}/volumes/snapshots-trial`]);
+  await runOn('node1', ['btrfs', 'subvolume', 'delete', `${STORE}/volumes/snapshots-rescue`]);
   await destroy(app.http);
 });
 
@@ -81,7 +81,7 @@ describe('a restore', () => {
   it('brings back a snapshot’s data after confirmation, and saves the later writes in a safety snapshot', async () => {
     [firstSnapshot = ''] = savedSnapshots(await run('snapshot', app.name));
     expect(firstSnapshot).toContain(`${volume}@`);
-    await sign('node3', HOST, 'two');
+    await postNote('node3', HOST, 'two');
     const before = await record(app.name);
     const plan = await run('restore', app.name, '--snapshot', firstSnapshot, '--plan');
     expect(plan).toMatch(new RegExp(`Volume data is restored from snapshot ${volume}@.* old\\.`));
@@ -105,7 +105,7 @@ describe('a restore', () => {
   });
 
   it('of the newest snapshot repeats the previous restore, and its safety snapshot can be restored', async () => {
-    await sign('node3', HOST, 'three');
+    await postNote('node3', HOST, 'three');
     const [safetySnapshot = ''] = savedSnapshots(await run('restore', app.name, '--yes'));
     await expectServed('one');
     expect(await notesIn('node1', safetySnapshot)).toBe('text=one\ntext=three\n');
@@ -117,7 +117,7 @@ describe('a restore', () => {
     await must('node1', 'touch', `${STORE}/volumes/${volume}/broken`);
     const [broken = ''] = savedSnapshots(await run('snapshot', app.name));
     await must('node1', 'rm', `${STORE}/volumes/${volume}/broken`);
-    await sign('node3', HOST, 'four');
+    await postNote('node3', HOST, 'four');
     const { exitCode, stderr } = await covey('node3', 'restore', app.name, '--snapshot', broken, '--yes');
     expect([exitCode, stderr]).toEqual([2, expect.stringContaining('The operation was undone.')]);
     await expectServed('one', 'three', 'four');
@@ -131,14 +131,14 @@ describe('a restore', () => {
   });
 
   it('is undone by another peer if its coordinator dies', async () => {
-    const fetchNotes = () => through('node2', { host: HOST, path: '/notes' });
+    const fetchNotes = () => requestVia('node2', { host: HOST, path: '/notes' });
     const meanwhile = () => eventually(fetchNotes, ({ body }) => body.includes('four'), 180_000);
-    await coordinatorDies({ ...crashAt('end:restore@node1'), meanwhile });
+    await crashCoordinator({ ...crashAt('end:restore@node1'), meanwhile });
     await expectServed('one', 'three', 'four');
   });
 
   it('is undone if its coordinator dies at the health check and restarts', async () => {
-    await coordinatorDies(crashAt('begin:health@node1'));
+    await crashCoordinator(crashAt('begin:health@node1'));
     await expectServed('one', 'three', 'four');
   });
 
@@ -160,7 +160,7 @@ it('a clone is a writable copy, and never overwrites an existing volume', async 
   await must('node1', 'sh', '-c', 'echo text=trial >> "$0"', notes);
   expect(await must('node1', 'cat', notes)).toBe('text=one\ntext=three\ntext=four\ntext=trial\n');
   expect((await covey('node3', ...cloning)).exitCode).toBe(73);
-  const page = await through('node3', { host: HOST, path: '/notes' });
+  const page = await requestVia('node3', { host: HOST, path: '/notes' });
   expect(page.body).toBe('text=one\ntext=three\ntext=four\n');
 });
 

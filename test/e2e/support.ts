@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as lab from '../../lab/lab.ts';
 import type { RunOptions, RunResult } from '../../lab/run.ts';
-import { type Page, type Visit, visit } from '../../lab/visitor.ts';
+import { type Page, requestSite, type SiteRequest } from '../../lab/visitor.ts';
 import { identify } from '../../src/app/identity.ts';
 
 export const NODES = ['node1', 'node2', 'node3'] as const;
@@ -81,7 +81,7 @@ export async function publish(repo: string, source: AppSource = {}): Promise<Pub
 }
 
 /** Runs a command on a machine. A non-zero exit status is part of the result. */
-export const on = (node: string, argv: readonly string[], options?: RunOptions): Promise<RunResult> =>
+export const runOn = (node: string, argv: readonly string[], options?: RunOptions): Promise<RunResult> =>
   lab.exec(node, argv, options);
 
 /** Runs a command on a machine and returns its standard output. Throws if the command fails. */
@@ -130,7 +130,7 @@ export async function dropSnapshots({ project }: Pick<PublishedApp, 'project'>):
 
 /** Returns an app's record from Consul, or undefined if there is none. */
 export async function record(name: string): Promise<Record<string, unknown> | undefined> {
-  const { exitCode, stdout } = await on('node1', ['consul', 'kv', 'get', `app/${name}`]);
+  const { exitCode, stdout } = await runOn('node1', ['consul', 'kv', 'get', `app/${name}`]);
   return exitCode === 0 ? (JSON.parse(stdout) as Record<string, unknown>) : undefined;
 }
 
@@ -138,10 +138,10 @@ export async function record(name: string): Promise<Record<string, unknown> | un
 const addresses = new Map<string, string>();
 
 /** Sends an HTTP or HTTPS request to a site through a machine. */
-export async function through(node: string, request: Omit<Visit, 'via'>): Promise<Page> {
+export async function requestVia(node: string, request: Omit<SiteRequest, 'via'>): Promise<Page> {
   const via = addresses.get(node) ?? (await lab.address(node));
   addresses.set(node, via);
-  return visit({ via, ...request });
+  return requestSite({ via, ...request });
 }
 
 /** Returns the root certificate of the internal CA in a machine's Caddy. */

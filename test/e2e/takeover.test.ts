@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
-import { cutOffGit, joinGit } from './faulty.ts';
-import { expectAt, held, sign } from './placement.ts';
+import { cutOffGit, reconnectGit } from './faulty.ts';
+import { expectAt, postNote, resourcesOn } from './placement.ts';
 import {
   covey,
   deploy,
@@ -14,8 +14,8 @@ import {
   type PublishedApp,
   publish,
   record,
+  requestVia,
   shortName,
-  through,
 } from './support.ts';
 
 const HOST = 'takeover.lab';
@@ -38,7 +38,7 @@ const failOver = (from: NodeName, master: NodeName, ...extraArgs: string[]) =>
 /** Waits until the node has nothing of the app except snapshots. */
 const waitUntilCleanedUp = (node: NodeName) =>
   eventually(
-    () => held(app, node),
+    () => resourcesOn(app, node),
     ({ containers, volumes, folders, registered }) =>
       containers + volumes + folders.length === 0 && !registered,
     120_000,
@@ -51,7 +51,7 @@ beforeAll(async () => {
   await dropSnapshots(app);
   // node1 retains the snapshot that it sends in the move below, which serves as its replica.
   await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
-  await sign('node3', HOST, 'one');
+  await postNote('node3', HOST, 'one');
   await deploy('node3', app.http, '--master', 'node2', '--slave', 'node1');
   // The next write must fall between the first replication, right after the move, and the second,
   // an hour later. Until the first one takes its snapshot, the newest snapshot is the move's, which
@@ -60,11 +60,11 @@ beforeAll(async () => {
     async () => JSON.parse((await covey('node2', 'volumes', app.name, '--json')).stdout),
     ({ volumes: [volume] }) => volume.lagMs >= 0 && volume.lastSnapshotAt !== volume.lastReplicatedAt,
   );
-  await sign('node3', HOST, 'later');
+  await postNote('node3', HOST, 'later');
 });
 afterAll(async () => {
   await lab.heal('node1');
-  await joinGit();
+  await reconnectGit();
   await Promise.all(NODES.map(waitUntilHealthy));
   await Promise.all(NODES.map((node) => waitForNodeState('node3', node, 'alive')));
   await destroy(app.http);
@@ -96,12 +96,12 @@ describe('a manual failover', () => {
     const before = await record(app.name);
     await cutOffGit(app, 'node1', 'node3');
     const { exitCode, stderr, stdout } = await failOver('node3', 'node1', '--yes');
-    await joinGit(['node1', 'node3']);
+    await reconnectGit(['node1', 'node3']);
     expect([exitCode, stderr]).toEqual([0, '']);
     expect(stdout).toContain('node1 runs the release that it already has');
     expect((await record(app.name))?.commit).toBe(before?.commit);
     expect(await record(app.name)).toMatchObject({ master: 'node1', slave: null });
-    await sign('node3', HOST, 'two');
+    await postNote('node3', HOST, 'two');
     expect((await covey('node3', 'status')).stdout).toContain(`${shortName(app)} has had no replica since`);
   });
 
@@ -138,14 +138,14 @@ describe('a manual failover', () => {
     await waitForNodeState('node3', 'node1', 'failed');
     const { exitCode, stderr } = await failOver('node3', 'node2', '--slave', 'node3', '--yes');
     expect([exitCode, stderr]).toEqual([0, '']);
-    await sign('node3', HOST, 'three');
-    expect((await held(app, 'node1')).containers).toBe(1);
+    await postNote('node3', HOST, 'three');
+    expect((await resourcesOn(app, 'node1')).containers).toBe(1);
     await lab.heal('node1');
     await waitForNodeState('node3', 'node1', 'alive');
     await waitUntilCleanedUp('node1');
     // The node has only just learned of the new master, so wait for its routes to follow.
     await eventually(
-      () => through('node1', { host: HOST, path: '/notes' }),
+      () => requestVia('node1', { host: HOST, path: '/notes' }),
       ({ body }) => body.includes('three'),
     );
     await expectAt(app, HOST, { master: 'node2', slave: 'node3', notes: ['one', 'two', 'three'] });

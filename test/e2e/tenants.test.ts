@@ -11,11 +11,11 @@ import {
   eventually,
   must,
   NODES,
-  on,
   type PublishedApp,
   publish,
   record,
-  through,
+  requestVia,
+  runOn,
 } from './support.ts';
 
 const HOST = 'shop.agency.lab';
@@ -42,7 +42,7 @@ const publishTenantApp = (compose = composeFile(HOST), repo = 'agency-shop', run
 
 /** Runs `covey` as the tenant, authenticated only by a token. */
 const asTenant = (node: string, ...args: string[]): Promise<RunResult> =>
-  on(node, ['env', `COVEY_TOKEN=${token}`, 'covey', ...args]);
+  runOn(node, ['env', `COVEY_TOKEN=${token}`, 'covey', ...args]);
 
 const deployAsTenant = (...options: string[]): Promise<RunResult> =>
   asTenant('node3', 'deploy', app.http, 'master', ...options);
@@ -53,7 +53,7 @@ async function expectRejected(compose: string): Promise<string> {
   const { exitCode, stdout, stderr } = await deployAsTenant();
   expect(exitCode).not.toBe(0);
   expect(await record(app.name)).toEqual(before);
-  expect((await through('node3', { host: HOST, path: '/release' })).status).toBe(200);
+  expect((await requestVia('node3', { host: HOST, path: '/release' })).status).toBe(200);
   return stdout + stderr;
 }
 
@@ -84,7 +84,7 @@ it('a tenant deploys with only a token, and the app is served through every node
   expect(await record(app.name)).toMatchObject({ owner: TENANT, master: 'node1' });
   for (const node of NODES)
     await eventually(
-      () => through(node, { host: HOST, path: '/release' }),
+      () => requestVia(node, { host: HOST, path: '/release' }),
       ({ status, body }) => status === 200 && body === 'one\n',
     );
 });
@@ -168,7 +168,7 @@ it('both the tenant and an operator can move the tenant’s app', async () => {
   await must('node3', 'covey', 'move', app.name, ...toNode1);
   expect(await record(app.name)).toMatchObject({ owner: TENANT, master: 'node1' });
   await eventually(
-    () => through('node3', { host: HOST, path: '/release' }),
+    () => requestVia('node3', { host: HOST, path: '/release' }),
     ({ status }) => status === 200,
   );
 });

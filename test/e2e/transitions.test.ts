@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
-import { expectAt, expectRoles, held, sign } from './placement.ts';
+import { expectAt, expectRoles, postNote, resourcesOn } from './placement.ts';
 import {
   composeFile,
   covey,
@@ -9,10 +9,10 @@ import {
   eventually,
   must,
   NODES,
-  on,
   type PublishedApp,
   publish,
-  through,
+  requestVia,
+  runOn,
 } from './support.ts';
 
 const HOST = 'transitions.lab';
@@ -36,7 +36,7 @@ beforeAll(async () => {
   other = await publish('transitions-other');
   await Promise.all([app, other].map(({ http }) => destroy(http)));
   await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
-  await sign('node3', HOST, 'one');
+  await postNote('node3', HOST, 'one');
 });
 afterAll(async () => {
   await Promise.all([app, other].map(({ http }) => destroy(http)));
@@ -58,7 +58,7 @@ describe('an app', () => {
     await deploy('node3', app.http, '--master', 'node2', '--slave', 'node1');
     expect(await volumes('node2')).toEqual([`${app.project}_data`, `${app.project}_more`]);
     expect(await volumes('node1')).toEqual([]);
-    expect((await through('node1', { host: HOST, path: '/notes' })).body).toBe('text=one\n');
+    expect((await requestVia('node1', { host: HOST, path: '/notes' })).body).toBe('text=one\n');
   });
 
   it('moves without a volume that it no longer declares, and a snapshot of that volume remains', async () => {
@@ -69,7 +69,7 @@ describe('an app', () => {
     expect(await volumes('node2')).toEqual([]);
     const snapshots = await must('node2', 'ls', '/var/lib/buttervolume/snapshots');
     expect(snapshots).toContain(`${app.project}_more@`);
-    expect((await through('node1', { host: HOST, path: '/notes' })).body).toBe('text=one\n');
+    expect((await requestVia('node1', { host: HOST, path: '/notes' })).body).toBe('text=one\n');
   });
 
   it('moves while another app moves in the opposite direction', async () => {
@@ -95,7 +95,7 @@ describe('two concurrent deploys of the same app', () => {
 
 describe('a power loss on all machines at once', () => {
   it('is followed by every app returning with its data', async () => {
-    await sign('node1', HOST, 'two');
+    await postNote('node1', HOST, 'two');
     await Promise.all(NODES.map((node) => lab.kill(node)));
     await Promise.all(NODES.map((node) => lab.start(node)));
     for (const node of NODES) {
@@ -106,13 +106,13 @@ describe('a power loss on all machines at once', () => {
       );
     }
     await eventually(
-      () => on('node1', ['covey', 'status']),
+      () => runOn('node1', ['covey', 'status']),
       ({ stdout }) => stdout.includes('All is well.'),
       180_000,
     );
     for (const node of NODES) {
       const page = await eventually(
-        () => through(node, { host: HOST, path: '/notes' }),
+        () => requestVia(node, { host: HOST, path: '/notes' }),
         ({ status }) => status === 200,
         60_000,
       );
@@ -120,6 +120,6 @@ describe('a power loss on all machines at once', () => {
     }
     await expectRoles(app);
     await expectRoles(other);
-    expect((await held(app, 'node2')).containers).toBe(1);
+    expect((await resourcesOn(app, 'node2')).containers).toBe(1);
   });
 });

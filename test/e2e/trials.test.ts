@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { sign } from './placement.ts';
+import { postNote } from './placement.ts';
 import {
   composeFile,
   covey,
@@ -11,7 +11,7 @@ import {
   type PublishedApp,
   publish,
   record,
-  through,
+  requestVia,
 } from './support.ts';
 
 const HOST = 'tried.lab';
@@ -26,7 +26,7 @@ beforeAll(async () => {
   await destroy(app.http, 'new/cart');
   await destroy(app.http);
   await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
-  await sign('node1', HOST, 'one');
+  await postNote('node1', HOST, 'one');
 });
 afterAll(async () => {
   for (const each of ['new/cart', 'master']) await destroy(app.http, each);
@@ -51,17 +51,17 @@ async function sendMergeRequestHook(hook: { url: string; secret: string }, field
   return must('node2', 'curl', '--silent', '--fail', '--insecure', ...sent, url);
 }
 
-const notes = async (host: string) => (await through('node3', { host, path: '/notes' })).body;
+const notes = async (host: string) => (await requestVia('node3', { host, path: '/notes' })).body;
 
 it('a preview runs a branch on a copy of the app’s data, and is removed when it expires', async () => {
   const { stdout, stderr, exitCode } = await covey('node3', 'preview', 'tried_master', 'new/cart');
   expect([exitCode, stderr]).toEqual([0, '']);
   expect(stdout).toContain(`https://${PREVIEW_HOST}`);
   expect(await record(branch.name)).toMatchObject({ master: 'node2', slave: null });
-  expect((await through('node3', { host: PREVIEW_HOST, path: '/release' })).body).toBe('two\n');
-  expect((await through('node3', { host: HOST, path: '/release' })).body).toBe('one\n');
+  expect((await requestVia('node3', { host: PREVIEW_HOST, path: '/release' })).body).toBe('two\n');
+  expect((await requestVia('node3', { host: HOST, path: '/release' })).body).toBe('one\n');
 
-  await sign('node1', PREVIEW_HOST, 'tried');
+  await postNote('node1', PREVIEW_HOST, 'tried');
   expect([await notes(PREVIEW_HOST), await notes(HOST)]).toEqual(['text=one\ntext=tried\n', 'text=one\n']);
 
   // The live app's container name resolves to the preview's container, on a separate network.
@@ -85,7 +85,7 @@ it('a preview runs a branch on a copy of the app’s data, and is removed when i
   await publish('tried', { compose: compose, release: 'three', branch: 'new/cart' });
   const again = await covey('node1', 'deploy', app.http, 'new/cart');
   expect(again.exitCode).toBe(0);
-  expect((await through('node3', { host: PREVIEW_HOST, path: '/release' })).body).toBe('three\n');
+  expect((await requestVia('node3', { host: PREVIEW_HOST, path: '/release' })).body).toBe('three\n');
 
   expect((await covey('node1', 'preview', 'tried_master', 'new/cart', '--for', '5s')).exitCode).toBe(0);
   await eventually(
@@ -114,7 +114,7 @@ it('a webhook deploys a preview for an open merge request, and removes it when t
     240_000,
   );
   expect(await record(branch.name)).toMatchObject({ master: 'node2', trial: { of: app.name } });
-  expect((await through('node3', { host: PREVIEW_HOST, path: '/release' })).body).toBe('four\n');
+  expect((await requestVia('node3', { host: PREVIEW_HOST, path: '/release' })).body).toBe('four\n');
   expect(await must('node1', 'covey', 'history', branch.name)).toContain('(try)');
 
   expect(await sendMergeRequestHook(hook, { state: 'closed' })).toContain(

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { address } from '../../lab/lab.ts';
-import { visit } from '../../lab/visitor.ts';
+import { requestSite } from '../../lab/visitor.ts';
 import { NODES } from './support.ts';
 
 /** The pause between two requests through the same node. */
@@ -13,14 +13,14 @@ const REQUEST_TIMEOUT_MS = 40_000;
  * Requests a page repeatedly through each of `nodes`. `end` stops the clients and returns the
  * failures and the number of successful requests per node.
  */
-export function visiting(host: string, path: string, nodes: readonly string[] = NODES) {
+export function startTraffic(host: string, path: string, nodes: readonly string[] = NODES) {
   const controller = new AbortController();
   const failed: string[] = [];
   const served: Record<string, number> = {};
   const runClient = async (node: string): Promise<void> => {
     const via = await address(node);
     while (!controller.signal.aborted) {
-      const outcome = await visit({ via, host, path, within: REQUEST_TIMEOUT_MS }).then(
+      const outcome = await requestSite({ via, host, path, within: REQUEST_TIMEOUT_MS }).then(
         ({ status }) => String(status),
         (error: unknown) => String(error),
       );

@@ -10,9 +10,9 @@ import {
   must,
   NODES,
   type NodeName,
-  on,
   type PublishedApp,
   publish,
+  runOn,
 } from './support.ts';
 
 const SETTINGS = '/etc/covey/covey.yml';
@@ -56,7 +56,7 @@ async function received(): Promise<(Occurrence & { from: string })[]> {
 beforeAll(async () => {
   app = await publish('watch');
   await destroy(app.http);
-  await on('node1', ['docker', 'rm', '--force', 'covey-hook']);
+  await runOn('node1', ['docker', 'rm', '--force', 'covey-hook']);
   const image = (await must('node1', 'docker', 'inspect', '--format', '{{.Image}}', 'covey-peer')).trim();
   const run = [
     'docker',
@@ -75,7 +75,7 @@ beforeAll(async () => {
     await must(node, 'sh', '-c', 'cp "$1" "$1.before" && echo "$2" >> "$1"', 'sh', SETTINGS, hook);
   await restartPeers();
   const command = ['sh', '-c', `echo $$ > ${PID}; exec covey watch --json`];
-  watching = on('node1', command, {
+  watching = runOn('node1', command, {
     onLine: (line) => {
       if (line.startsWith('{')) watchedEvents.push(JSON.parse(line) as Occurrence);
     },
@@ -89,9 +89,9 @@ afterAll(async () => {
   if (app === undefined) return;
   await lab.start('node3');
   await waitUntilHealthy('node3');
-  for (const node of NODES) await on(node, ['mv', `${SETTINGS}.before`, SETTINGS]);
+  for (const node of NODES) await runOn(node, ['mv', `${SETTINGS}.before`, SETTINGS]);
   await restartPeers();
-  await on('node1', ['docker', 'rm', '--force', 'covey-hook']);
+  await runOn('node1', ['docker', 'rm', '--force', 'covey-hook']);
   await destroy(app.http);
 });
 

@@ -1,5 +1,5 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { cutOffGit, joinGit } from './faulty.ts';
+import { cutOffGit, reconnectGit } from './faulty.ts';
 import {
   covey,
   deploy,
@@ -7,11 +7,11 @@ import {
   must,
   NODES,
   type NodeName,
-  on,
   type PublishedApp,
   publish,
   record,
-  through,
+  requestVia,
+  runOn,
 } from './support.ts';
 
 const HOST = 'without-git.lab';
@@ -19,26 +19,27 @@ let app: PublishedApp;
 
 beforeAll(async () => {
   app = await publish('without-git');
-  await joinGit();
+  await reconnectGit();
   await destroy(app.http);
   await deploy('node1', app.http, '--master', 'node3');
 });
-afterEach(() => joinGit());
+afterEach(() => reconnectGit());
 afterAll(async () => {
-  await joinGit();
+  await reconnectGit();
   await destroy(app.http);
 });
 
 /** Lists the app's directories in a node's /deploy, including hidden leftovers. */
 const releaseDirs = async (node: NodeName) =>
   (await must(node, 'ls', '-A', '/deploy')).split('\n').filter((name) => name.includes(app.name));
-const journal = async () => (await on('node1', ['consul', 'kv', 'get', `covey/journal/${app.name}`])).stdout;
+const journal = async () =>
+  (await runOn('node1', ['consul', 'kv', 'get', `covey/journal/${app.name}`])).stdout;
 
 /** Checks that the app is unchanged and that no node has a directory of another release. */
 async function expectUnchanged(before: Record<string, unknown> | undefined): Promise<void> {
   expect(await record(app.name)).toEqual(before);
   for (const node of NODES) {
-    const page = await through(node, { host: HOST, path: '/release' });
+    const page = await requestVia(node, { host: HOST, path: '/release' });
     expect([node, page.status, page.body.trim()]).toEqual([node, 200, 'one']);
     expect([node, await releaseDirs(node)]).toEqual([
       node,

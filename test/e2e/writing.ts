@@ -4,7 +4,7 @@ import { must, NODES, type NodeName } from './support.ts';
  * The directory on each machine in which the app's writer container logs its writes. It is outside
  * the volume store, so a failover does not change it.
  */
-export const FOLDER = '/srv/covey-writes';
+export const WRITE_LOG_DIR = '/srv/covey-writes';
 
 /** Longer than the time between two writes, even on a busy machine. */
 const MAX_GAP_MS = 1_000;
@@ -13,7 +13,7 @@ const MAX_GAP_MS = 1_000;
  * Returns the compose file of an app with a site, a continuously replicated volume, automatic
  * failover, and a container that writes every 50 ms.
  */
-export function writingApp(host: string): string {
+export function writerCompose(host: string): string {
   return `services:
   web:
     build: .
@@ -33,7 +33,7 @@ export function writingApp(host: string): string {
     stop_grace_period: 1s
     command: ["sh", "-c", "while :; do date +%s%N >> /writes/all; sleep 0.05; done"]
     # Mount the data too: at boot, Docker starts containers without a covey volume on its own.
-    volumes: ["data:/data", "${FOLDER}:/writes"]
+    volumes: ["data:/data", "${WRITE_LOG_DIR}:/writes"]
 volumes:
   data:
     driver: anybox/buttervolume:latest
@@ -50,35 +50,36 @@ x-covey:
 }
 
 /** A period in which a node's container was writing, in Unix milliseconds. */
-export interface Writing {
+export interface WritePeriod {
   node: NodeName;
   from: number;
   to: number;
 }
 
 /** Deletes the write logs on all nodes. */
-export async function forgetWrites(): Promise<void> {
-  for (const node of NODES) await must(node, 'sh', '-c', 'mkdir -p "$1" && rm -f "$1"/*', 'sh', FOLDER);
+export async function clearWriteLogs(): Promise<void> {
+  for (const node of NODES)
+    await must(node, 'sh', '-c', 'mkdir -p "$1" && rm -f "$1"/*', 'sh', WRITE_LOG_DIR);
 }
 
 /**
  * Returns the write periods on these nodes, which must be running, in chronological order. The
  * times are comparable because all machines use the host's clock.
  */
-export async function writings(nodes: readonly NodeName[] = NODES): Promise<Writing[]> {
+export async function writePeriods(nodes: readonly NodeName[] = NODES): Promise<WritePeriod[]> {
   const all = await Promise.all(nodes.map(writePeriodsOn));
   return all.flat().toSorted((a, b) => a.from - b.from);
 }
 
-async function writePeriodsOn(node: NodeName): Promise<Writing[]> {
-  return (await writingsByFile(node)).get('all') ?? [];
+async function writePeriodsOn(node: NodeName): Promise<WritePeriod[]> {
+  return (await writePeriodsByFile(node)).get('all') ?? [];
 }
 
 /** Returns the write periods on one node by log file. Each app has its own file. */
-export async function writingsByFile(node: NodeName): Promise<Map<string, Writing[]>> {
+export async function writePeriodsByFile(node: NodeName): Promise<Map<string, WritePeriod[]>> {
   const script = `cd "$1" && [ -z "$(ls)" ] || awk '{ print FILENAME ":" $0 }' *`;
-  const found = new Map<string, Writing[]>();
-  for (const line of (await must(node, 'sh', '-c', script, 'sh', FOLDER)).split('\n')) {
+  const found = new Map<string, WritePeriod[]>();
+  for (const line of (await must(node, 'sh', '-c', script, 'sh', WRITE_LOG_DIR)).split('\n')) {
     const [, file = '', time] = /^(.+):(\d{19})$/.exec(line) ?? [];
     if (time === undefined) continue; // A power loss may have left a partial line.
     const at = Number(time.slice(0, -6));
@@ -91,7 +92,7 @@ export async function writingsByFile(node: NodeName): Promise<Map<string, Writin
 }
 
 /** Returns the pairs of periods in which two nodes wrote at the same time. */
-export function overlaps(all: readonly Writing[]): { first: Writing; second: Writing }[] {
+export function overlaps(all: readonly WritePeriod[]): { first: WritePeriod; second: WritePeriod }[] {
   return all.flatMap((first, index) =>
     all
       .slice(index + 1)

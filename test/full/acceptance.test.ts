@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
-import { acceptance } from '../e2e/acceptance/cells.ts';
+import { setUpAcceptanceApp } from '../e2e/acceptance/cells.ts';
 import { casesOf, PROJECTS, type Project, titleOf } from '../e2e/acceptance/table.ts';
 
 /** Runs every cell of docs/reference/acceptance.md. */
 describe.each(Object.keys(PROJECTS) as Project[])('the acceptance matrix for the project "%s"', (project) => {
-  let app: Awaited<ReturnType<typeof acceptance>>;
+  let app: Awaited<ReturnType<typeof setUpAcceptanceApp>>;
   beforeAll(async () => {
-    app = await acceptance(`whole-accept-${project}`, project);
+    app = await setUpAcceptanceApp(`whole-accept-${project}`, project);
   });
   afterAll(() => app.end());
 

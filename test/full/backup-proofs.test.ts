@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { sign } from '../e2e/placement.ts';
+import { postNote } from '../e2e/placement.ts';
 import {
   composeFile,
   covey,
@@ -8,11 +8,11 @@ import {
   eventually,
   must,
   NODES,
-  on,
   type PublishedApp,
   publish,
+  requestVia,
+  runOn,
   shortName,
-  through,
 } from '../e2e/support.ts';
 
 const HOST = 'backup-proofs.lab';
@@ -34,16 +34,16 @@ beforeAll(async () => {
   app = await publish('backup-proofs', { compose: composeFile(HOST, command) });
   await destroy(app.http);
   await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
-  await sign('node2', HOST, 'one');
+  await postNote('node2', HOST, 'one');
   await must('node2', 'sh', '-c', `rm -rf ${BACKUPS} && mkdir ${BACKUPS}`);
   const input = 'RESTIC_PASSWORD=correct horse battery staple\n';
-  const set = await on('node2', ['covey', 'backup-store', BACKUPS], { input });
+  const set = await runOn('node2', ['covey', 'backup-store', BACKUPS], { input });
   expect([set.exitCode, set.stderr]).toEqual([0, '']);
 });
 afterAll(async () => {
   await destroy(app.http);
-  await on('node1', ['consul', 'kv', 'delete', '-recurse', 'covey/backup']);
-  for (const node of NODES) await on(node, ['rm', '-rf', BACKUPS]);
+  await runOn('node1', ['consul', 'kv', 'delete', '-recurse', 'covey/backup']);
+  for (const node of NODES) await runOn(node, ['rm', '-rf', BACKUPS]);
 });
 
 /** Checks that the verification left no container, network, volume, image or data on a node. */
@@ -57,7 +57,7 @@ async function expectNoCopy(node: string): Promise<void> {
 async function copyBackupStore(from: string, to: string): Promise<void> {
   const input = await must(from, 'sh', '-c', `tar -C ${BACKUPS} -cz . | base64 -w 0`);
   const script = `mkdir -p ${BACKUPS} && base64 -d | tar -C ${BACKUPS} -xz`;
-  expect((await on(to, ['sh', '-c', script], { input })).exitCode).toBe(0);
+  expect((await runOn(to, ['sh', '-c', script], { input })).exitCode).toBe(0);
 }
 
 it('`covey verify` starts a backup in an isolated network and removes the copy afterwards', async () => {
@@ -87,7 +87,7 @@ it('a backup that fails verification is reported as a problem, and the app keeps
       status.stdout.includes(`the backup of ${shortName(app)} failed. The newest verified backup is `),
   );
   expect(stdout).toMatch(/verified .* ago in /);
-  expect(await through('node3', { host: HOST, path: '/notes' })).toMatchObject({ body: 'text=one\n' });
+  expect(await requestVia('node3', { host: HOST, path: '/notes' })).toMatchObject({ body: 'text=one\n' });
   await expectNoCopy('node2');
 });
 

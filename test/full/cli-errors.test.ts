@@ -1,10 +1,10 @@
 import { test } from 'vitest';
 import { useCertificates } from '../integration/cli/runs.ts';
-import { asking, expectErrorAsJson } from '../integration/cli/verbs.ts';
+import { commandCases, expectErrorAsJson } from '../integration/cli/verbs.ts';
 
 useCertificates();
 
-test.each(Object.keys(asking))(
+test.each(Object.keys(commandCases))(
   '%s --json prints an error as JSON, with the same exit status',
   expectErrorAsJson,
 );

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { until } from '../../lab/run.ts';
-import { visit } from '../../lab/visitor.ts';
-import { folder, install, pack, useFolder } from '../integration/peer/installed.ts';
+import { requestSite } from '../../lab/visitor.ts';
+import { folder, install, pack, useInstallDirectory } from '../integration/peer/installed.ts';
 import { type FreshMachines, freshMachines } from './fresh/machines.ts';
 
-useFolder();
+useInstallDirectory();
 
 const HOST = 'hello.example';
 const SITE = `services:
@@ -102,7 +102,7 @@ describe('two fresh machines', () => {
     for (const via of Object.values(addresses)) {
       const page = await until(
         async () => {
-          const found = await visit({ via, host: HOST });
+          const found = await requestSite({ via, host: HOST });
           return found.status === 200 ? found : undefined;
         },
         { timeout: 30_000, describe: () => `${via} does not serve the app` },
@@ -131,7 +131,7 @@ describe('two fresh machines', () => {
     const closing = new AbortController();
     const requestLoop = (async () => {
       while (!closing.signal.aborted)
-        statuses.push((await visit({ via: addresses.server1 ?? '', host: HOST })).status);
+        statuses.push((await requestSite({ via: addresses.server1 ?? '', host: HOST })).status);
     })();
     await must(['cluster', 'secure', 'root@server1', 'root@server2']);
     closing.abort();

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createKv } from '../../src/consul/kv.ts';
-import { createMembers, type Member } from '../../src/consul/members.ts';
+import { createConsulMembers, type Member } from '../../src/consul/members.ts';
 import { startConsul, type TestConsul, until } from '../support/consul.ts';
 
 let servers: TestConsul[] = [];
@@ -26,18 +26,18 @@ async function votersOf({ client }: TestConsul): Promise<string[]> {
 }
 
 const stateAt = async (at: TestConsul, node: string): Promise<Member['state'] | undefined> =>
-  (await createMembers(at.client).list()).find(({ name }) => name === node)?.state;
+  (await createConsulMembers(at.client).list()).find(({ name }) => name === node)?.state;
 
 it('Consul keeps its quorum as servers leave or are removed, down to a single server', async () => {
-  await createMembers(server(4).client).leave();
+  await createConsulMembers(server(4).client).leave();
   await until(async () => (await stateAt(server(1), 'node4')) === 'left', 20_000);
   await until(async () => (await votersOf(server(1))).length === 3, 20_000);
-  await expect(createMembers(server(4).client).list()).rejects.toMatchObject({ code: 'unavailable' });
+  await expect(createConsulMembers(server(4).client).list()).rejects.toMatchObject({ code: 'unavailable' });
 
   await server(3).kill();
   await until(async () => (await stateAt(server(1), 'node3')) === 'failed', 60_000);
   expect(await votersOf(server(1))).toHaveLength(3);
-  const members = createMembers(server(1).client);
+  const members = createConsulMembers(server(1).client);
   await members.forceLeave('node3', { forget: false, signal });
   await until(async () => (await stateAt(server(2), 'node3')) === 'left', 20_000);
   await until(async () => (await votersOf(server(1))).length === 2, 20_000);
@@ -47,7 +47,7 @@ it('Consul keeps its quorum as servers leave or are removed, down to a single se
   expect(await stateAt(server(1), 'node4')).toBe('left');
 
   // When one of two servers leaves, the remaining one has a quorum on its own.
-  await createMembers(server(2).client).leave();
+  await createConsulMembers(server(2).client).leave();
   await until(async () => (await votersOf(server(1))).length === 1, 20_000);
   await until(
     async () =>

@@ -1,15 +1,15 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
-import { allAreBack, drill, drilledApp, HOST } from '../e2e/drilling.ts';
-import { destroy, eventually, type PublishedApp, record, through } from '../e2e/support.ts';
+import { deployDrillApp, drill, HOST, waitForAllNodes } from '../e2e/drilling.ts';
+import { destroy, eventually, type PublishedApp, record, requestVia } from '../e2e/support.ts';
 
 let app: PublishedApp;
 beforeAll(async () => {
-  app = await drilledApp();
+  app = await deployDrillApp();
 });
 afterAll(async () => {
   await lab.heal('node3');
-  await allAreBack();
+  await waitForAllNodes();
   await destroy(app.http);
 });
 
@@ -35,9 +35,9 @@ it('no request through the other nodes fails if an uninvolved node is partitione
     if (now?.master !== 'node1') expect(error.hint).toContain(`covey move ${app.name} --to node1`);
   }
   await lab.heal('node3');
-  await allAreBack();
+  await waitForAllNodes();
   await eventually(
-    () => through('node3', { host: HOST, path: '/notes' }),
+    () => requestVia('node3', { host: HOST, path: '/notes' }),
     ({ status, body }) => status === 200 && body === 'text=one\n',
   );
 }, 600_000);

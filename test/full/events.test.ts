@@ -1,5 +1,5 @@
 import { it } from 'vitest';
-import { eventful } from '../e2e/eventful.ts';
+import { expectEventsHandledOnce } from '../e2e/eventful.ts';
 
 it('30 events from three nodes are each handled once, in order per app, while peers and Consul restart', () =>
-  eventful(5, 6));
+  expectEventsHandledOnce(5, 6));

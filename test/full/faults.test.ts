@@ -3,30 +3,30 @@ import { join as joinPath } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { z } from 'zod';
-import { stateFolder } from '../../lab/identity.ts';
+import { STATE_DIR } from '../../lab/identity.ts';
 import * as lab from '../../lab/lab.ts';
 import { limited } from '../../lab/run.ts';
-import { readIfThere } from '../../src/lib/files.ts';
+import { readIfExists } from '../../src/lib/files.ts';
 import type { Problem } from '../../src/lib/problem.ts';
 import { disarm } from '../e2e/faulty.ts';
 import {
-  again,
   armStep,
+  createFleetApp,
+  createOperation,
   doneSince,
-  join,
-  type Member,
+  type FleetApp,
+  type FleetOperation,
   operations,
-  perform,
-  places,
-  type Work,
-  workOn,
+  placementsOf,
+  repeatable,
+  runOperation,
 } from '../e2e/fleet.ts';
-import { STEPS, settled } from '../e2e/moves.ts';
+import { STEPS, waitUntilIdle } from '../e2e/moves.ts';
 import { expectAllRoles, type Roles } from '../e2e/placement.ts';
 import { STRIKES, type Strike, type StrikeName } from '../e2e/strikes.ts';
-import { covey, destroy, eventually, NODES, type NodeName, on } from '../e2e/support.ts';
-import { forgetWrites, overlaps, writingsByFile } from '../e2e/writing.ts';
-import { seeded } from '../support/gossip-simulation.ts';
+import { covey, destroy, eventually, NODES, type NodeName, runOn } from '../e2e/support.ts';
+import { clearWriteLogs, overlaps, writePeriodsByFile } from '../e2e/writing.ts';
+import { seededRandom } from '../support/gossip-simulation.ts';
 
 const SEED = Number(process.env.COVEY_SEED ?? Date.now() % 100_000);
 const ROUNDS = Number(process.env.COVEY_ROUNDS ?? 50);
@@ -37,7 +37,7 @@ const CHOSEN = (Object.keys(STRIKES) as StrikeName[]).filter((name) =>
 );
 if (CHOSEN.length === 0) throw new Error(`--strikes: expected words of ${Object.keys(STRIKES).join('; ')}`);
 /** The file with the cumulative results of all runs with this seed. */
-const TALLY_FILE = joinPath(stateFolder, `strikes-${SEED}.json`);
+const TALLY_FILE = joinPath(STATE_DIR, `strikes-${SEED}.json`);
 /**
  * The share of the apps that are in an operation during a strike. The others only serve requests.
  */
@@ -72,23 +72,23 @@ const tallySchema = z.object({
 type Tally = z.infer<typeof tallySchema>;
 
 /** Reseeded for each strike, so that a single strike can be reproduced. */
-let random = seeded(SEED);
+let random = seededRandom(SEED);
 const pick = <T>(all: readonly T[]): T => all[Math.floor(random() * all.length)] as T;
 
 /** Prints progress immediately. Each strike builds up one line. */
 const print = (text: string) => process.stdout.write(text);
 
-const members: Member[] = [];
+const members: FleetApp[] = [];
 let isHealthy = true;
 
 beforeAll(async () => {
   for (const node of NODES) await lab.heal(node);
   for (const node of NODES) await disarm(node);
-  await forgetWrites();
+  await clearWriteLogs();
   const names = Array.from({ length: APPS }, (_, index) => `fleet${index + 1}`);
-  members.push(...(await Promise.all(names.map((name, index) => join(name, index % 3 === 0)))));
+  members.push(...(await Promise.all(names.map((name, index) => createFleetApp(name, index % 3 === 0)))));
   await runWithoutFaults(
-    members.flatMap((member, index): Work[] => {
+    members.flatMap((member, index): FleetOperation[] => {
       if (!member.isNew) return [];
       const third = NODES[index % 3] as NodeName;
       const [old, next] = NODES.filter((node) => node !== third) as [NodeName, NodeName];
@@ -104,18 +104,18 @@ afterAll(async () => {
   await Promise.all(members.map((member) => member.stopWriting()));
   if (!isHealthy) return; // Leave the apps for inspection.
   for (const { app } of members) await destroy(app.http);
-  await forgetWrites();
+  await clearWriteLogs();
 }, LONG_TIMEOUT_MS);
 
 /**
  * Runs operations without a fault, which must succeed. Retries them and limits their concurrency,
  * because the host may be busy.
  */
-async function runWithoutFaults(all: readonly Work[]): Promise<void> {
-  const succeed = (work: Work) =>
+async function runWithoutFaults(all: readonly FleetOperation[]): Promise<void> {
+  const succeed = (work: FleetOperation) =>
     eventually(
       async () => {
-        const problem = await perform(work, '--wait');
+        const problem = await runOperation(work, '--wait');
         if (problem !== undefined)
           print(`\n  ${work.member.name} ${work.what}, though nothing struck: ${problem}\n`);
         return problem;
@@ -136,13 +136,15 @@ async function runWithoutFaults(all: readonly Work[]): Promise<void> {
  */
 async function waitUntilHealthy(): Promise<void> {
   const apps = members.map(({ app }) => app);
-  await settled(apps, LONG_TIMEOUT_MS);
-  const addSlaves = (await places(members)).flatMap(({ master, slave, free }, index): Work[] => {
-    if (slave !== null) return [];
-    const member = members[index] as Member;
-    const argv = ['deploy', member.app.http, 'master', '--master', master, '--slave', free];
-    return [{ member, what: 'gets a slave', argv, roles: { old: master, next: master, third: free } }];
-  });
+  await waitUntilIdle(apps, LONG_TIMEOUT_MS);
+  const addSlaves = (await placementsOf(members)).flatMap(
+    ({ master, slave, free }, index): FleetOperation[] => {
+      if (slave !== null) return [];
+      const member = members[index] as FleetApp;
+      const argv = ['deploy', member.app.http, 'master', '--master', master, '--slave', free];
+      return [{ member, what: 'gets a slave', argv, roles: { old: master, next: master, third: free } }];
+    },
+  );
   await runWithoutFaults(addSlaves);
   await expectAllRoles(apps, LONG_TIMEOUT_MS);
   await eventually(
@@ -162,13 +164,13 @@ async function waitUntilHealthy(): Promise<void> {
  * finished. Gives up after 40 s, because an operation may be waiting for a paused one; the strike
  * then hits it wherever it is.
  */
-async function startOperations(works: readonly Work[], mode: 'wait' | 'fail') {
+async function startOperations(works: readonly FleetOperation[], mode: 'wait' | 'fail') {
   const steps = works.map(() => pick(STEPS));
   const enough = Math.ceil(works.length * (0.4 + 0.6 * random()));
   await Promise.all(works.map((work, index) => armStep(work, steps[index] as (typeof STEPS)[number], mode)));
   let ended = 0;
   const problems = works.map(async (work) => {
-    const problem = await perform(work);
+    const problem = await runOperation(work);
     ended += 1;
     return problem;
   });
@@ -176,7 +178,7 @@ async function startOperations(works: readonly Work[], mode: 'wait' | 'fail') {
   let held = 0;
   while (held + ended < enough && Date.now() < deadline) {
     await pause(1_000); // The polling interval.
-    const listed = await Promise.all(NODES.map((node) => on(node, ['ls', '/var/lib/covey/faults'])));
+    const listed = await Promise.all(NODES.map((node) => runOn(node, ['ls', '/var/lib/covey/faults'])));
     held = listed.flatMap(({ stdout }) => stdout.match(/\.reached$/gm) ?? []).length;
   }
   return { problems: Promise.all(problems), held, ended };
@@ -192,11 +194,13 @@ async function runStrike(totals: Tally): Promise<void> {
   const next = pick(NODES.filter((node) => node !== old));
   const roles: Roles = { old, next, third: NODES.find((node) => node !== old && node !== next) as NodeName };
   const durationMs = Math.floor(random() * 26_000);
-  const before = await places(members);
-  const works = before.flatMap((placement, index): Work[] => {
+  const before = await placementsOf(members);
+  const works = before.flatMap((placement, index): FleetOperation[] => {
     const what = random() < BUSY_SHARE ? pick(operations) : undefined;
     const coordinator = pick(NODES);
-    return what === undefined ? [] : [workOn(members[index] as Member, placement, what, coordinator)];
+    return what === undefined
+      ? []
+      : [createOperation(members[index] as FleetApp, placement, what, coordinator)];
   });
   const idleApps = members
     .filter((member, index) => before[index]?.master === old && !works.some((work) => work.member === member))
@@ -219,13 +223,13 @@ async function runStrike(totals: Tally): Promise<void> {
   await waitUntilHealthy();
   print(`; well after ${seconds()}`);
   if (failed.length > 0) {
-    await runWithoutFaults(failed.map(again));
+    await runWithoutFaults(failed.map(repeatable));
     await waitUntilHealthy();
   }
   const done = await doneSince(startedAt);
   const rowChecks = await Promise.all(members.map((member) => member.checkRows(done)));
-  const byNode = await Promise.all(NODES.map(writingsByFile));
-  await forgetWrites();
+  const byNode = await Promise.all(NODES.map(writePeriodsByFile));
+  await clearWriteLogs();
   const problemsFound: string[] = [];
   for (const [index, member] of members.entries()) {
     const { lost, aside } = rowChecks[index] as (typeof rowChecks)[number];
@@ -249,11 +253,11 @@ async function runStrike(totals: Tally): Promise<void> {
 it(`${ROUNDS} rounds of random faults lose no row and never let two nodes write at once`, {
   timeout: ROUNDS * 300_000,
 }, async () => {
-  const all = tallySchema.parse(JSON.parse((await readIfThere(TALLY_FILE)) ?? '{}'));
+  const all = tallySchema.parse(JSON.parse((await readIfExists(TALLY_FILE)) ?? '{}'));
   const before = all.written;
   while (all.rounds < ROUNDS) {
     all.strikes += 1;
-    random = seeded(SEED * 1_000_003 + all.strikes);
+    random = seededRandom(SEED * 1_000_003 + all.strikes);
     print(`strike ${all.strikes}, rounds ${all.rounds + 1} to ${all.rounds + APPS}: `);
     isHealthy = false;
     try {

@@ -8,7 +8,16 @@ import * as lab from '../../lab/lab.ts';
 import { pipe, run } from '../../lab/run.ts';
 import { names } from '../../lab/settings.ts';
 import { identify } from '../../src/app/identity.ts';
-import { deploy, destroy, eventually, must, NODES, on, type PublishedApp, through } from '../e2e/support.ts';
+import {
+  deploy,
+  destroy,
+  eventually,
+  must,
+  NODES,
+  type PublishedApp,
+  requestVia,
+  runOn,
+} from '../e2e/support.ts';
 import { startS3 } from '../support/s3.ts';
 import { startSshd } from '../support/sshd.ts';
 
@@ -86,7 +95,7 @@ const BACKUP_TARGETS: Record<string, () => Promise<BackupTarget>> = {
     return {
       ...s3,
       admit: async (node) => {
-        const { exitCode } = await on(node, trust, { input: await readFile(s3.certificate, 'utf8') });
+        const { exitCode } = await runOn(node, trust, { input: await readFile(s3.certificate, 'utf8') });
         expect(exitCode).toBe(0);
       },
     };
@@ -106,7 +115,7 @@ const BACKUP_TARGETS: Record<string, () => Promise<BackupTarget>> = {
       url: `sftp://root@${address}:${sshd.port}/${outside}/by-sftp`,
       credentials: {},
       admit: async (node) => {
-        const { exitCode } = await on(node, ['tee', '-a', '/etc/covey/ssh/known_hosts'], {
+        const { exitCode } = await runOn(node, ['tee', '-a', '/etc/covey/ssh/known_hosts'], {
           input: knownHostsLine,
         });
         expect(exitCode).toBe(0);
@@ -122,7 +131,7 @@ function startWriter(prefix: string) {
   const finished = (async () => {
     for (let count = 1; !isOver; count++) {
       const text = `${prefix} ${count}`;
-      const { status } = await through('node3', { host: HOST, path: '/notes', form: { text } });
+      const { status } = await requestVia('node3', { host: HOST, path: '/notes', form: { text } });
       expect(status).toBe(201);
       signed.push({ text, at: Date.now() });
       await pause(20);
@@ -144,7 +153,7 @@ it.each(Object.entries(BACKUP_TARGETS))(
     const target = await open();
     const secrets = Object.entries(target.credentials).map(([key, value]) => `${key}=${value}`);
     const store = (...options: string[]) =>
-      on('node2', ['covey', 'backup-store', target.url, ...options], {
+      runOn('node2', ['covey', 'backup-store', target.url, ...options], {
         input: [PASSWORD, ...secrets].join('\n'),
       });
     for (const node of NODES) await target.admit(node);
@@ -179,7 +188,7 @@ it.each(Object.entries(BACKUP_TARGETS))(
     const at = Number(backups.at(-1).at);
     expect(restoreOutput).toContain(new Date(at).toISOString().slice(0, 19));
     expect(restoreOutput).toContain('Restored 1 of 1 apps.');
-    const { body } = await through('node1', { host: HOST, path: '/notes' });
+    const { body } = await requestVia('node1', { host: HOST, path: '/notes' });
     log(
       `all back from ${name} ${Math.round(performance.now() - startedAt)} ms after the new machines were there`,
     );

@@ -6,13 +6,13 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
 import { run } from '../../lab/run.ts';
 import { root } from '../../lab/settings.ts';
-import { deploy, destroy, must, NODES, type PublishedApp, publish, through } from '../e2e/support.ts';
-import { folder, install, pack, useFolder } from '../integration/peer/installed.ts';
+import { deploy, destroy, must, NODES, type PublishedApp, publish, requestVia } from '../e2e/support.ts';
+import { folder, install, pack, useInstallDirectory } from '../integration/peer/installed.ts';
 
 const TIMEOUT_MS = 600_000;
 const options = { log: (line: string) => process.stderr.write(`lab: ${line}\n`) };
 
-useFolder();
+useInstallDirectory();
 let app: PublishedApp;
 let tls: string;
 
@@ -31,7 +31,7 @@ afterAll(async () => {
 
 async function expectServed(release: string): Promise<void> {
   for (const node of NODES) {
-    const page = await through(node, { host: 'installed.lab', path: '/release' });
+    const page = await requestVia(node, { host: 'installed.lab', path: '/release' });
     expect([node, page.status, page.body]).toEqual([node, 200, `${release}\n`]);
   }
 }

@@ -1,16 +1,16 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { held, sign } from '../e2e/placement.ts';
+import { postNote, resourcesOn } from '../e2e/placement.ts';
 import {
   covey,
   deploy,
   destroy,
   eventually,
   must,
-  on,
   type PublishedApp,
   publish,
   record,
-  through,
+  requestVia,
+  runOn,
 } from '../e2e/support.ts';
 
 const HOST = 'lost-volume.lab';
@@ -21,7 +21,7 @@ beforeAll(async () => {
   app = await publish('lost-volume');
   await destroy(app.http);
   await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2');
-  await sign('node2', HOST, 'one');
+  await postNote('node2', HOST, 'one');
 });
 afterAll(() => destroy(app.http));
 
@@ -37,7 +37,7 @@ it('an app whose volume is lost is not started without its data, and starts once
 
   const message = `The master node1 has lost volume ${volume}`;
   await eventually(
-    () => on('node1', ['docker', 'logs', '--since', '5m', 'covey-peer']),
+    () => runOn('node1', ['docker', 'logs', '--since', '5m', 'covey-peer']),
     ({ stdout }) => stdout.includes(message),
   );
   for (const master of ['node1', 'node3']) {
@@ -48,11 +48,11 @@ it('an app whose volume is lost is not started without its data, and starts once
     expect(stderr).toContain('--master node2 --from-replica');
   }
   expect(await record(app.name)).toEqual(before);
-  expect(await held(app, 'node1')).toMatchObject({ containers: 0, volumes: 0 });
+  expect(await resourcesOn(app, 'node1')).toMatchObject({ containers: 0, volumes: 0 });
 
   await must('node1', 'btrfs', 'subvolume', 'snapshot', snapshot, `${STORE}/volumes/${volume}`);
   const page = await eventually(
-    () => through('node3', { host: HOST, path: '/notes' }),
+    () => requestVia('node3', { host: HOST, path: '/notes' }),
     ({ status }) => status === 200,
   );
   expect(page.body).toBe('text=one\n');

@@ -2,10 +2,10 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { stateFolder } from '../../lab/identity.ts';
+import { STATE_DIR } from '../../lab/identity.ts';
 import * as lab from '../../lab/lab.ts';
-import { makeBundle } from '../../src/cli/certificates/bundle.ts';
-import { sign } from '../e2e/placement.ts';
+import { writeJoinBundle } from '../../src/cli/certificates/bundle.ts';
+import { postNote } from '../e2e/placement.ts';
 import {
   composeFile,
   covey,
@@ -14,14 +14,14 @@ import {
   eventually,
   must,
   NODES,
-  on,
   type PublishedApp,
   publish,
   record,
+  requestVia,
+  runOn,
   shortName,
-  through,
 } from '../e2e/support.ts';
-import { visiting } from '../e2e/visiting.ts';
+import { startTraffic } from '../e2e/visiting.ts';
 
 /** The fourth machine. */
 const NEW_NODE = 'node4';
@@ -31,7 +31,7 @@ const options = { log: (line: string) => process.stderr.write(`lab: ${line}\n`) 
 
 let app: PublishedApp;
 let uninvolvedApp: PublishedApp;
-let traffic: ReturnType<typeof visiting>;
+let traffic: ReturnType<typeof startTraffic>;
 
 /** Returns the fourth node's state as another node reports it, or 'none' if it is not listed. */
 const stateOf = async (node: string): Promise<string> => {
@@ -71,9 +71,9 @@ async function createJoinBundle(): Promise<string> {
   try {
     const like = join(directory, 'node1.env');
     await writeFile(like, await must('node1', 'cat', '/etc/covey/node.env'), { mode: 0o600 });
-    const dir = join(stateFolder, 'ca');
+    const dir = join(STATE_DIR, 'ca');
     const address = await lab.address(NEW_NODE);
-    const file = await makeBundle({
+    const file = await writeJoinBundle({
       name: NEW_NODE,
       address,
       like,
@@ -90,7 +90,7 @@ async function createJoinBundle(): Promise<string> {
 const expectNotesVia = async (...nodes: string[]) => {
   for (const node of nodes) {
     const page = await eventually(
-      () => through(node, { host: HOST, path: '/notes' }),
+      () => requestVia(node, { host: HOST, path: '/notes' }),
       ({ status }) => status === 200,
     );
     expect([node, page.body]).toEqual([node, 'text=one\n']);
@@ -104,8 +104,8 @@ beforeAll(async () => {
   await destroy(uninvolvedApp.http);
   await deploy('node1', app.http, '--master', 'node1', '--slave', 'node2');
   await deploy('node1', uninvolvedApp.http, '--master', 'node2');
-  await sign('node2', HOST, 'one');
-  traffic = visiting(UNINVOLVED_HOST, '/release');
+  await postNote('node2', HOST, 'one');
+  traffic = startTraffic(UNINVOLVED_HOST, '/release');
 });
 afterAll(async () => {
   await traffic?.end();
@@ -172,7 +172,9 @@ describe('a fourth machine', () => {
   it('rejoins with a join bundle, and leaves with a command run on the machine itself', async () => {
     await must(NEW_NODE, 'docker', 'compose', '--project-directory', '/opt/covey', 'down');
     await must(NEW_NODE, 'sh', '-c', 'rm -r /etc/covey/tls /etc/covey/node.env /etc/covey/consul');
-    await on(NEW_NODE, ['sh', '-c', 'umask 77; cat > /root/node4.join'], { input: await createJoinBundle() });
+    await runOn(NEW_NODE, ['sh', '-c', 'umask 77; cat > /root/node4.join'], {
+      input: await createJoinBundle(),
+    });
     await must(NEW_NODE, '/opt/covey/node/install.sh', '--bundle', '/root/node4.join', '--start');
     await waitForState('alive answers');
     expect(await countVoters()).toBe(4);

@@ -7,13 +7,13 @@ import {
   expectWorks,
   folder,
   install,
-  nodeOf,
+  installNode,
   runInstalled,
-  useFolder,
+  useInstallDirectory,
 } from '../integration/peer/installed.ts';
 
 useCertificates();
-useFolder();
+useInstallDirectory();
 
 const TIMEOUT_MS = 600_000;
 let prefix: string;
@@ -26,7 +26,7 @@ beforeAll(async () => {
 test.each([20, 22, 24, 26])(
   'the package installed from git works with Node %i',
   async (major) => {
-    await expectWorks(prefix, await nodeOf(major));
+    await expectWorks(prefix, await installNode(major));
   },
   TIMEOUT_MS,
 );
@@ -34,7 +34,7 @@ test.each([20, 22, 24, 26])(
 test.each([16, 18])(
   'the CLI exits with a one-line error on Node %i, which is too old',
   async (major) => {
-    const { exitCode, stdout, stderr } = await runInstalled(prefix, await nodeOf(major), ['apps']);
+    const { exitCode, stdout, stderr } = await runInstalled(prefix, await installNode(major), ['apps']);
     expect({ exitCode, stdout, stderr }).toEqual({
       exitCode: 1,
       stdout: '',

@@ -5,11 +5,11 @@ import {
   deploy,
   destroy,
   must,
-  on,
   type PublishedApp,
   publish,
   record,
-  through,
+  requestVia,
+  runOn,
 } from '../e2e/support.ts';
 
 const IMAGE = `${REGISTRY}/private:1`;
@@ -37,7 +37,7 @@ beforeAll(async () => {
   await destroy(app.http);
   await startRegistry('node1', { password: 'secret' });
   const login = ['docker', '--config', LOGIN, 'login', '--username', 'ops', '--password-stdin', REGISTRY];
-  expect((await on('node1', login, { input: 'secret' })).exitCode).toBe(0);
+  expect((await runOn('node1', login, { input: 'secret' })).exitCode).toBe(0);
   await push('node1', 'debian:trixie-slim', IMAGE, ['--config', LOGIN]);
   await must('node1', 'docker', '--config', LOGIN, 'logout', REGISTRY);
 });
@@ -54,7 +54,7 @@ it('a private image is deployed only after the operator has logged in to its reg
   expect(await record(app.name)).toBeUndefined();
 
   const login = ['docker', '--config', LOGIN, 'login', '--username', 'ops', '--password-stdin', REGISTRY];
-  expect((await on('node1', login, { input: 'secret' })).exitCode).toBe(0);
+  expect((await runOn('node1', login, { input: 'secret' })).exitCode).toBe(0);
   await deploy('node2', app.http, '--master', 'node1');
-  expect((await through('node3', { host: HOST, path: '/release' })).body).toBe('one\n');
+  expect((await requestVia('node3', { host: HOST, path: '/release' })).body).toBe('one\n');
 });

@@ -1,5 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { expectOn, HOST, publishOn, releases, running, severalApp } from '../e2e/several.ts';
+import {
+  expectOn,
+  HOST,
+  publishMultiNodeApp,
+  publishOn,
+  releaseDirsByNode,
+  servedReleases,
+} from '../e2e/several.ts';
 import {
   covey,
   deploy,
@@ -10,11 +17,11 @@ import {
   type PublishedApp,
   record,
 } from '../e2e/support.ts';
-import { visiting } from '../e2e/visiting.ts';
+import { startTraffic } from '../e2e/visiting.ts';
 
 let app: PublishedApp;
 beforeAll(async () => {
-  app = await severalApp();
+  app = await publishMultiNodeApp();
   await deploy('node3', app.http, '--master', 'node1');
 });
 afterAll(() => destroy(app.http));
@@ -22,41 +29,41 @@ afterAll(() => destroy(app.http));
 describe('a service on all nodes', () => {
   it('keeps the old release on every node if the new one does not start', async () => {
     await publishOn('all', 'broken', '    command: "false"');
-    const traffic = visiting(HOST, '/release');
+    const traffic = startTraffic(HOST, '/release');
     const { exitCode, stderr } = await covey('node2', 'deploy', app.http, 'master', '--master', 'node1');
     expect(exitCode).not.toBe(0);
     expect(stderr).toContain('The operation was undone.');
     expect((await traffic.end()).failed).toEqual([]);
     await expectOn(app, NODES);
-    expect(await releases()).toEqual(['200 one']);
+    expect(await servedReleases()).toEqual(['200 one']);
   });
 
   it('is served by the other nodes if the master’s container is missing, and a deploy recreates it', async () => {
     await must('node1', 'docker', 'rm', '-f', `${app.project}-web-1`);
     await eventually(
-      () => releases(),
+      () => servedReleases(),
       (found) => `${found}` === '200 one',
     );
     await publishOn('all', 'mended');
-    const traffic = visiting(HOST, '/release');
+    const traffic = startTraffic(HOST, '/release');
     await deploy('node2', app.http, '--master', 'node1');
     expect((await traffic.end()).failed).toEqual([]);
     await expectOn(app, NODES);
-    expect(await releases()).toEqual(['200 mended']);
+    expect(await servedReleases()).toEqual(['200 mended']);
   });
 
   it('changes its master without a failed request, and the old master runs the new release too', async () => {
     await publishOn('all', 'three');
-    const traffic = visiting(HOST, '/release');
+    const traffic = startTraffic(HOST, '/release');
     await deploy('node2', app.http, '--master', 'node2');
     expect((await traffic.end()).failed).toEqual([]);
     await expectOn(app, NODES);
-    expect(await releases()).toEqual(['200 three']);
+    expect(await servedReleases()).toEqual(['200 three']);
   });
 
   it('is removed completely from a node that `covey.nodes` no longer lists', async () => {
     await publishOn('node1,node2', 'five');
-    const traffic = visiting(HOST, '/release');
+    const traffic = startTraffic(HOST, '/release');
     // Use --wait, because a node may still hold the lock to catch up with the last release.
     await deploy('node1', app.http, '--master', 'node2', '--wait');
     expect((await traffic.end()).failed).toEqual([]);
@@ -77,6 +84,6 @@ describe('a service on all nodes', () => {
     await publishOn('all', 'six');
     for (const _ of ['first', 'again']) await deploy('node1', app.http, '--master', 'node2', '--wait');
     const directory = `/deploy/${app.name}-${(await record(app.name))?.deploy_id}`;
-    expect(await running(app)).toMatchObject({ node1: directory, node3: directory });
+    expect(await releaseDirsByNode(app)).toMatchObject({ node1: directory, node3: directory });
   });
 });

@@ -15,7 +15,7 @@ import {
   type PublishedApp,
   publish,
   record,
-  through,
+  requestVia,
 } from '../e2e/support.ts';
 import { launchChromium } from '../support/chromium.ts';
 
@@ -127,7 +127,7 @@ it('deploys an app, showing the plan first and then the progress', async () => {
   expect(await accessibilityViolations('deploy')).toEqual([]);
   await confirm();
   await waitForText('done in');
-  expect((await through('node3', { host: HOST, path: '/release' })).status).toBe(200);
+  expect((await requestVia('node3', { host: HOST, path: '/release' })).status).toBe(200);
 });
 
 it('shows the cluster, an app with its logs, and the history', async () => {

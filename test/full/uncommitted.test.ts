@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import * as lab from '../../lab/lab.ts';
-import { allAreBack } from '../e2e/drilling.ts';
+import { waitForAllNodes } from '../e2e/drilling.ts';
 import { arm, disarm } from '../e2e/faulty.ts';
-import { settled } from '../e2e/moves.ts';
-import { expectAt, sign } from '../e2e/placement.ts';
+import { waitUntilIdle } from '../e2e/moves.ts';
+import { expectAt, postNote } from '../e2e/placement.ts';
 import {
   composeFile,
   covey,
@@ -22,12 +22,12 @@ beforeAll(async () => {
   app = await publish('uncommitted', { compose: composeFile(HOST) });
   await destroy(app.http);
   await deploy('node3', app.http, '--master', 'node1', '--slave', 'node2', '--wait');
-  await sign('node3', HOST, 'one');
+  await postNote('node3', HOST, 'one');
 });
 afterAll(async () => {
   await lab.heal('node2');
   await disarm('node3');
-  await allAreBack();
+  await waitForAllNodes();
   await destroy(app.http);
 });
 
@@ -78,7 +78,7 @@ it('restarts the app on a new master that stopped it during a partition and miss
   await point.release();
   expect((await moving).exitCode).toBe(0);
   await lab.heal('node2');
-  await settled([app]);
+  await waitUntilIdle([app]);
   await eventually(
     () => running('node2'),
     (count) => count === 1,

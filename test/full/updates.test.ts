@@ -2,8 +2,8 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { AppImage__Output as AppImage } from '../../src/generated/covey/v1/AppImage.ts';
 import type { PastOperation__Output as PastOperation } from '../../src/generated/covey/v1/PastOperation.ts';
 import { push, REGISTRY, startRegistry, stopRegistry } from '../e2e/registry.ts';
-import { covey, deploy, destroy, must, type PublishedApp, publish, through } from '../e2e/support.ts';
-import { visiting } from '../e2e/visiting.ts';
+import { covey, deploy, destroy, must, type PublishedApp, publish, requestVia } from '../e2e/support.ts';
+import { startTraffic } from '../e2e/visiting.ts';
 
 const HOST = 'updates.lab';
 const BASE = `${REGISTRY}/base:1`;
@@ -45,7 +45,7 @@ async function pushImage(name: string, variable: string): Promise<void> {
   await push('node1', TEMPORARY_TAG, name);
 }
 
-const served = async () => (await through('node2', { host: HOST, path: '/release' })).body.trim();
+const served = async () => (await requestVia('node2', { host: HOST, path: '/release' })).body.trim();
 
 async function outdated(): Promise<Record<string, boolean>> {
   const { stdout } = await covey('node2', 'outdated', app.name, '--json');
@@ -66,7 +66,7 @@ async function lastOperation(): Promise<string> {
  * Runs `covey update` while clients send requests through every node, and checks that none fails.
  */
 async function update() {
-  const traffic = visiting(HOST, '/release');
+  const traffic = startTraffic(HOST, '/release');
   const result = await covey('node3', 'update', app.name);
   const { failed } = await traffic.end();
   expect(failed).toEqual([]);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { composeFile, deploy, must, on, type PublishedApp, publish } from '../e2e/support.ts';
+import { composeFile, deploy, must, type PublishedApp, publish, runOn } from '../e2e/support.ts';
 import { addNote, page, testUpgradeFrom } from './upgrade.ts';
 
 const HOST = 'vault.lab';
@@ -20,7 +20,7 @@ let app: PublishedApp;
 let token: string;
 
 async function mustWithInput(input: string, ...argv: string[]): Promise<void> {
-  expect(await on('node2', argv, { input })).toMatchObject({ exitCode: 0 });
+  expect(await runOn('node2', argv, { input })).toMatchObject({ exitCode: 0 });
 }
 
 async function writeSecretBackupAndToken(): Promise<void> {

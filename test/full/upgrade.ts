@@ -10,9 +10,9 @@ import {
   type PublishedApp,
   publish,
   record,
-  through,
+  requestVia,
 } from '../e2e/support.ts';
-import { visiting } from '../e2e/visiting.ts';
+import { startTraffic } from '../e2e/visiting.ts';
 
 const options = { log: (line: string) => process.stderr.write(`lab: ${line}\n`) };
 const SETUP_TIMEOUT_MS = 20 * 60_000;
@@ -20,20 +20,20 @@ const SETUP_TIMEOUT_MS = 20 * 60_000;
 /** Returns the page that a node serves, once it responds with status 200. */
 export async function page(node: string, host: string, path: string): Promise<string> {
   const { body } = await eventually(
-    () => through(node, { host, path }),
+    () => requestVia(node, { host, path }),
     ({ status }) => status === 200,
   );
   return body;
 }
 
 export async function addNote(host: string, text: string): Promise<void> {
-  const { status } = await through('node1', { host, path: '/notes', method: 'POST', form: { text } });
+  const { status } = await requestVia('node1', { host, path: '/notes', method: 'POST', form: { text } });
   expect(status).toBe(201);
 }
 
 async function expectServed(host: string, path: string, body: string): Promise<void> {
   for (const node of NODES)
-    expect({ node, ...(await through(node, { host, path })) }).toMatchObject({ node, status: 200, body });
+    expect({ node, ...(await requestVia(node, { host, path })) }).toMatchObject({ node, status: 200, body });
 }
 
 const healthy = (node: string) =>
@@ -87,7 +87,7 @@ export function testUpgradeFrom(version: keyof typeof RELEASES, writeMoreData?: 
 
   it.each(['node1', 'node2'])('the other nodes serve every request while %s is upgraded', async (node) => {
     const others = NODES.filter((other) => other !== node);
-    const traffic = visiting('kept.lab', '/release', others);
+    const traffic = startTraffic('kept.lab', '/release', others);
     try {
       await upgradeNode(node, options);
       for (const each of NODES) await healthy(each);

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { aptInstall } from '../../lab/host/apt.ts';
-import { run } from '../../src/lib/command.ts';
+import { runCommand } from '../../src/lib/command.ts';
 
 /** A temporary BTRFS file system for one test file. */
 export interface BtrfsMount {
@@ -14,30 +14,30 @@ export interface BtrfsMount {
 
 /** Creates a BTRFS file system in a sparse image file and mounts it. Requires root. */
 export async function makeBtrfs(size = '512M'): Promise<BtrfsMount> {
-  await ensurePrograms();
+  await ensureVolumePrograms();
   const directory = await mkdtemp(path.join(tmpdir(), 'covey-btrfs-'));
   const image = path.join(directory, 'image');
   const mount = path.join(directory, 'mnt');
   await mkdir(mount);
-  await run('truncate', ['-s', size, image]);
-  await run('mkfs.btrfs', ['-q', image]);
-  await run('mount', ['-o', 'loop', image, mount]);
+  await runCommand('truncate', ['-s', size, image]);
+  await runCommand('mkfs.btrfs', ['-q', image]);
+  await runCommand('mount', ['-o', 'loop', image, mount]);
   return {
     path: mount,
     async dispose() {
-      await run('umount', [mount]);
+      await runCommand('umount', [mount]);
       await rm(directory, { recursive: true });
     },
   };
 }
 
 /** Installs the missing Debian packages that are needed to store and transfer volumes. */
-export async function ensurePrograms(): Promise<void> {
+export async function ensureVolumePrograms(): Promise<void> {
   const programByPackage = { 'btrfs-progs': 'mkfs.btrfs', 'libnet-ssleay-perl': 'perl', zstd: 'zstd' };
   const probeArgs = { 'mkfs.btrfs': ['--version'], perl: ['-MNet::SSLeay', '-e', '1'], zstd: ['--version'] };
   const missing: string[] = [];
   for (const [name, program] of Object.entries(programByPackage)) {
-    const isInstalled = await run(program, probeArgs[program as keyof typeof probeArgs]).then(
+    const isInstalled = await runCommand(program, probeArgs[program as keyof typeof probeArgs]).then(
       () => true,
       () => false, // it is installed below
     );

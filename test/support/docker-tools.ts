@@ -16,8 +16,8 @@ import { machineMirror } from '../../lab/host/apt.ts';
 import { ensureDocker } from '../../lab/host/engine.ts';
 import { ensureImages } from '../../lab/host/images.ts';
 import { images } from '../../lab/settings.ts';
-import { run } from '../../src/lib/command.ts';
-import { hasCode, readIfThere } from '../../src/lib/files.ts';
+import { runCommand } from '../../src/lib/command.ts';
+import { hasCode, readIfExists } from '../../src/lib/files.ts';
 
 const log = (line: string) => process.stderr.write(`${line}\n`);
 
@@ -45,7 +45,7 @@ export async function dockerTools(): Promise<DockerTools> {
 }
 
 /** Makes the CLI plugins available in a tenant's own Docker configuration directory. */
-export async function giveTools(dockerConfig: string, tenant: string): Promise<void> {
+export async function linkTenantPlugins(dockerConfig: string, tenant: string): Promise<void> {
   const directory = path.join(dockerConfig, 'tenants', tenant);
   await mkdir(directory, { recursive: true });
   const plugins = path.join(directory, 'cli-plugins');
@@ -61,18 +61,18 @@ async function ensureCompose(dockerConfig: string): Promise<void> {
   // The image's binary runs only on Linux. Elsewhere the machine's own compose is used.
   if (process.platform !== 'linux') return;
   const marker = path.join(dockerConfig, 'compose-image');
-  if ((await readIfThere(marker)) === images.compose) return;
+  if ((await readIfExists(marker)) === images.compose) return;
   await ensureImages(log, undefined, images.compose);
   // Another test may be running the plugin, so it is replaced by a rename.
   const staging = await mkdtemp(path.join(plugins, '.staging-'));
-  const created = await run('docker', ['create', images.compose, '/docker-compose']);
+  const created = await runCommand('docker', ['create', images.compose, '/docker-compose']);
   const container = created.stdout.trim();
   try {
-    await run('docker', ['cp', `${container}:/docker-compose`, staging]);
+    await runCommand('docker', ['cp', `${container}:/docker-compose`, staging]);
     await rename(path.join(staging, 'docker-compose'), path.join(plugins, 'docker-compose'));
     await writeFile(marker, images.compose);
   } finally {
-    await run('docker', ['rm', container]);
+    await runCommand('docker', ['rm', container]);
     await rm(staging, { recursive: true });
   }
 }
@@ -97,7 +97,7 @@ async function debianProgram(name: string, installed: readonly [string, ...strin
     if (exists) return file;
   }
   await mkdir(CACHE, { recursive: true });
-  await unpackNewer([name], async (files) => {
+  await unpackDebian13Packages([name], async (files) => {
     const staging = `${cached}.${process.pid}`;
     await copyFile(path.join(files, installed[0]), staging);
     await chmod(staging, 0o755);
@@ -110,7 +110,7 @@ async function debianProgram(name: string, installed: readonly [string, ...strin
  * Unpacks Debian 13 packages into a temporary directory without installing them, and calls `use`
  * with that directory.
  */
-export async function unpackNewer(
+export async function unpackDebian13Packages(
   packages: readonly string[],
   use: (files: string) => Promise<void>,
 ): Promise<void> {
@@ -127,11 +127,11 @@ export async function unpackNewer(
       ...['-o', `Dir::Etc::sourcelist=${sources}`, '-o', 'Dir::Etc::sourceparts=/dev/null'],
       ...['-o', `Dir::State::Lists=${workDirectory}/lists`],
     ];
-    await run('apt-get', [...apt, 'update', '-qq'], { cwd: workDirectory });
-    await run('apt-get', [...apt, 'download', ...packages], { cwd: workDirectory });
+    await runCommand('apt-get', [...apt, 'update', '-qq'], { cwd: workDirectory });
+    await runCommand('apt-get', [...apt, 'download', ...packages], { cwd: workDirectory });
     const files = path.join(workDirectory, 'root');
     for (const name of await readdir(workDirectory)) {
-      if (name.endsWith('.deb')) await run('dpkg-deb', ['-x', name, files], { cwd: workDirectory });
+      if (name.endsWith('.deb')) await runCommand('dpkg-deb', ['-x', name, files], { cwd: workDirectory });
     }
     await use(files);
   } finally {
@@ -144,8 +144,8 @@ export async function unpackNewer(
  * or undefined if the machine's own do. The Debian 13 binaries also run on Debian 12, but starting
  * containers would need a newer runc.
  */
-export async function newerEngine(): Promise<string | undefined> {
-  const { stdout } = await run('dockerd', ['--version']);
+export async function containerdCapableEngine(): Promise<string | undefined> {
+  const { stdout } = await runCommand('dockerd', ['--version']);
   if (Number(/version (\d+)/.exec(stdout)?.[1]) >= 25) return undefined;
   const directory = path.join(CACHE, 'docker-26');
   if (
@@ -155,7 +155,7 @@ export async function newerEngine(): Promise<string | undefined> {
     )
   )
     return directory;
-  await unpackNewer(['docker.io', 'containerd'], async (files) => {
+  await unpackDebian13Packages(['docker.io', 'containerd'], async (files) => {
     const staging = await mkdtemp(`${directory}.`);
     for (const program of ['sbin/dockerd', 'bin/containerd']) {
       await copyFile(path.join(files, 'usr', program), path.join(staging, path.basename(program)));
@@ -166,17 +166,17 @@ export async function newerEngine(): Promise<string | undefined> {
 }
 
 async function ensureTinyImage(): Promise<void> {
-  const inspected = await run('docker', ['image', 'inspect', TINY_IMAGE], { accept: [0, 1] });
+  const inspected = await runCommand('docker', ['image', 'inspect', TINY_IMAGE], { accept: [0, 1] });
   if (inspected.exitCode === 0) return;
   const programs = ['/bin/sh', '/bin/sleep', '/bin/cat'];
-  const { stdout } = await run('ldd', programs);
+  const { stdout } = await runCommand('ldd', programs);
   const libraries = new Set([...stdout.matchAll(/(\/\S+) \(0x/g)].map(([, file = '']) => file));
   const workDirectory = await mkdtemp(path.join(tmpdir(), 'covey-tiny-'));
   try {
     const tar = path.join(workDirectory, 'tiny.tar');
     for (const file of [...programs, ...libraries]) await access(file);
-    await run('tar', ['--create', '--dereference', '--file', tar, ...programs, ...libraries]);
-    await run('docker', ['import', tar, TINY_IMAGE]);
+    await runCommand('tar', ['--create', '--dereference', '--file', tar, ...programs, ...libraries]);
+    await runCommand('docker', ['import', tar, TINY_IMAGE]);
   } finally {
     await rm(workDirectory, { recursive: true });
   }

@@ -3,12 +3,12 @@ import { mkdir, mkdtemp, open, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { until } from '../../lab/run.ts';
-import { type Engine, makeEngine } from '../../src/docker/engine.ts';
-import { baseEnvironment, run } from '../../src/lib/command.ts';
-import { dockerTools, newerEngine } from './docker-tools.ts';
+import { createDockerEngine, type Engine } from '../../src/docker/engine.ts';
+import { baseEnvironment, runCommand } from '../../src/lib/command.ts';
+import { containerdCapableEngine, dockerTools } from './docker-tools.ts';
 
 /** A separate Docker Engine for a test, which runs next to the machine's engine. */
-export interface OwnEngine {
+export interface TestEngine {
   engine: Engine;
   /** The engine's address, for `docker --host`. */
   host: string;
@@ -28,10 +28,10 @@ export interface OwnEngine {
  * @param store `graph` uses the machine's Docker with the graph driver's image store. `containerd`
  * uses the containerd image store, with Docker 26 if the machine's Docker does not support it.
  */
-export async function startOwnEngine(store: 'graph' | 'containerd' = 'graph'): Promise<OwnEngine> {
+export async function startTestEngine(store: 'graph' | 'containerd' = 'graph'): Promise<TestEngine> {
   await dockerTools();
   const isContainerd = store === 'containerd';
-  const binaries = isContainerd ? await newerEngine() : undefined;
+  const binaries = isContainerd ? await containerdCapableEngine() : undefined;
   const pathPrefix = binaries === undefined ? '' : `${binaries}:`;
   const directory = await mkdtemp(path.join(tmpdir(), 'covey-engine-'));
   const root = path.join(directory, 'data');
@@ -52,14 +52,16 @@ export async function startOwnEngine(store: 'graph' | 'containerd' = 'graph'): P
   const child = spawn('unshare', ['--net', 'dockerd', ...args], { env, stdio: ['ignore', log.fd, log.fd] });
   const exited = new Promise<void>((resolve) => child.once('exit', () => resolve()));
   await log.close();
-  const engine = makeEngine({ socket });
+  const engine = createDockerEngine({ socket });
   const probe = () => engine.version().catch(() => undefined); // the engine is not listening yet
   await until(probe, {
     timeout: 60_000,
     describe: () => `dockerd does not answer; see ${directory}/log`,
   });
   const docker = async (...dockerArgs: string[]) =>
-    (await run('docker', ['--host', host, ...dockerArgs], { env: { DOCKER_BUILDKIT: '0' } })).stdout.trim();
+    (
+      await runCommand('docker', ['--host', host, ...dockerArgs], { env: { DOCKER_BUILDKIT: '0' } })
+    ).stdout.trim();
 
   return {
     engine,

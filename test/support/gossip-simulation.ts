@@ -1,10 +1,15 @@
 // Simulates a gossiping cluster in memory, round by round. It runs the code of src/gossip over a
 // network with loss, delay and partitions. The same seed produces the same run.
 import { setImmediate as settle } from 'node:timers/promises';
-import type { Random, Reply, Request, Transport } from '../../src/gossip/gossip.ts';
+import type {
+  GossipReplyMessage,
+  GossipRequestMessage,
+  GossipTransport,
+  Random,
+} from '../../src/gossip/gossip.ts';
 import { createGossip, exchangeRound, type Gossip, newsRound } from '../../src/gossip/gossip.ts';
 import { compareStamps } from '../../src/gossip/node-state.ts';
-import { createReplica, type Replica } from '../../src/gossip/replica.ts';
+import { createGossipReplica, type GossipReplica } from '../../src/gossip/replica.ts';
 import { replyBytes, requestBytes } from './gossip-bytes.ts';
 
 export interface SimulationOptions {
@@ -25,8 +30,8 @@ export interface SimulationOptions {
 export interface Simulation {
   readonly names: readonly string[];
   /** Returns the replicas of the running nodes. */
-  live(): Replica[];
-  replica(name: string): Replica;
+  live(): GossipReplica[];
+  replica(name: string): GossipReplica;
   /** Copies each running node's state to all others, as many rounds without faults would. */
   acquaint(): void;
   round(): Promise<void>;
@@ -59,9 +64,9 @@ export interface Simulation {
 }
 
 interface Node {
-  replica: Replica;
+  replica: GossipReplica;
   gossip: Gossip;
-  transport: Transport;
+  transport: GossipTransport;
 }
 
 const ROUND_MS = 1_000;
@@ -72,7 +77,7 @@ const TIMEOUT_ROUNDS = 2;
 const COLLECT_ROUNDS = 5;
 
 /** Returns a Mulberry32 random number generator. */
-export function seeded(seed: number): Random {
+export function seededRandom(seed: number): Random {
   let state = seed >>> 0;
   return () => {
     state = (state + 0x6d2b79f5) >>> 0;
@@ -82,9 +87,9 @@ export function seeded(seed: number): Random {
   };
 }
 
-export function simulate(options: SimulationOptions): Simulation {
+export function simulateGossip(options: SimulationOptions): Simulation {
   const { delay = 0, news = true, limit, keepTombstones = 3_600_000, keepGone = 86_400_000 } = options;
-  const random = seeded(options.seed);
+  const random = seededRandom(options.seed);
   const names = Array.from({ length: options.nodes }, (_, index) => `node${index + 1}`);
   const running = new Map<string, Node>();
   const members = new Set(names);
@@ -99,7 +104,13 @@ export function simulate(options: SimulationOptions): Simulation {
   function start(name: string): void {
     const clock = () => START_TIME_MS + now * ROUND_MS;
     const retention = { keepTombstones, keepGone };
-    const replica = createReplica({ node: name, incarnation: clock(), now: clock, random, ...retention });
+    const replica = createGossipReplica({
+      node: name,
+      incarnation: clock(),
+      now: clock,
+      random,
+      ...retention,
+    });
     const gossip = createGossip({ replica, random, ...(limit !== undefined && { limit }) });
     running.set(name, { replica, gossip, transport: { send: (to, request) => send(name, to, request) } });
     members.add(name);
@@ -117,7 +128,7 @@ export function simulate(options: SimulationOptions): Simulation {
    * Sends a request. A message is delivered in the next leg of a round, never in the leg that sent
    * it, so the order of the nodes does not affect how far an update spreads.
    */
-  function send(from: string, to: string, request: Request): Promise<Reply> {
+  function send(from: string, to: string, request: GossipRequestMessage): Promise<GossipReplyMessage> {
     const sender = running.get(from);
     return new Promise((resolve, reject) => {
       due.push({
@@ -161,7 +172,7 @@ export function simulate(options: SimulationOptions): Simulation {
 
   const live = () => [...running.values()].map(({ replica }) => replica);
 
-  function replica(name: string): Replica {
+  function replica(name: string): GossipReplica {
     const node = running.get(name);
     if (!node) throw new Error(`${name} does not run`);
     return node.replica;

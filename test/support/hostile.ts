@@ -129,9 +129,9 @@ const mixedWithRandomText = (hostile: fc.Arbitrary<string>, traps: fc.Arbitrary<
     { arbitrary: fc.string({ unit: 'binary', maxLength: 12 }), weight: 1 },
   );
 
-export const inCaddy = mixedWithRandomText(caddyHostile, caddyTraps);
-export const inHaproxy = mixedWithRandomText(haproxyHostile, haproxyTraps);
+export const hostileCaddyText = mixedWithRandomText(caddyHostile, caddyTraps);
+export const hostileHaproxyText = mixedWithRandomText(haproxyHostile, haproxyTraps);
 
 /** Inserts a trap where it can take effect: after the line that opens the last site. */
-export const trapped = (caddyfile: string, trap: string) =>
+export const insertTrap = (caddyfile: string, trap: string) =>
   caddyfile.replace(/(.*\{\n)/s, (head) => `${head}${trap}\n`);

@@ -4,14 +4,14 @@ import type { Memory } from '../../src/handlers/status/memory.ts';
 import { CoveyError } from '../../src/lib/errors.ts';
 import { createWatched } from '../../src/lib/watched.ts';
 import { createFeed, type Feed } from './feed.ts';
-import { memoryOf, type Remembered } from './memory.ts';
+import { fakeMemory, type MemoryState } from './memory.ts';
 
 /**
  * Returns a fake `Memory` whose state a test replaces with `becomes`, which also notifies watchers.
  */
-export function livingMemory(initial: Remembered): Memory & { becomes(next: Remembered): void } {
+export function mutableMemory(initial: MemoryState): Memory & { becomes(next: MemoryState): void } {
   const changed = createWatched<void>(undefined);
-  let current = memoryOf(initial);
+  let current = fakeMemory(initial);
   return {
     nodes: () => current.nodes(),
     members: () => current.members(),
@@ -24,7 +24,7 @@ export function livingMemory(initial: Remembered): Memory & { becomes(next: Reme
     backups: () => current.backups(),
     changes: changed.changes,
     becomes: (next) => {
-      current = memoryOf(next);
+      current = fakeMemory(next);
       changed.set();
     },
   };
@@ -34,7 +34,7 @@ export function livingMemory(initial: Remembered): Memory & { becomes(next: Reme
  * Returns a fake of Consul's `watch`. The values that a test puts under a prefix are delivered to
  * the watchers of that prefix.
  */
-export function followedKeys(): Pick<Kv, 'watch'> & {
+export function watchableKeys(): Pick<Kv, 'watch'> & {
   put(prefix: string, values: Record<string, string>): void;
   /** Makes Consul unreachable for all watches that start from now on. */
   fail(): void;

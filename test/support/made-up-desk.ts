@@ -1,7 +1,7 @@
 import type { Progress } from '../../src/generated/covey/v1/Progress.ts';
 import { CoveyError } from '../../src/lib/errors.ts';
-import type { Desk } from '../../src/ui/desk.ts';
-import { createOperations } from '../../src/ui/operations.ts';
+import type { UiSession } from '../../src/ui/desk.ts';
+import { createUiOperations } from '../../src/ui/operations.ts';
 import { createTerminals } from '../../src/ui/terminals.ts';
 import { planDrainOperation } from '../../src/workflows/drain.ts';
 
@@ -17,7 +17,7 @@ const dateOf = (at: number) =>
  * responses through `told`.
  * @param extra the numbers of additional nodes and apps
  */
-export function madeUpCluster(extra: { nodes?: number; apps?: number } = {}) {
+export function fakeCluster(extra: { nodes?: number; apps?: number } = {}) {
   const now = Date.now();
   const numbered = (count = 0) => Array.from({ length: count }, (_, at) => at + 4);
   const names = ['node1', 'node2', 'node3', ...numbered(extra.nodes).map((at) => `node${at}`)];
@@ -238,14 +238,14 @@ function planOf(request: Record<string, unknown>) {
   };
 }
 
-/** Returns a `Desk` for a fake cluster. `run` performs its operations. */
-export function deskOf(
-  { told: responses }: ReturnType<typeof madeUpCluster>,
+/** Returns a `UiSession` for a fake cluster. `run` performs its operations. */
+export function fakeDesk(
+  { told: responses }: ReturnType<typeof fakeCluster>,
   run: (method: string, request: object, signal: AbortSignal) => AsyncIterable<Progress>,
   follow: (request: { id: string }, signal: AbortSignal) => AsyncIterable<Progress> = () => {
     throw new CoveyError('not-found', 'The steps are not known here.');
   },
-): Desk {
+): UiSession {
   return {
     call: async function* (method, request, signal) {
       if (method === 'Watch')
@@ -269,7 +269,7 @@ export function deskOf(
       yield respond(request as Record<string, string>);
     },
     // The fake operations yield only the fields that the web UI reads.
-    operations: createOperations(run as Parameters<typeof createOperations>[0]),
+    operations: createUiOperations(run as Parameters<typeof createUiOperations>[0]),
     terminals: createTerminals(() => {
       throw new CoveyError('unavailable', 'There is no shell here.');
     }),
@@ -286,7 +286,7 @@ function* releaseFiles(path: string): Generator<object> {
 }
 
 /** Yields the progress of a fake operation. Each step finishes when `next` resolves. */
-export async function* madeUpOperation(
+export async function* fakeOperation(
   method: string,
   request: object,
   next: (title: string) => Promise<unknown>,

@@ -1,13 +1,13 @@
 import type { Follow } from '../../src/app/follow.ts';
-import type { KnownBackups } from '../../src/backups/last.ts';
-import { readApp, type View } from '../../src/cluster/view.ts';
+import type { BackupState } from '../../src/backups/last.ts';
+import { type ClusterView, readApp } from '../../src/cluster/view.ts';
 import type { Member } from '../../src/consul/members.ts';
 import type { NodeStatus } from '../../src/generated/covey/v1/NodeStatus.ts';
 import type { Memory } from '../../src/handlers/status/memory.ts';
-import type { SeenLease } from '../../src/lease/signs.ts';
+import type { ObservedLease } from '../../src/lease/signs.ts';
 import { createWatched } from '../../src/lib/watched.ts';
 
-export interface Remembered {
+export interface MemoryState {
   nodes?: NodeStatus[];
   /** Defaults to one alive member for each of `nodes`. */
   members?: Member[];
@@ -16,15 +16,15 @@ export interface Remembered {
   maintenance?: string[];
   consulAnswers?: boolean;
   consulHasLeader?: boolean;
-  leases?: Record<string, SeenLease>;
+  leases?: Record<string, ObservedLease>;
   follows?: Record<string, Follow>;
   faultyCertificates?: Record<string, ReturnType<Memory['faultyCertificates']>>;
-  backups?: KnownBackups;
+  backups?: BackupState;
 }
 
 /** Returns a fake `Memory` with a fixed state. */
-export function memoryOf({ nodes = [], members, records = {}, ...rest }: Remembered): Memory {
-  const view: View = {
+export function fakeMemory({ nodes = [], members, records = {}, ...rest }: MemoryState): Memory {
+  const view: ClusterView = {
     apps: Object.entries(records).map(([name, value], index) => readApp(name, value, index + 1)),
     maintenance: new Set(rest.maintenance),
     members: [],

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
-import { presentProtos } from './proto-baseline.ts';
+import { currentProtos } from './proto-baseline.ts';
 
-const protos = presentProtos();
+const protos = currentProtos();
 
 export const clusterService = protos.lookupService('covey.v1.Cluster');
 
@@ -43,7 +43,7 @@ function valuesOf(
  * Returns a request that names `app` in every field that can name an app. All other fields have
  * their default values.
  */
-export function requestAbout(
+export function requestForApp(
   type: protobuf.Type,
   app: { name: string; repo: string; branch: string },
 ): Record<string, unknown> {
@@ -53,7 +53,7 @@ export function requestAbout(
     if (resolvedType instanceof protobuf.Type) {
       // Only the first field of a oneof is set.
       if (field.partOf && field.partOf.fieldsArray[0] !== field) return null;
-      return requestAbout(resolvedType, app);
+      return requestForApp(resolvedType, app);
     }
     if (name === 'app' || (name === 'name' && type.name === 'AppRef')) return app.name;
     if (name === 'apps') return [app.name];

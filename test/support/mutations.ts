@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { caddyTraps, haproxyTraps, inCaddy, inHaproxy, trapped } from './hostile.ts';
+import { caddyTraps, haproxyTraps, hostileCaddyText, hostileHaproxyText, insertTrap } from './hostile.ts';
 import { apps, host, type RawRecord } from './records.ts';
 
 /**
@@ -75,13 +75,13 @@ function countPositions(value: unknown, keys: boolean): number {
 type Mutate = (record: RawRecord) => RawRecord;
 
 const mutation: fc.Arbitrary<Mutate> = fc.oneof(
-  edits(inCaddy, 2).map(
+  edits(hostileCaddyText, 2).map(
     (changes): Mutate =>
       (record) => ({ ...record, caddyfile: applyEdits(String(record.caddyfile), changes) }),
   ),
   caddyTraps.map(
     (trap): Mutate =>
-      (record) => ({ ...record, caddyfile: trapped(String(record.caddyfile), trap) }),
+      (record) => ({ ...record, caddyfile: insertTrap(String(record.caddyfile), trap) }),
   ),
   fc.tuple(position, haproxyTraps).map(
     ([at, trap]): Mutate =>
@@ -91,14 +91,14 @@ const mutation: fc.Arbitrary<Mutate> = fc.oneof(
     ([at, line]): Mutate =>
       (record) => ({ ...record, haproxy: changeOne(record.haproxy, at, () => line, false) }),
   ),
-  fc.tuple(position, edits(inHaproxy, 2), fc.boolean()).map(
+  fc.tuple(position, edits(hostileHaproxyText, 2), fc.boolean()).map(
     ([at, changes, keys]): Mutate =>
       (record) => ({
         ...record,
         haproxy: changeOne(record.haproxy, at, (text) => applyEdits(text, changes), keys),
       }),
   ),
-  fc.tuple(position, inHaproxy, fc.boolean()).map(
+  fc.tuple(position, hostileHaproxyText, fc.boolean()).map(
     ([at, put, keys]): Mutate =>
       (record) => ({ ...record, haproxy: changeOne(record.haproxy, at, () => put, keys) }),
   ),
@@ -111,7 +111,10 @@ const mutation: fc.Arbitrary<Mutate> = fc.oneof(
   ),
   fc
     .array(
-      fc.oneof(inHaproxy, fc.constantFrom(...[...apps.keys()].map((name) => host(name.split('_')[0] ?? '')))),
+      fc.oneof(
+        hostileHaproxyText,
+        fc.constantFrom(...[...apps.keys()].map((name) => host(name.split('_')[0] ?? ''))),
+      ),
       { maxLength: 3 },
     )
     .map(
@@ -121,7 +124,7 @@ const mutation: fc.Arbitrary<Mutate> = fc.oneof(
   fc
     .tuple(
       fc.constantFrom('master', 'ip', 'slave', 'urls', 'domains', 'ct'),
-      fc.oneof(inHaproxy, fc.constantFrom('n1', 'n2', '192.0.2.9', 7)),
+      fc.oneof(hostileHaproxyText, fc.constantFrom('n1', 'n2', '192.0.2.9', 7)),
     )
     .map(
       ([key, value]): Mutate =>
@@ -133,13 +136,13 @@ const mutation: fc.Arbitrary<Mutate> = fc.oneof(
  * An app and its mutated record. `maintenance` is not a fault, but it also changes the
  * configuration.
  */
-export interface Mutated {
+export interface MutatedApp {
   app: string;
   record: RawRecord;
   maintenance: boolean;
 }
 
-export const mutated: fc.Arbitrary<Mutated> = fc
+export const mutatedApp: fc.Arbitrary<MutatedApp> = fc
   .tuple(fc.constantFrom(...apps.keys()), fc.array(mutation, { minLength: 1, maxLength: 2 }), fc.boolean())
   .map(([app, mutations, maintenance]) => ({
     app,

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { initCa } from '../../src/rpc/ca.ts';
 
 /** Creates a CA and returns its certificate as PEM. */
-export async function authority(): Promise<string> {
+export async function createCaCertificate(): Promise<string> {
   const dir = await mkdtemp(join(tmpdir(), 'covey-authority-'));
   try {
     const { cert } = await initCa({ dir });

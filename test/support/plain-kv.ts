@@ -4,7 +4,7 @@ import type { Kv, KvEntry, KvOp } from '../../src/consul/kv.ts';
  * Returns in-memory keys with Consul's semantics for indexes and transaction conditions.
  * @param hasSession returns whether a session exists
  */
-export function createKeys(hasSession: (session: string) => boolean = () => true) {
+export function createKeyStore(hasSession: (session: string) => boolean = () => true) {
   const entries = new Map<string, KvEntry>();
   let index = 0;
   const next = () => {
@@ -39,8 +39,8 @@ export function createKeys(hasSession: (session: string) => boolean = () => true
 }
 
 /** Returns an in-memory fake of Consul's KV store. It does not support watches. */
-export function plainKv(): Kv & { entries: Map<string, KvEntry>; write(key: string, value: string): void } {
-  const { entries, apply } = createKeys();
+export function fakeKv(): Kv & { entries: Map<string, KvEntry>; write(key: string, value: string): void } {
+  const { entries, apply } = createKeyStore();
   const transaction: Kv['transaction'] = async (ops) => apply(ops);
   const applyOne = async (op: KvOp) => {
     const result = await transaction([op]);

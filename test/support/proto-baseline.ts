@@ -9,7 +9,7 @@ const protoDirectory = fileURLToPath(new URL('../../proto/', import.meta.url));
 const baselineFile = `${protoDirectory}baseline.json`;
 
 /** Parses the proto files of the working tree, or those in the `proto` directory of a checkout. */
-export function presentProtos(directory = protoDirectory): protobuf.Root {
+export function currentProtos(directory = protoDirectory): protobuf.Root {
   const root = new protobuf.Root();
   root.resolvePath = (_, name) => join(directory, name);
   root.loadSync(['covey/v1/cluster.proto', 'covey/v1/peer.proto'], { keepCase: true });
@@ -22,4 +22,4 @@ export function publishedProtos(): protobuf.Root {
   return protobuf.Root.fromJSON(JSON.parse(readFileSync(baselineFile, 'utf8')));
 }
 
-if (import.meta.main) writeFileSync(baselineFile, JSON.stringify(presentProtos().toJSON(), null, 2));
+if (import.meta.main) writeFileSync(baselineFile, JSON.stringify(currentProtos().toJSON(), null, 2));

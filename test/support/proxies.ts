@@ -7,8 +7,8 @@ import { ensureDocker } from '../../lab/host/engine.ts';
 import { ensureImages } from '../../lab/host/images.ts';
 import { run, until } from '../../lab/run.ts';
 import { images } from '../../lab/settings.ts';
-import { makeEngine } from '../../src/docker/engine.ts';
-import { commandSocket } from '../../src/proxy/haproxy/runtime.ts';
+import { createDockerEngine } from '../../src/docker/engine.ts';
+import { createHaproxyCommand } from '../../src/proxy/haproxy/runtime.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 
@@ -37,14 +37,14 @@ interface Compose {
 }
 
 /** Directories as seen from inside the containers. */
-export interface ProxyFolders {
+export interface ProxyDirectories {
   run: string;
   haproxy: string;
   srv: string;
 }
 
 /** The directories that `docker-compose.yml` uses. */
-export const composeFolders: ProxyFolders = {
+export const composeDirectories: ProxyDirectories = {
   run: '/run/covey',
   haproxy: '/var/lib/covey/haproxy',
   srv: '/srv',
@@ -63,7 +63,7 @@ export async function startProxyContainers({
   more = {},
 }: {
   folder: string;
-  inside: ProxyFolders;
+  inside: ProxyDirectories;
   prefix: string;
   suffix: string;
   more?: Partial<Record<ProxyName, readonly string[]>>;
@@ -74,7 +74,7 @@ export async function startProxyContainers({
   const hostPath = (name: string) => join(folder, name);
   const copyNodeFile = async (name: string, to: string) => {
     const text = await readFile(join(ROOT, 'node', name), 'utf8');
-    await writeFile(hostPath(to), text.replaceAll(composeFolders.run, inside.run));
+    await writeFile(hostPath(to), text.replaceAll(composeDirectories.run, inside.run));
   };
   for (const name of ['run', 'haproxy', 'srv', 'acme', 'config', 'data'])
     await mkdir(hostPath(name), { recursive: true });
@@ -104,18 +104,18 @@ export async function startProxyContainers({
     const [program = '', ...rest] = [...entrypoint, ...command].map((word) =>
       word
         .replaceAll('$$', '$')
-        .replaceAll(composeFolders.run, inside.run)
-        .replaceAll(composeFolders.haproxy, inside.haproxy),
+        .replaceAll(composeDirectories.run, inside.run)
+        .replaceAll(composeDirectories.haproxy, inside.haproxy),
     );
     return [...hosts.map((host) => `--add-host=${host}`), '--entrypoint', program, images[which], ...rest];
   };
   const remove = async () => {
-    const engine = makeEngine();
+    const engine = createDockerEngine();
     for (const name of Object.values(names)) await engine.removeContainer(name, { force: true });
   };
   const probes: Record<ProxyName, () => Promise<true>> = {
     haproxy: async () => {
-      await commandSocket(hostPath('run/haproxy.sock'))('show info', new AbortController().signal);
+      await createHaproxyCommand(hostPath('run/haproxy.sock'))('show info', new AbortController().signal);
       return probeSocket(hostPath('run/haproxy-master.sock'));
     },
     caddy: () => probeCaddyAdmin(hostPath('run/caddy-admin.sock')),

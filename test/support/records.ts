@@ -1,4 +1,4 @@
-import { type View, viewOf } from '../../src/cluster/view.ts';
+import { type ClusterView, viewOf } from '../../src/cluster/view.ts';
 
 /** The parsed JSON value of a record in Consul. */
 export type RawRecord = Record<string, unknown>;
@@ -6,7 +6,7 @@ export type RawRecord = Record<string, unknown>;
 export const host = (name: string) => `${name}.example.com`;
 
 /** Returns the fields that the records of all apps on node `n1` share. */
-export const onFirst = (name: string) => ({
+export const recordOnFirstNode = (name: string) => ({
   repo_url: `https://git.example.com/${name}`,
   branch: 'master',
   master: 'n1',
@@ -37,7 +37,7 @@ const record = (
   haproxy: object,
   overrides: object = {},
 ): RawRecord => ({
-  ...onFirst(name),
+  ...recordOnFirstNode(name),
   caddyfile,
   haproxy: {
     ...hostRule(name, `${name}-web-1`, { peer_port: 80 }),
@@ -133,7 +133,7 @@ const swarm: ReadonlyMap<string, object> = new Map([
 export function viewOfRecords(
   records: ReadonlyMap<string, RawRecord>,
   maintenance: readonly string[] = [],
-): View {
+): ClusterView {
   return viewOf({
     apps: [...records].map(([name, value], index) => ({
       key: `app/${name}`,

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { run } from '../../src/lib/command.ts';
+import { runCommand } from '../../src/lib/command.ts';
 import { freePort } from './free-port.ts';
 
 /** A running S3-compatible server. */
@@ -23,7 +23,7 @@ export async function startS3(directory: string, address = '127.0.0.1'): Promise
   const [key, certificate] = [join(directory, 's3.key'), join(directory, 's3.crt')];
   const selfSigned = ['-x509', '-newkey', 'rsa:2048', '-nodes', '-keyout', key, '-out', certificate];
   const subject = ['-subj', '/CN=localhost', '-addext', `subjectAltName=IP:${address}`];
-  await run('openssl', ['req', ...selfSigned, ...subject]);
+  await runCommand('openssl', ['req', ...selfSigned, ...subject]);
   // Without TLS, restic sends signed chunks, which this server would store without decoding them.
   const tls = ['--key', key, '--cert', certificate];
   const listenArgs = ['-d', dataDirectory, '-a', address, '-p', `${port}`];

@@ -1,11 +1,11 @@
 import { onTestFinished } from 'vitest';
-import type { View } from '../../src/cluster/view.ts';
+import type { ClusterView } from '../../src/cluster/view.ts';
 import type { WatchCallbacks } from '../../src/consul/blocking.ts';
 import type { KvEntry } from '../../src/consul/kv.ts';
 import { CoveyError } from '../../src/lib/errors.ts';
 import { createLogger } from '../../src/lib/logger.ts';
 import { createWatched } from '../../src/lib/watched.ts';
-import { type Kind, runSchedule } from '../../src/peer/schedule/schedule.ts';
+import { type JobKind, runScheduler } from '../../src/peer/schedule/schedule.ts';
 import { createFeed } from './feed.ts';
 
 /**
@@ -13,8 +13,8 @@ import { createFeed } from './feed.ts';
  * @param locked the apps that an operation has locked initially
  */
 export function startSchedule(
-  kinds: readonly Kind[],
-  initialView: View | undefined,
+  kinds: readonly JobKind[],
+  initialView: ClusterView | undefined,
   locked: readonly string[] = [],
 ) {
   const stopping = new AbortController();
@@ -36,7 +36,7 @@ export function startSchedule(
       })),
     );
   lock(...locked);
-  const running = runSchedule(
+  const running = runScheduler(
     {
       kinds,
       view,

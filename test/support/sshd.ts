@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { run } from '../../src/lib/command.ts';
+import { runCommand } from '../../src/lib/command.ts';
 import { freePort } from './free-port.ts';
 
 /** A running SSH server. Its key grants root access. */
@@ -20,10 +20,10 @@ export interface Sshd {
  * sshd is not installed.
  */
 export async function startSshd(directory: string, address = '127.0.0.1'): Promise<Sshd | undefined> {
-  const sshd = (await run('which', ['sshd'], { accept: [0, 1] })).stdout.trim();
+  const sshd = (await runCommand('which', ['sshd'], { accept: [0, 1] })).stdout.trim();
   if (sshd === '') return undefined;
   const key = join(directory, 'ssh-key');
-  await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key]);
+  await runCommand('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key]);
   await writeFile(join(directory, 'authorized'), await readFile(`${key}.pub`), { mode: 0o600 });
   await mkdir('/run/sshd', { recursive: true });
   const port = await freePort();
@@ -67,7 +67,7 @@ export async function startSshd(directory: string, address = '127.0.0.1'): Promi
 
 async function waitUntilReady(address: string, port: number, server: ChildProcess): Promise<void> {
   while (server.exitCode === null) {
-    const scan = await run('ssh-keyscan', ['-T', '1', '-p', `${port}`, address], { accept: [0, 1] });
+    const scan = await runCommand('ssh-keyscan', ['-T', '1', '-p', `${port}`, address], { accept: [0, 1] });
     if (scan.stdout !== '') return;
   }
   throw new Error(`sshd ended with ${server.exitCode}`);

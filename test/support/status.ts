@@ -2,7 +2,7 @@ import type { Problem } from '../../src/generated/covey/v1/Problem.ts';
 import type { StatusReply } from '../../src/generated/covey/v1/StatusReply.ts';
 import type { Memory } from '../../src/handlers/status/memory.ts';
 import { createProblemTimes } from '../../src/handlers/status/problem-times.ts';
-import { status } from '../../src/handlers/status/status.ts';
+import { statusHandler } from '../../src/handlers/status/status.ts';
 
 /** Returns the reply of the Status handler on `node`. */
 export function statusFrom(
@@ -11,7 +11,7 @@ export function statusFrom(
   problemTimes = createProblemTimes(),
 ): Promise<StatusReply> {
   const { signal } = new AbortController();
-  return status({ node, memory, problemTimes })({}, { signal, caller: { name: node, role: 'peer' } });
+  return statusHandler({ node, memory, problemTimes })({}, { signal, caller: { name: node, role: 'peer' } });
 }
 
 /** Returns "REASON APP NODE VOLUME SUBJECT" for each problem, without the empty fields. */

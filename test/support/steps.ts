@@ -1,5 +1,6 @@
 import {
   certificateSteps,
+  checkoutSteps,
   cleanupSteps,
   containerSteps,
   createActions,
@@ -7,7 +8,6 @@ import {
   type NodeActions,
   proxySteps,
   registrationSteps,
-  releaseSteps,
   surveySteps,
   tenantSteps,
   transferSteps,
@@ -15,7 +15,7 @@ import {
 } from '../../src/engine/actions/table.ts';
 
 const groups = [
-  releaseSteps,
+  checkoutSteps,
   surveySteps,
   imageSteps,
   containerSteps,

@@ -22,7 +22,7 @@ const KEY_TYPES = [3, 4, 5, 6, 7, 8, 9, 13, 15, 16, 17, 18];
  * The list must include all their dependencies. The checks follow the rules of descriptor.proto and
  * proto3, and share no code with the descriptor generator.
  */
-export function problemsOf(files: readonly IFileDescriptorProto[]): string[] {
+export function descriptorProblems(files: readonly IFileDescriptorProto[]): string[] {
   const problems: string[] = [];
   const declared = new Map<string, Declared>();
   const names = new Set<string>();

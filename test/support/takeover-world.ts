@@ -1,9 +1,18 @@
-import { takeLease } from '../../src/engine/operations/coordinate.ts';
-import { CONSUL_LAG, GOSSIP_LAG, SILENT_AFTER } from '../../src/lease/bounds.ts';
-import { decide } from '../../src/lease/decision.ts';
-import { createKeeper, type Keeper, type LastLease, type LeaseFile } from '../../src/lease/keeper.ts';
-import { createSigns } from '../../src/lease/signs.ts';
-import { seeded } from './gossip-simulation.ts';
+import { revokeLease } from '../../src/engine/operations/coordinate.ts';
+import {
+  CONSUL_DETECTION_LAG_MS,
+  GOSSIP_DETECTION_LAG_MS,
+  LEASE_OVERDUE_AFTER_MS,
+} from '../../src/lease/bounds.ts';
+import { decideFailover } from '../../src/lease/decision.ts';
+import {
+  createLeaseKeeper,
+  type LeaseFile,
+  type LeaseKeeper,
+  type StoredLease,
+} from '../../src/lease/keeper.ts';
+import { createLeaseObserver } from '../../src/lease/signs.ts';
+import { seededRandom } from './gossip-simulation.ts';
 import { createVirtualConsul } from './virtual-consul.ts';
 import { createVirtualTime } from './virtual-time.ts';
 
@@ -16,14 +25,14 @@ const silentLogger = { info: () => undefined, warn: () => undefined, error: () =
  * A fault on a node that starts at `at` and lasts for `for`, both in milliseconds. For the kind
  * `backup`, Consul is restored at `at` from a backup whose age is `for`.
  */
-export interface Mishap {
+export interface SimulatedFault {
   kind: 'partition' | 'machine' | 'peer' | 'consul' | 'stop' | 'backup';
   node: 'node1' | 'node2';
   at: number;
   for: number;
 }
 
-export interface WorldResult {
+export interface TakeoverSimulationResult {
   /**
    * The first time at which two nodes ran the app simultaneously, or undefined if they never did.
    */
@@ -40,15 +49,15 @@ export interface WorldResult {
  */
 export async function simulateTakeover(
   seed: number,
-  faults: readonly Mishap[],
+  faults: readonly SimulatedFault[],
   durationMs: number,
   network: { slow?: number; lossy?: number } = {},
-): Promise<WorldResult> {
-  const random = seeded(seed);
+): Promise<TakeoverSimulationResult> {
+  const random = seededRandom(seed);
   const between = (min: number, max: number) => min + random() * (max - min);
   const time = createVirtualTime();
   const consul = createVirtualConsul(time, random, network);
-  const hasFault = (node: string, ...kinds: Mishap['kind'][]) =>
+  const hasFault = (node: string, ...kinds: SimulatedFault['kind'][]) =>
     faults.some(
       (each) =>
         each.node === node &&
@@ -72,8 +81,8 @@ export async function simulateTakeover(
 
   // The master.
   let boot = 1;
-  let stored: LastLease | null = null;
-  let keeper: Keeper | undefined;
+  let stored: StoredLease | null = null;
+  let keeper: LeaseKeeper | undefined;
   const never = new AbortController().signal;
 
   function startPeer(): void {
@@ -87,7 +96,7 @@ export async function simulateTakeover(
       },
     };
     const kv = consul.from(() => isStopped() || isCut(MASTER)());
-    const instance: Keeper = createKeeper({
+    const instance: LeaseKeeper = createLeaseKeeper({
       node: MASTER,
       kv,
       file,
@@ -135,7 +144,7 @@ export async function simulateTakeover(
   }
 
   // The slave.
-  const observer = createSigns(time.now);
+  const observer = createLeaseObserver(time.now);
   let lastAlive = 0;
   let lastReached = 0;
   const consulLag = between(4_000, 8_000);
@@ -157,13 +166,13 @@ export async function simulateTakeover(
     });
     const isAlive = time.now() - lastAlive < consulLag;
     const isReached = time.now() - lastReached < gossipLag;
-    if (isAlive) observer.markAlive(MASTER, time.now() - CONSUL_LAG);
-    if (isReached) observer.markAlive(MASTER, time.now() - GOSSIP_LAG);
+    if (isAlive) observer.markAlive(MASTER, time.now() - CONSUL_DETECTION_LAG_MS);
+    if (isReached) observer.markAlive(MASTER, time.now() - GOSSIP_DETECTION_LAG_MS);
     const isMachineUp = !hasFault(MASTER, 'partition', 'machine') && !hasFault(SLAVE, 'partition');
-    if (isMachineUp && (observer.leaseOf(MASTER)?.silentFor ?? 0) > SILENT_AFTER)
+    if (isMachineUp && (observer.leaseOf(MASTER)?.silentFor ?? 0) > LEASE_OVERDUE_AFTER_MS)
       observer.markAlive(MASTER, time.now());
     const observed = observer.leaseOf(MASTER);
-    const decision = decide({
+    const decision = decideFailover({
       master: MASTER,
       after: 10_000,
       maxAge: 1,
@@ -189,9 +198,14 @@ export async function simulateTakeover(
     starting = '';
     try {
       await time.sleep(between(100, 1_500), lock.signal);
-      const kv = consul.from(isCut(SLAVE)) as Parameters<typeof takeLease>[0]['kv'];
+      const kv = consul.from(isCut(SLAVE)) as Parameters<typeof revokeLease>[0]['kv'];
       const fence = { holder: MASTER, ...lease };
-      await takeLease({ kv, node: SLAVE, memory: { lease: observer.leaseOf }, time }, lock, fence, lock.signal);
+      await revokeLease(
+        { kv, node: SLAVE, memory: { lease: observer.leaseOf }, time },
+        lock,
+        fence,
+        lock.signal,
+      );
       starting = SLAVE;
       await time.sleep(between(300, 2_000), lock.signal);
       lock.signal.throwIfAborted();

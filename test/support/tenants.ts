@@ -1,11 +1,11 @@
-import type { People } from '../../src/access/recognise.ts';
-import { readPeople, recognise, type Shown } from '../../src/access/recognise.ts';
-import type { Call } from '../../src/access/rules.ts';
-import { guard } from '../../src/handlers/access/guard.ts';
-import type { CallContext, Handlers } from '../../src/rpc/handler.ts';
+import type { AccessData } from '../../src/access/recognise.ts';
+import { authenticateCaller, type CallerCredentials, parseAccessData } from '../../src/access/recognise.ts';
+import type { ClusterCallName } from '../../src/access/rules.ts';
+import { guardClusterHandlers } from '../../src/handlers/access/guard.ts';
+import type { CallContext, RpcHandlers } from '../../src/rpc/handler.ts';
 import { clusterMethods } from '../../src/rpc/proto.ts';
-import { memoryOf } from './memory.ts';
-import { plainKv } from './plain-kv.ts';
+import { fakeMemory } from './memory.ts';
+import { fakeKv } from './plain-kv.ts';
 
 const record = (name: string, owner: string | undefined, overrides: object = {}) => ({
   repo_url: `https://git.example.com/${owner ?? 'staff'}/${name}`,
@@ -17,21 +17,21 @@ const record = (name: string, owner: string | undefined, overrides: object = {})
 });
 
 /** The only app of the tenant "agency". */
-export const own = 'shop_master.11111';
+export const ownApp = 'shop_master.11111';
 /** The apps of another tenant and of the staff. */
-export const foreign = ['bank_master.22222', 'blog_qualif.33333'] as const;
+export const foreignApps = ['bank_master.22222', 'blog_qualif.33333'] as const;
 export const records = {
-  [own]: record('shop', 'agency', {
+  [ownApp]: record('shop', 'agency', {
     volumes: ['shopmaster11111_data', 'shared'],
     takes: { cpus: 1.5, memory: 1024 },
   }),
-  [foreign[0]]: record('bank', 'rival', { volumes: ['bankmaster22222_data', 'shared'] }),
-  [foreign[1]]: record('blog', undefined, { volumes: ['vault'] }),
+  [foreignApps[0]]: record('bank', 'rival', { volumes: ['bankmaster22222_data', 'shared'] }),
+  [foreignApps[1]]: record('blog', undefined, { volumes: ['vault'] }),
 };
 
 /** Strings that no message for the tenant may contain. */
-export const secrets = [
-  ...foreign,
+export const hiddenFromTenant = [
+  ...foreignApps,
   ...['bankmaster22222', 'blogqualif33333', 'vault'],
   ...['https://git.example.com/rival/bank', 'https://git.example.com/staff/blog'],
   ...['10.9.8.1', '10.9.8.2'],
@@ -44,7 +44,7 @@ export const limits = {
   apps: 2,
 };
 
-const defaultAccess = readPeople({
+const defaultAccess = parseAccessData({
   users: {
     ...Object.fromEntries(['viewer', 'monitor', 'operator'].map((role) => [role, JSON.stringify({ role })])),
     agency: JSON.stringify({ role: 'tenant', limits }),
@@ -59,14 +59,14 @@ const defaultAccess = readPeople({
  * @param more the number of additional apps of the tenant
  * @param keys additional keys in Consul
  */
-export function guarded(
-  responses: Partial<Record<Call, unknown>> = {},
+export function guardedCluster(
+  responses: Partial<Record<ClusterCallName, unknown>> = {},
   { more = 0, keys = {} }: { more?: number; keys?: Record<string, string> } = {},
 ) {
   const called: { name: string; request: unknown }[] = [];
   const handlers = Object.fromEntries(
     Object.entries(clusterMethods).map(([name, { requestStream, responseStream }]) => {
-      const response = responses[name as Call];
+      const response = responses[name as ClusterCallName];
       const reply = (request: unknown) => {
         called.push({ name, request });
         if (response instanceof Error) throw response;
@@ -95,31 +95,35 @@ export function guarded(
   ]);
   const allRecords = { ...records, ...Object.fromEntries(extraApps) };
   const texts = Object.entries(allRecords).map(([name, value]) => [name, JSON.stringify(value)] as const);
-  const memory = memoryOf({ records: Object.fromEntries(texts), members });
-  const kv = plainKv();
+  const memory = fakeMemory({ records: Object.fromEntries(texts), members });
+  const kv = fakeKv();
   for (const [name, value] of texts) kv.write(`app/${name}`, value);
   for (const [key, value] of Object.entries(keys)) kv.write(key, value);
-  const cluster = guard(handlers as unknown as Handlers['Cluster'], { kv, memory, methods: clusterMethods });
+  const cluster = guardClusterHandlers(handlers as unknown as RpcHandlers['Cluster'], {
+    kv,
+    memory,
+    methods: clusterMethods,
+  });
   return { called, cluster };
 }
 
 /**
  * Calls a method with these credentials, or as the named user, and returns all response messages.
  */
-export async function callBy(
-  credentials: Shown | string,
-  { cluster }: Pick<ReturnType<typeof guarded>, 'cluster'>,
+export async function callAs(
+  credentials: CallerCredentials | string,
+  { cluster }: Pick<ReturnType<typeof guardedCluster>, 'cluster'>,
   name: string,
   request: unknown,
-  access: People = defaultAccess,
+  access: AccessData = defaultAccess,
 ): Promise<unknown[]> {
   const certificate = typeof credentials === 'string' && {
     certificate: { name: credentials, role: 'operator' },
   };
-  const caller = recognise(access, certificate || (credentials as Shown), Date.now());
+  const caller = authenticateCaller(access, certificate || (credentials as CallerCredentials), Date.now());
   const call: CallContext = { signal: new AbortController().signal, caller };
-  const method = clusterMethods[name as Call];
-  const handler = cluster[name as Call] as (request: unknown, call: CallContext) => unknown;
+  const method = clusterMethods[name as ClusterCallName];
+  const handler = cluster[name as ClusterCallName] as (request: unknown, call: CallContext) => unknown;
   if (!method.responseStream) return [await handler(request, call)];
   async function* requests() {
     yield request;

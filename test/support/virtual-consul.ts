@@ -2,7 +2,7 @@ import type { Kv, KvEntry } from '../../src/consul/kv.ts';
 import type { Lock } from '../../src/consul/lock.ts';
 import type { Random } from '../../src/gossip/gossip.ts';
 import { CoveyError } from '../../src/lib/errors.ts';
-import { createKeys } from './plain-kv.ts';
+import { createKeyStore } from './plain-kv.ts';
 import type { VirtualTime } from './virtual-time.ts';
 
 /** The minimum time from a session's last renewal until it expires. */
@@ -44,7 +44,7 @@ export function createVirtualConsul(
   const { slow = 0.02, lossy = 0.02 } = options;
   let holder: { id: string; renewedAt: number; ended: AbortController } | undefined;
 
-  const { entries, next, apply } = createKeys((session) => holder?.id === session);
+  const { entries, next, apply } = createKeyStore((session) => holder?.id === session);
 
   /** Returns the one-way latency of a message, in milliseconds. */
   const latency = () => (random() < slow ? random() * 2_500 : 1 + random() * 40);

@@ -1,9 +1,9 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { FileEntry__Output as FileEntry } from '../../src/generated/covey/v1/FileEntry.ts';
-import { bytesOf, type Refusal, stream } from '../api.ts';
-import { More } from '../cluster/more.tsx';
+import { type ApiError, decodeBase64, streamApi } from '../api.ts';
+import { Collapsible } from '../cluster/more.tsx';
 import { t } from '../say.ts';
-import { Trouble } from '../trouble.tsx';
+import { ErrorAlert } from '../trouble.tsx';
 
 /** The names of the compose file in order of precedence. Compose uses the first one that exists. */
 const COMPOSE_FILE_NAMES = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];
@@ -14,18 +14,18 @@ const DEPLOYED_FILE_NAME = 'covey.compose.yml';
  * Shows the app's compose file from git next to the deployed one. The files are fetched when the
  * section is expanded.
  */
-export const Definition = ({ app, release }: { app: string; release: string }) => (
+export const ComposeFiles = ({ app, release }: { app: string; release: string }) => (
   <section class="sheet">
     <h2>{t('Compose file')}</h2>
-    <More title={t('Compare the file in git with the deployed file')}>
+    <Collapsible title={t('Compare the file in git with the deployed file')}>
       {() => <Comparison key={release} app={app} />}
-    </More>
+    </Collapsible>
   </section>
 );
 
 function Comparison({ app }: { app: string }) {
   const [files, setFiles] = useState<readonly { title: string; text: string }[]>();
-  const [error, setError] = useState<Refusal>();
+  const [error, setError] = useState<ApiError>();
   useEffect(() => {
     const controller = new AbortController();
     const { signal } = controller;
@@ -43,10 +43,10 @@ function Comparison({ app }: { app: string }) {
         found.map(async ({ name, title }) => ({ title, text: await readReleaseFile(app, name, signal) })),
       );
     };
-    load().then(setFiles, (thrown: Refusal) => !signal.aborted && setError(thrown));
+    load().then(setFiles, (thrown: ApiError) => !signal.aborted && setError(thrown));
     return () => controller.abort();
   }, [app]);
-  if (!files) return error ? <Trouble error={error} /> : <p class="soft">{t('Loading the files…')}</p>;
+  if (!files) return error ? <ErrorAlert error={error} /> : <p class="soft">{t('Loading the files…')}</p>;
   return (
     <div class="beside">
       {files.map(({ title, text }) => (
@@ -63,10 +63,10 @@ function Comparison({ app }: { app: string }) {
 }
 
 const streamReleasePath = (app: string, path: string, signal: AbortSignal) =>
-  stream<{ entry?: FileEntry | null; data?: string }>('Files', { app, path, release: true }, signal);
+  streamApi<{ entry?: FileEntry | null; data?: string }>('Files', { app, path, release: true }, signal);
 
 async function readReleaseFile(app: string, path: string, signal: AbortSignal): Promise<string> {
   const parts: BlobPart[] = [];
-  for await (const { data } of streamReleasePath(app, path, signal)) parts.push(bytesOf(data ?? ''));
+  for await (const { data } of streamReleasePath(app, path, signal)) parts.push(decodeBase64(data ?? ''));
   return await new Blob(parts).text();
 }

@@ -4,7 +4,7 @@ import type { PastOperation__Output as PastOperation } from '../../src/generated
 import type { PastRelease__Output as PastRelease } from '../../src/generated/covey/v1/PastRelease.ts';
 
 /** Snapshots of several volumes that were taken together. */
-export interface Moment {
+export interface SnapshotSet {
   kind: 'snapshot';
   at: number;
   snapshots: HeldSnapshot[];
@@ -16,13 +16,13 @@ export interface Moment {
  * An entry of an app's timeline. `at` is in unix milliseconds. The app can be restored to most
  * kinds of entry.
  */
-export type Point =
-  | Moment
+export type TimelinePoint =
+  | SnapshotSet
   | { kind: 'release'; at: number; release: PastRelease; operation?: PastOperation }
   | { kind: 'backup'; at: number; backup: Backup }
   | { kind: 'operation'; at: number; operation: PastOperation }
   /** A run of consecutive snapshot sets, newest first. */
-  | { kind: 'snapshots'; at: number; moments: readonly Moment[] };
+  | { kind: 'snapshots'; at: number; moments: readonly SnapshotSet[] };
 
 /** Snapshots of different volumes that are taken within this time form one set. */
 const SET_WINDOW_MS = 60_000;
@@ -34,14 +34,14 @@ const MAX_UNCOLLAPSED_SETS = 3;
  * snapshots that it created.
  * @param input.master the node whose snapshots the app can be restored to
  */
-export function pointsOf(input: {
+export function buildTimeline(input: {
   master: string;
   releases: readonly PastRelease[];
   snapshots: readonly HeldSnapshot[];
   backups: readonly Backup[];
   operations: readonly PastOperation[];
-}): Point[] {
-  const releases = input.releases.map((release): Point & { operation?: PastOperation } => ({
+}): TimelinePoint[] {
+  const releases = input.releases.map((release): TimelinePoint & { operation?: PastOperation } => ({
     kind: 'release',
     at: release.deployedAt,
     release,
@@ -57,22 +57,24 @@ export function pointsOf(input: {
     result.operation = operation;
     return false;
   });
-  const points: Point[] = [
+  const points: TimelinePoint[] = [
     ...releases,
     ...sets,
-    ...input.backups.map((backup): Point => ({ kind: 'backup', at: backup.at, backup })),
-    ...operations.map((operation): Point => ({ kind: 'operation', at: operation.ended, operation })),
+    ...input.backups.map((backup): TimelinePoint => ({ kind: 'backup', at: backup.at, backup })),
+    ...operations.map((operation): TimelinePoint => ({ kind: 'operation', at: operation.ended, operation })),
   ];
   return collapseRuns(points.sort((a, b) => b.at - a.at));
 }
 
-function groupSnapshots(snapshots: readonly HeldSnapshot[], master: string): Moment[] {
-  const sets: Moment[] = [];
+function groupSnapshots(snapshots: readonly HeldSnapshot[], master: string): SnapshotSet[] {
+  const sets: SnapshotSet[] = [];
   for (const each of snapshots) {
     if (each.node !== master || each.kind !== 'plain') continue;
     const last = sets.at(-1);
     const isSame =
-      last && each.at - last.at < SET_WINDOW_MS && !last.snapshots.some(({ volume }) => volume === each.volume);
+      last &&
+      each.at - last.at < SET_WINDOW_MS &&
+      !last.snapshots.some(({ volume }) => volume === each.volume);
     if (isSame) last.snapshots.push(each);
     else sets.push({ kind: 'snapshot', at: each.at, snapshots: [each] });
   }
@@ -83,9 +85,9 @@ function groupSnapshots(snapshots: readonly HeldSnapshot[], master: string): Mom
  * Collapses each long run of scheduled snapshots into one point, because they would crowd out the
  * other entries.
  */
-function collapseRuns(points: readonly Point[]): Point[] {
-  const collapsed: Point[] = [];
-  let run: Moment[] = [];
+function collapseRuns(points: readonly TimelinePoint[]): TimelinePoint[] {
+  const collapsed: TimelinePoint[] = [];
+  let run: SnapshotSet[] = [];
   const flushRun = () => {
     const [first] = run;
     if (first && run.length > MAX_UNCOLLAPSED_SETS)

@@ -6,16 +6,16 @@ import type { HeldSnapshot__Output as HeldSnapshot } from '../../src/generated/c
 import type { HistoryReply__Output as HistoryReply } from '../../src/generated/covey/v1/HistoryReply.ts';
 import type { PastOperation__Output as PastOperation } from '../../src/generated/covey/v1/PastOperation.ts';
 import type { PastRelease__Output as PastRelease } from '../../src/generated/covey/v1/PastRelease.ts';
-import { ask, type Refusal } from '../api.ts';
-import { More } from '../cluster/more.tsx';
-import { shortName } from '../files.tsx';
-import { Sentence } from '../history.tsx';
+import { type ApiError, callApi } from '../api.ts';
+import { Collapsible } from '../cluster/more.tsx';
+import { shortVolumeName } from '../files.tsx';
+import { OperationLink } from '../history.tsx';
 import { InlineCode } from '../inline-code.tsx';
 import { t } from '../say.ts';
-import { useFollowed } from '../state.ts';
-import { Trouble } from '../trouble.tsx';
-import { formatCount, moment, size } from '../words.ts';
-import { type Moment, type Point, pointsOf } from './points.ts';
+import { useFetched } from '../state.ts';
+import { ErrorAlert } from '../trouble.tsx';
+import { formatCount, formatDateTime, formatSize } from '../words.ts';
+import { buildTimeline, type SnapshotSet, type TimelinePoint } from './points.ts';
 
 /** An action that returns the app to an earlier state. */
 type RestoreAction =
@@ -37,17 +37,17 @@ interface Props {
 
 /** Shows the history of an app, with a button to return to each state that is still stored. */
 export function Timeline({ app, releases, snapshots, master, onAction }: Props) {
-  const { data, error } = useFollowed(
-    (signal) => ask<HistoryReply>('History', { app, limit: 100 }, signal),
+  const { data, error } = useFetched(
+    (signal) => callApi<HistoryReply>('History', { app, limit: 100 }, signal),
     app,
   );
   const [showsBackups, setShowsBackups] = useState(false);
   const { backups, verification, isLoading, backupsError } = useBackups(app, showsBackups);
   const points = useMemo(
-    () => pointsOf({ master, releases, snapshots, backups, operations: data?.operations ?? [] }),
+    () => buildTimeline({ master, releases, snapshots, backups, operations: data?.operations ?? [] }),
     [master, releases, snapshots, backups, data],
   );
-  const row = (point: Point) => (
+  const row = (point: TimelinePoint) => (
     <Row key={`${point.kind} ${keyOf(point)}`} point={point} onAction={onAction} />
   );
   return (
@@ -63,8 +63,8 @@ export function Timeline({ app, releases, snapshots, master, onAction }: Props) 
           {t('Show backups')}
         </label>
       </header>
-      <Trouble error={error} isNested />
-      <Trouble error={backupsError} />
+      <ErrorAlert error={error} isNested />
+      <ErrorAlert error={backupsError} />
       <p role="status" class="soft">
         {isLoading && t('Querying the backup store…')}
         {showsBackups && !isLoading && !backupsError && backups.length === 0 && t('No backups yet.')}
@@ -75,13 +75,13 @@ export function Timeline({ app, releases, snapshots, master, onAction }: Props) 
         </p>
       )}
       {verification && verification.at > 0 && (
-        <p class="soft">{t('The backup of {} passed a test restore.', moment(verification.at))}</p>
+        <p class="soft">{t('The backup of {} passed a test restore.', formatDateTime(verification.at))}</p>
       )}
       <ol class="states">{points.slice(0, VISIBLE_POINTS).map(row)}</ol>
       {points.length > VISIBLE_POINTS && (
-        <More title={t('{} more', points.length - VISIBLE_POINTS)}>
+        <Collapsible title={t('{} more', points.length - VISIBLE_POINTS)}>
           {() => <ol class="states">{points.slice(VISIBLE_POINTS).map(row)}</ol>}
-        </More>
+        </Collapsible>
       )}
     </section>
   );
@@ -94,15 +94,15 @@ const NO_BACKUPS: readonly Backup[] = [];
  */
 function useBackups(app: string, isEnabled: boolean) {
   const [reply, setReply] = useState<BackupsReply>();
-  const [backupsError, setBackupsError] = useState<Refusal>();
+  const [backupsError, setBackupsError] = useState<ApiError>();
   useEffect(() => {
     setReply(undefined);
     setBackupsError(undefined);
     if (!isEnabled) return;
     const controller = new AbortController();
-    ask<BackupsReply>('Backups', { app }, controller.signal).then(
+    callApi<BackupsReply>('Backups', { app }, controller.signal).then(
       setReply,
-      (thrown: Refusal) => !controller.signal.aborted && setBackupsError(thrown),
+      (thrown: ApiError) => !controller.signal.aborted && setBackupsError(thrown),
     );
     return () => controller.abort();
   }, [app, isEnabled]);
@@ -115,14 +115,14 @@ function useBackups(app: string, isEnabled: boolean) {
   };
 }
 
-function keyOf(point: Point): string {
+function keyOf(point: TimelinePoint): string {
   if (point.kind === 'release') return point.release.deployId;
   if (point.kind === 'backup') return point.backup.id;
   if (point.kind === 'operation') return `${point.operation.id} ${point.at}`;
   return String(point.at);
 }
 
-function Row({ point, onAction }: { point: Point; onAction: Props['onAction'] }) {
+function Row({ point, onAction }: { point: TimelinePoint; onAction: Props['onAction'] }) {
   switch (point.kind) {
     case 'release': {
       const { release, operation } = point;
@@ -137,7 +137,7 @@ function Row({ point, onAction }: { point: Point; onAction: Props['onAction'] })
             onAction && (
               <button
                 type="button"
-                aria-label={t('Roll back to the release of {}', moment(point.at))}
+                aria-label={t('Roll back to the release of {}', formatDateTime(point.at))}
                 onClick={() => onAction({ kind: 'rollback', release })}
               >
                 {t('Roll back')}
@@ -155,7 +155,9 @@ function Row({ point, onAction }: { point: Point; onAction: Props['onAction'] })
       const oldestAt = point.moments.at(-1)?.at ?? point.at;
       return (
         <li class="row">
-          <More title={t('{} since {}', formatCount(point.moments.length, 'snapshot'), moment(oldestAt))}>
+          <Collapsible
+            title={t('{} since {}', formatCount(point.moments.length, 'snapshot'), formatDateTime(oldestAt))}
+          >
             {() => (
               <ol class="states">
                 {point.moments.map((each) => (
@@ -163,7 +165,7 @@ function Row({ point, onAction }: { point: Point; onAction: Props['onAction'] })
                 ))}
               </ol>
             )}
-          </More>
+          </Collapsible>
         </li>
       );
     }
@@ -171,12 +173,13 @@ function Row({ point, onAction }: { point: Point; onAction: Props['onAction'] })
       return (
         <Line at={point.at}>
           <span>
-            {t('Backup')} <span class="soft">{point.backup.bytes > 0 ? size(point.backup.bytes) : ''}</span>
+            {t('Backup')}{' '}
+            <span class="soft">{point.backup.bytes > 0 ? formatSize(point.backup.bytes) : ''}</span>
           </span>
           {onAction && (
             <button
               type="button"
-              aria-label={t('Restore the backup of {}', moment(point.at))}
+              aria-label={t('Restore the backup of {}', formatDateTime(point.at))}
               onClick={() => onAction({ kind: 'backup', at: point.at })}
             >
               {t('Restore')}
@@ -189,7 +192,7 @@ function Row({ point, onAction }: { point: Point; onAction: Props['onAction'] })
       return (
         <Line at={point.at} isBad={operation.outcome !== 'done'}>
           <span>
-            <Sentence operation={operation} />
+            <OperationLink operation={operation} />
             {operation.errorMessage && (
               <span class="why">
                 <InlineCode text={operation.errorMessage} />
@@ -207,17 +210,17 @@ const Snapshot = ({
   moment: { at, snapshots: held, operation },
   onAction,
 }: {
-  moment: Moment;
+  moment: SnapshotSet;
   onAction: Props['onAction'];
 }) => (
   <Line at={at} by={operation}>
     <span>
-      {t('Snapshot')} <span class="soft">{held.map(({ volume }) => shortName(volume)).join(', ')}</span>
+      {t('Snapshot')} <span class="soft">{held.map(({ volume }) => shortVolumeName(volume)).join(', ')}</span>
     </span>
     {onAction && (
       <button
         type="button"
-        aria-label={t('Restore the snapshot of {}', moment(at))}
+        aria-label={t('Restore the snapshot of {}', formatDateTime(at))}
         onClick={() => onAction({ kind: 'restore', snapshots: held })}
       >
         {t('Restore')}
@@ -241,12 +244,12 @@ const Line = ({
   children: ComponentChildren[];
 }) => (
   <li class={isBad ? 'sick' : ''}>
-    <time dateTime={new Date(at).toISOString()}>{moment(at)}</time>
+    <time dateTime={new Date(at).toISOString()}>{formatDateTime(at)}</time>
     <span>
       {content}
       {by && (
         <span class="why soft">
-          <Sentence operation={by} />, {by.by}
+          <OperationLink operation={by} />, {by.by}
         </span>
       )}
     </span>

@@ -1,21 +1,28 @@
 import { useMemo, useState } from 'preact/hooks';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
-import { factsOf } from '../facts.ts';
+import { indexAppFacts } from '../facts.ts';
 import { t } from '../say.ts';
-import { type Cluster, useOperations } from '../state.ts';
-import type { Act } from '../wanted.ts';
-import { formatCount, hostOf } from '../words.ts';
-import { type About, GroupColumn, NodeColumn } from './columns.tsx';
-import { Found } from './found.tsx';
-import { useGradually } from './gradually.ts';
-import { byOwner, byState, choose, chosen, GROUPINGS, type Grouping } from './groups.ts';
-import { Needs, Notices } from './needs.tsx';
+import { type ClusterState, useOperations } from '../state.ts';
+import type { UiAction } from '../wanted.ts';
+import { displayUrlOf, formatCount } from '../words.ts';
+import { type ColumnContext, GroupColumn, NodeColumn } from './columns.tsx';
+import { SearchResults } from './found.tsx';
+import { useIncrementalRender } from './gradually.ts';
+import {
+  GROUPINGS,
+  type Grouping,
+  groupByOwner,
+  groupByState,
+  loadGrouping,
+  saveGrouping,
+} from './groups.ts';
+import { ClusterProblems, Notices } from './needs.tsx';
 
 interface Props {
-  cluster: Cluster;
+  cluster: ClusterState;
   query: string;
   /** Undefined for a read-only user. */
-  onAction: ((action: Act) => void) | undefined;
+  onAction: ((action: UiAction) => void) | undefined;
 }
 
 /**
@@ -27,7 +34,7 @@ const MAX_CARDS = 400;
 /** The start page. It shows the problems first, then all apps grouped by node, owner or state. */
 export function ClusterPage({ cluster, query, onAction }: Props) {
   const { apps } = cluster;
-  const [grouping, setGrouping] = useState(chosen);
+  const [grouping, setGrouping] = useState(loadGrouping);
   const words = query.toLowerCase().split(/\s+/).filter(Boolean);
   const texts = useMemo(() => apps.map(searchTextOf), [apps]);
   const shown = useMemo(
@@ -36,14 +43,14 @@ export function ClusterPage({ cluster, query, onAction }: Props) {
   );
   const columns = useColumns({ cluster, words, shown, grouping, onAction });
   const selectGrouping = (next: Grouping) => {
-    choose(next);
+    saveGrouping(next);
     setGrouping(next);
   };
   const hasOwners = apps.some(({ owner }) => owner !== '');
   return (
     <>
       <h1 class="unseen">{t('Cluster')}</h1>
-      <Needs cluster={cluster} onAction={onAction} />
+      <ClusterProblems cluster={cluster} onAction={onAction} />
       {apps.length === 0 && <Welcome onAction={onAction} />}
       <div class="title">
         <p role="status" class="soft">
@@ -79,7 +86,7 @@ export function ClusterPage({ cluster, query, onAction }: Props) {
           </div>
         ))}
       </section>
-      {words.length > 0 && <Found words={words} apps={apps} />}
+      {words.length > 0 && <SearchResults words={words} apps={apps} />}
       <Notices cluster={cluster} onAction={onAction} />
     </>
   );
@@ -101,7 +108,7 @@ function useColumns({
       plan && endedAt === undefined ? [[plan.app, plan.operation]] : [],
     )
     .toSorted();
-  const facts = useMemo(() => factsOf(status), [status]);
+  const facts = useMemo(() => indexAppFacts(status), [status]);
   const items = useMemo(() => {
     const byMaster = Map.groupBy(shown, ({ master }) => master);
     const bySlave = Map.groupBy(shown, ({ slave }) => slave);
@@ -115,13 +122,13 @@ function useColumns({
             replicas: bySlave.get(node.name) ?? [],
             isShown: byMaster.has(node.name) || matchesQuery(node.name),
           }))
-        : (grouping === 'owner' ? byOwner(shown) : byState(shown, facts)).map((group) => ({
+        : (grouping === 'owner' ? groupByOwner(shown) : groupByState(shown, facts)).map((group) => ({
             key: group.key,
             group,
             isShown: true,
           }));
     const maxCards = Math.max(5, Math.floor(MAX_CARDS / groups.filter(({ isShown }) => isShown).length));
-    const context: About = {
+    const context: ColumnContext = {
       apps,
       nodes,
       facts,
@@ -131,7 +138,7 @@ function useColumns({
     };
     return groups.map((each) => ({ ...each, context }));
   }, [cluster, shown, grouping, changing.join(), onAction]);
-  const rendered = useGradually(items, (item) =>
+  const rendered = useIncrementalRender(items, (item) =>
     'node' in item ? <NodeColumn {...item} /> : <GroupColumn {...item} />,
   );
   return items.map(({ key, isShown }) => ({ key, isShown, column: rendered.get(key) }));
@@ -139,7 +146,7 @@ function useColumns({
 
 /** Returns the text that a search matches an app against. */
 const searchTextOf = ({ name, urls, master, slave, owner, repo }: App) =>
-  [name, ...urls.map(hostOf), master, slave, owner, repo].join(' ').toLowerCase();
+  [name, ...urls.map(displayUrlOf), master, slave, owner, repo].join(' ').toLowerCase();
 
 const Welcome = ({ onAction }: Pick<Props, 'onAction'>) => (
   <section class="sheet welcome">

@@ -1,24 +1,31 @@
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { Node__Output as Node } from '../../src/generated/covey/v1/Node.ts';
-import { type Facts, isLost, replicaOf, stateOf } from '../facts.ts';
-import { t, word as translateTerm } from '../say.ts';
-import type { Act } from '../wanted.ts';
-import { ago, deployedAt, formatCount, pageOf, size, titleOf } from '../words.ts';
-import { Day } from './day.tsx';
-import type { Group } from './groups.ts';
-import { More } from './more.tsx';
+import { type AppFacts, describeAppState, describeReplica, isMasterLost } from '../facts.ts';
+import { t, translateTerm } from '../say.ts';
+import type { UiAction } from '../wanted.ts';
+import {
+  appLinkOf,
+  appTitleOf,
+  formatCount,
+  formatRelativeTime,
+  formatSize,
+  parseDeployDate,
+} from '../words.ts';
+import { NodeLoadCharts } from './day.tsx';
+import type { AppGroup } from './groups.ts';
+import { Collapsible } from './more.tsx';
 
 /** The data that all columns share. */
-export interface About {
+export interface ColumnContext {
   apps: readonly App[];
   nodes: readonly Node[];
-  facts: Facts;
+  facts: AppFacts;
   /** The kind of the running operation, by app name. */
   changing: ReadonlyMap<string, string>;
   /** The number of cards that a column shows before its "more" section. */
   maxCards: number;
   /** Undefined for a read-only user. */
-  onAction: ((action: Act) => void) | undefined;
+  onAction: ((action: UiAction) => void) | undefined;
 }
 
 /**
@@ -34,14 +41,15 @@ export function NodeColumn({
   node: Node;
   own: readonly App[];
   replicas: readonly App[];
-  context: About;
+  context: ColumnContext;
 }) {
   const { name, state, silent, load } = node;
   const { onAction, nodes } = context;
   const isUnreachable = state !== 'alive' || silent;
   const onMove = (dropped: string) => {
     const app = context.apps.find((each) => each.name === dropped);
-    if (app && app.master !== name) onAction?.({ kind: 'move', app, to: name, isLost: isLost(app, nodes) });
+    if (app && app.master !== name)
+      onAction?.({ kind: 'move', app, to: name, isLost: isMasterLost(app, nodes) });
   };
   return (
     <article
@@ -79,32 +87,38 @@ export function NodeColumn({
           <Meter
             title={t('Disk')}
             fraction={1 - load.storeFreeBytes / load.storeBytes}
-            tooltip={t('{} free for volumes', size(load.storeFreeBytes))}
+            tooltip={t('{} free for volumes', formatSize(load.storeFreeBytes))}
           />
         </dl>
       )}
-      {load && <More title={t('Last 24 hours')}>{() => <Day node={name} />}</More>}
+      {load && <Collapsible title={t('Last 24 hours')}>{() => <NodeLoadCharts node={name} />}</Collapsible>}
       <Cards apps={own} context={context} isUnreachable={isUnreachable} />
       {replicas.length > 0 && (
-        <More title={t('Failover target for {}', formatCount(replicas.length, 'app'))}>
+        <Collapsible title={t('Failover target for {}', formatCount(replicas.length, 'app'))}>
           {() => (
             <ul class="apps">
               {replicas.map((app) => (
                 <li key={app.name} class="replica">
                   <AppLink app={app} />
-                  <span>{replicaOf(app, context.facts)}</span>
+                  <span>{describeReplica(app, context.facts)}</span>
                 </li>
               ))}
             </ul>
           )}
-        </More>
+        </Collapsible>
       )}
     </article>
   );
 }
 
 /** Shows a group of apps with the same owner or state. */
-export const GroupColumn = ({ group: { title, apps }, context }: { group: Group; context: About }) => (
+export const GroupColumn = ({
+  group: { title, apps },
+  context,
+}: {
+  group: AppGroup;
+  context: ColumnContext;
+}) => (
   <article class="node">
     <header class="title">
       <h2>{title}</h2>
@@ -121,7 +135,7 @@ function Cards({
   showsNode = false,
 }: {
   apps: readonly App[];
-  context: About;
+  context: ColumnContext;
   isUnreachable?: boolean;
   /** True if the apps run on different nodes, so that each card names its node. */
   showsNode?: boolean;
@@ -133,9 +147,9 @@ function Cards({
     <>
       <ul class="apps">{apps.slice(0, context.maxCards).map(card)}</ul>
       {apps.length > context.maxCards && (
-        <More title={t('{} more', apps.length - context.maxCards)}>
+        <Collapsible title={t('{} more', apps.length - context.maxCards)}>
           {() => <ul class="apps">{apps.slice(context.maxCards).map(card)}</ul>}
-        </More>
+        </Collapsible>
       )}
     </>
   );
@@ -148,13 +162,15 @@ function Card({
   showsNode,
 }: {
   app: App;
-  context: About;
+  context: ColumnContext;
   isUnreachable: boolean;
   showsNode: boolean;
 }) {
-  const { word, isWrong } = isUnreachable ? { word: t('unknown'), isWrong: true } : stateOf(app, facts);
+  const { word, isWrong } = isUnreachable
+    ? { word: t('unknown'), isWrong: true }
+    : describeAppState(app, facts);
   const operation = changing.get(app.name);
-  const deployed = deployedAt(app.deployDate);
+  const deployed = parseDeployDate(app.deployDate);
   return (
     <li
       class={operation ? 'changing' : isWrong ? 'sick' : ''}
@@ -166,14 +182,14 @@ function Card({
       <small>
         {[
           ...(showsNode ? [t('on {}', app.master)] : []),
-          ...(app.slave ? [replicaOf(app, facts)] : []),
-          ...(deployed > 0 ? [t('deployed {}', ago(deployed))] : []),
+          ...(app.slave ? [describeReplica(app, facts)] : []),
+          ...(deployed > 0 ? [t('deployed {}', formatRelativeTime(deployed))] : []),
         ].join(', ')}
       </small>
-      {isUnreachable && onAction && app.slave && isLost(app, nodes) && (
+      {isUnreachable && onAction && app.slave && isMasterLost(app, nodes) && (
         <button
           type="button"
-          aria-label={t('Fail over {}', titleOf(app))}
+          aria-label={t('Fail over {}', appTitleOf(app))}
           onClick={() => onAction({ kind: 'move', app, isLost: true })}
         >
           {t('Fail over')}
@@ -184,8 +200,8 @@ function Card({
 }
 
 const AppLink = ({ app }: { app: App }) => (
-  <a href={pageOf(app.name)} title={app.name}>
-    {titleOf(app)}
+  <a href={appLinkOf(app.name)} title={app.name}>
+    {appTitleOf(app)}
   </a>
 );
 

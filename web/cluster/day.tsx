@@ -1,12 +1,12 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { LoadsReply__Output as LoadsReply } from '../../src/generated/covey/v1/LoadsReply.ts';
 import type { PastLoad__Output as PastLoad } from '../../src/generated/covey/v1/PastLoad.ts';
-import { ask, type Refusal } from '../api.ts';
+import { type ApiError, callApi } from '../api.ts';
 import { Charts } from '../chart.tsx';
-import { timesOf } from '../facts.ts';
+import { createTimeLabels } from '../facts.ts';
 import { t } from '../say.ts';
-import { Trouble } from '../trouble.tsx';
-import { size } from '../words.ts';
+import { ErrorAlert } from '../trouble.tsx';
+import { formatSize } from '../words.ts';
 
 /** The refresh interval. The data gains one value every ten minutes. */
 const REFRESH_MS = 60_000;
@@ -15,7 +15,7 @@ const REFRESH_MS = 60_000;
 let cached: { at: number; reply: Promise<LoadsReply> } | undefined;
 function fetchLoads(): Promise<LoadsReply> {
   if (cached && Date.now() - cached.at < REFRESH_MS) return cached.reply;
-  cached = { at: Date.now(), reply: ask<LoadsReply>('Loads') };
+  cached = { at: Date.now(), reply: callApi<LoadsReply>('Loads') };
   cached.reply.catch(() => {
     cached = undefined;
   });
@@ -23,9 +23,9 @@ function fetchLoads(): Promise<LoadsReply> {
 }
 
 /** Charts the load of a node over the last 24 hours. */
-export function Day({ node }: { node: string }) {
+export function NodeLoadCharts({ node }: { node: string }) {
   const [history, setHistory] = useState<{ since: number; load: PastLoad | undefined }>();
-  const [error, setError] = useState<Refusal>();
+  const [error, setError] = useState<ApiError>();
   useEffect(() => {
     const refresh = () =>
       fetchLoads().then(({ nodes, since }) => {
@@ -45,7 +45,7 @@ export function Day({ node }: { node: string }) {
   });
   return (
     <>
-      <Trouble error={error} />
+      <ErrorAlert error={error} />
       {history?.load && (
         <Charts
           curves={[
@@ -55,10 +55,10 @@ export function Day({ node }: { node: string }) {
             {
               title: t('Network'),
               numbers: history.load.networkKb,
-              format: (value) => t('{} per second', size(value * 1_000)),
+              format: (value) => t('{} per second', formatSize(value * 1_000)),
             },
           ]}
-          timeOf={timesOf(history.since, history.load.cpu.length)}
+          timeOf={createTimeLabels(history.since, history.load.cpu.length)}
         />
       )}
     </>

@@ -1,10 +1,10 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { LogsEvent__Output as LogsEvent } from '../../src/generated/covey/v1/LogsEvent.ts';
-import { type Refusal, stream } from '../api.ts';
+import { type ApiError, streamApi } from '../api.ts';
 import { InlineCode } from '../inline-code.tsx';
 import { t } from '../say.ts';
-import { formatCount, moment, numeral, pageOf, titleOf } from '../words.ts';
+import { appLinkOf, appTitleOf, formatCount, formatDateTime, formatNumber } from '../words.ts';
 
 /**
  * The number of lines to search per container, and of apps to search at once. A browser allows only
@@ -22,7 +22,7 @@ interface Line {
 }
 
 /** Searches the logs of all apps when the user clicks the button. */
-export function FoundInLogs({ words, apps }: { words: readonly string[]; apps: readonly App[] }) {
+export function LogSearch({ words, apps }: { words: readonly string[]; apps: readonly App[] }) {
   const [isStarted, setIsStarted] = useState(false);
   const [lines, setLines] = useState<readonly Line[]>([]);
   const [searchedApps, setSearchedApps] = useState(0);
@@ -42,7 +42,7 @@ export function FoundInLogs({ words, apps }: { words: readonly string[]; apps: r
         } catch (thrown) {
           const { name } = app;
           if (!signal.aborted)
-            setFailures((before) => [...before, `${name}: ${(thrown as Refusal).message}`]);
+            setFailures((before) => [...before, `${name}: ${(thrown as ApiError).message}`]);
         }
         if (!signal.aborted) setSearchedApps((before) => before + 1);
       }
@@ -67,7 +67,7 @@ export function FoundInLogs({ words, apps }: { words: readonly string[]; apps: r
             {t(
               '{} found in the logs of {} of {}',
               formatCount(lines.length, 'line'),
-              numeral(searchedApps),
+              formatNumber(searchedApps),
               formatCount(apps.length, 'app'),
             )}
             {!isFinished && '…'}
@@ -75,9 +75,9 @@ export function FoundInLogs({ words, apps }: { words: readonly string[]; apps: r
           <ul class="history">
             {lines.map(({ app, at, service, text }, index) => (
               <li key={index}>
-                <time dateTime={new Date(at).toISOString()}>{moment(at)}</time>
+                <time dateTime={new Date(at).toISOString()}>{formatDateTime(at)}</time>
                 <span>
-                  <a href={pageOf(app.name)}>{titleOf(app)}</a> {service}: <code>{text}</code>
+                  <a href={appLinkOf(app.name)}>{appTitleOf(app)}</a> {service}: <code>{text}</code>
                 </span>
               </li>
             ))}
@@ -99,9 +99,9 @@ export function FoundInLogs({ words, apps }: { words: readonly string[]; apps: r
  */
 async function searchLogs(app: App, words: readonly string[], signal: AbortSignal): Promise<Line[]> {
   const found: Line[] = [];
-  const appText = `${app.name} ${titleOf(app)}`.toLowerCase();
+  const appText = `${app.name} ${appTitleOf(app)}`.toLowerCase();
   const request = { app: app.name, tail: TAIL_LINES };
-  for await (const { line, service, time } of stream<LogsEvent>('Logs', request, signal)) {
+  for await (const { line, service, time } of streamApi<LogsEvent>('Logs', request, signal)) {
     const text = String(line); // The server has already decoded the bytes.
     const lower = text.toLowerCase();
     const hasWord = words.some((word) => lower.includes(word));

@@ -3,13 +3,13 @@ import type { HistoryReply__Output as HistoryReply } from '../../src/generated/c
 import type { PastOperation__Output as PastOperation } from '../../src/generated/covey/v1/PastOperation.ts';
 import type { PastRelease__Output as PastRelease } from '../../src/generated/covey/v1/PastRelease.ts';
 import type { ReleasesReply__Output as ReleasesReply } from '../../src/generated/covey/v1/ReleasesReply.ts';
-import { ask } from '../api.ts';
-import { Operations } from '../history.tsx';
-import { t, word } from '../say.ts';
-import { useFollowed } from '../state.ts';
-import { Trouble } from '../trouble.tsx';
-import { moment, pageOf } from '../words.ts';
-import { FoundInLogs } from './found-in-logs.tsx';
+import { callApi } from '../api.ts';
+import { OperationList } from '../history.tsx';
+import { t, translateTerm } from '../say.ts';
+import { useFetched } from '../state.ts';
+import { ErrorAlert } from '../trouble.tsx';
+import { appLinkOf, formatDateTime } from '../words.ts';
+import { LogSearch } from './found-in-logs.tsx';
 
 /** The maximum number of results of each kind. The user can keep typing to narrow them. */
 const MAX_RESULTS = 20;
@@ -32,23 +32,30 @@ async function indexForSearch<T>(all: readonly T[], textsOf: (each: T) => readon
 
 const releaseTexts = ({ app, commit, master, deployedAt }: PastRelease) => [
   ...[app, commit, master],
-  moment(deployedAt),
+  formatDateTime(deployedAt),
 ];
 
 const operationTexts = (each: PastOperation) => [
-  ...[each.app, each.operation, word(each.operation), each.by, each.outcome, word(each.outcome)],
-  ...[each.commit, each.id, each.errorMessage, each.fromMaster, each.toMaster, moment(each.ended)],
+  ...[
+    each.app,
+    each.operation,
+    translateTerm(each.operation),
+    each.by,
+    each.outcome,
+    translateTerm(each.outcome),
+  ],
+  ...[each.commit, each.id, each.errorMessage, each.fromMaster, each.toMaster, formatDateTime(each.ended)],
 ];
 
 /**
  * Shows the releases and operations that match all words. They are fetched only during a search.
  * Logs are searched only on request, because that needs one call per app.
  */
-export function Found({ words, apps }: { words: readonly string[]; apps: readonly App[] }) {
-  const { data, error } = useFollowed(async (signal) => {
+export function SearchResults({ words, apps }: { words: readonly string[]; apps: readonly App[] }) {
+  const { data, error } = useFetched(async (signal) => {
     const [{ releases }, { operations }] = await Promise.all([
-      ask<ReleasesReply>('Releases', {}, signal),
-      ask<HistoryReply>('History', { limit: 1_000 }, signal),
+      callApi<ReleasesReply>('Releases', {}, signal),
+      callApi<HistoryReply>('History', { limit: 1_000 }, signal),
     ]);
     return {
       releases: await indexForSearch(
@@ -58,7 +65,7 @@ export function Found({ words, apps }: { words: readonly string[]; apps: readonl
       operations: await indexForSearch(operations, operationTexts),
     };
   });
-  if (!data) return <Trouble error={error} isNested />;
+  if (!data) return <ErrorAlert error={error} isNested />;
   const matching = <T,>(all: readonly { each: T; text: string }[]) =>
     all.flatMap(({ each, text }) => (words.every((word) => text.includes(word)) ? [each] : []));
   const releases = matching(data.releases);
@@ -79,22 +86,22 @@ export function Found({ words, apps }: { words: readonly string[]; apps: readonl
       {operations.length > 0 && (
         <section class="sheet">
           <h2>{t('Operations')}</h2>
-          <Operations operations={operations.slice(-MAX_RESULTS)} />
+          <OperationList operations={operations.slice(-MAX_RESULTS)} />
           {operations.length > MAX_RESULTS && (
             <p class="soft">{t('{} more', operations.length - MAX_RESULTS)}</p>
           )}
         </section>
       )}
-      <FoundInLogs key={words.join(' ')} words={words} apps={apps} />
+      <LogSearch key={words.join(' ')} words={words} apps={apps} />
     </>
   );
 }
 
 const Release = ({ release: { app, commit, deployedAt, endedAt } }: { release: PastRelease }) => (
   <li>
-    <time dateTime={new Date(deployedAt).toISOString()}>{moment(deployedAt)}</time>
+    <time dateTime={new Date(deployedAt).toISOString()}>{formatDateTime(deployedAt)}</time>
     <span>
-      <a href={pageOf(app)}>{app}</a>: {commit.slice(0, 10)}
+      <a href={appLinkOf(app)}>{app}</a>: {commit.slice(0, 10)}
     </span>
     <span class="soft">{endedAt === 0 && t('running')}</span>
   </li>

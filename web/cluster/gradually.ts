@@ -4,7 +4,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 /** Rendering this many items should fit into a frame of 16 ms. */
 const ITEMS_PER_FRAME = 2;
 
-export interface Wanted {
+export interface IncrementalItem {
   key: string;
   /** A hidden item may stay in the DOM, because removing and reinserting many elements is slow. */
   isShown: boolean;
@@ -15,7 +15,7 @@ export interface Wanted {
  * Each item keeps its previous element until its turn.
  * @param items pass a different array to render the items again
  */
-export function useGradually<Item extends Wanted>(
+export function useIncrementalRender<Item extends IncrementalItem>(
   items: readonly Item[],
   render: (item: Item) => VNode,
 ): ReadonlyMap<string, VNode> {

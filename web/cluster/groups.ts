@@ -1,5 +1,5 @@
 import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
-import { type Facts, stateOf } from '../facts.ts';
+import { type AppFacts, describeAppState } from '../facts.ts';
 import { t } from '../say.ts';
 
 /** The ways to group apps, with their labels. */
@@ -9,13 +9,14 @@ export type Grouping = keyof typeof GROUPINGS;
 const GROUPING_STORAGE_KEY = 'covey-groups';
 
 /** Returns the grouping that was last selected in this browser. */
-export function chosen(): Grouping {
+export function loadGrouping(): Grouping {
   const stored = localStorage.getItem(GROUPING_STORAGE_KEY) ?? '';
   return Object.hasOwn(GROUPINGS, stored) ? (stored as Grouping) : 'node';
 }
-export const choose = (grouping: Grouping): void => localStorage.setItem(GROUPING_STORAGE_KEY, grouping);
+export const saveGrouping = (grouping: Grouping): void =>
+  localStorage.setItem(GROUPING_STORAGE_KEY, grouping);
 
-export interface Group {
+export interface AppGroup {
   key: string;
   title: string;
   apps: readonly App[];
@@ -24,9 +25,9 @@ export interface Group {
 /** The titles of the state groups. Apps that need attention come first. */
 const STATES = { wrong: t('Unhealthy'), maintenance: t('In maintenance'), well: t('Healthy') } as const;
 
-export function byState(apps: readonly App[], facts: Facts): Group[] {
+export function groupByState(apps: readonly App[], facts: AppFacts): AppGroup[] {
   const groups = Map.groupBy(apps, (app) =>
-    stateOf(app, facts).isWrong ? 'wrong' : app.maintenance ? 'maintenance' : 'well',
+    describeAppState(app, facts).isWrong ? 'wrong' : app.maintenance ? 'maintenance' : 'well',
   );
   return (['wrong', 'maintenance', 'well'] as const).flatMap((key) => {
     const members = groups.get(key);
@@ -35,7 +36,7 @@ export function byState(apps: readonly App[], facts: Facts): Group[] {
 }
 
 /** Groups apps by owner, sorted by name. Apps without an owner come last. */
-export const byOwner = (apps: readonly App[]): Group[] =>
+export const groupByOwner = (apps: readonly App[]): AppGroup[] =>
   [...Map.groupBy(apps, ({ owner }) => owner)]
     .sort(([a], [b]) => Number(a === '') - Number(b === '') || (a < b ? -1 : 1))
     .map(([owner, members]) => ({ key: `of ${owner}`, title: owner || t('No tenant'), apps: members }));

@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 
 /** A collapsible section that renders its content only while it is open. */
-export function More({ title, children }: { title: string; children: () => ComponentChildren }) {
+export function Collapsible({ title, children }: { title: string; children: () => ComponentChildren }) {
   const [isOpen, setIsOpen] = useState(false);
   return (
     <details onToggle={({ currentTarget }) => setIsOpen(currentTarget.open)}>

@@ -1,12 +1,12 @@
 import type { ProblemTime__Output as ProblemTime } from '../../src/generated/covey/v1/ProblemTime.ts';
-import { TITLES } from '../act.tsx';
+import { ACTION_TITLES } from '../act.tsx';
 import { ProblemFix, ProblemMessage } from '../problem-text.tsx';
 import { type ListedProblem, listProblems } from '../problems.ts';
 import { t } from '../say.ts';
-import type { Cluster } from '../state.ts';
-import type { Act } from '../wanted.ts';
-import { formatCount, length, titleOf, when } from '../words.ts';
-import { More } from './more.tsx';
+import type { ClusterState } from '../state.ts';
+import type { UiAction } from '../wanted.ts';
+import { appTitleOf, formatCount, formatRecentTime, formatTimeSpan } from '../words.ts';
+import { Collapsible } from './more.tsx';
 import { remedyOf } from './remedies.ts';
 
 /**
@@ -16,8 +16,8 @@ import { remedyOf } from './remedies.ts';
 const VISIBLE_ENTRIES = 5;
 
 interface Props {
-  cluster: Cluster;
-  onAction: ((action: Act) => void) | undefined;
+  cluster: ClusterState;
+  onAction: ((action: UiAction) => void) | undefined;
 }
 
 /** A problem or notice, with its times if they are known. */
@@ -27,7 +27,7 @@ type Entry = ListedProblem & Partial<ProblemTime>;
  * Shows the current problems with their remedies, or "All is well.", and then the resolved
  * problems.
  */
-export function Needs({ cluster, onAction }: Props) {
+export function ClusterProblems({ cluster, onAction }: Props) {
   const { problems, details, times } = cluster.status;
   const ongoing = new Map(times.flatMap((each) => (each.until === 0 ? [[each.text, each]] : [])));
   const current = listProblems(problems, details, 'error').map((each) => ({
@@ -68,9 +68,9 @@ const TruncatedEntries = ({ entries, ...props }: Props & { entries: readonly Ent
   <>
     <Entries entries={entries.slice(0, VISIBLE_ENTRIES)} {...props} />
     {entries.length > VISIBLE_ENTRIES && (
-      <More title={t('{} more', entries.length - VISIBLE_ENTRIES)}>
+      <Collapsible title={t('{} more', entries.length - VISIBLE_ENTRIES)}>
         {() => <Entries entries={entries.slice(VISIBLE_ENTRIES)} {...props} />}
-      </More>
+      </Collapsible>
     )}
   </>
 );
@@ -102,21 +102,23 @@ function Entries({ entries, cluster, onAction }: Props & { entries: readonly Ent
 }
 
 /** Returns the label of a remedy's button: the action and its target. */
-function remedyLabel(action: Act): string {
-  const title = action.kind === 'move' ? t('Fail over') : TITLES[action.kind];
+function remedyLabel(action: UiAction): string {
+  const title = action.kind === 'move' ? t('Fail over') : ACTION_TITLES[action.kind];
   return t(
     '{}: {}',
     title,
-    action.kind === 'drain' ? action.node : 'app' in action ? titleOf(action.app) : '',
+    action.kind === 'drain' ? action.node : 'app' in action ? appTitleOf(action.app) : '',
   );
 }
 
 /** Returns "since …" for an ongoing problem, and an empty string otherwise. */
 function sinceLabel({ since, until, orEarlier = false }: Partial<ProblemTime>): string {
   if (since === undefined || until !== 0) return '';
-  return t('since {}', orEarlier ? t('{} or earlier', when(since)) : when(since));
+  return t('since {}', orEarlier ? t('{} or earlier', formatRecentTime(since)) : formatRecentTime(since));
 }
 
 /** Renders "Resolved at …" for a resolved problem. */
 const resolvedLabel = ({ since = 0, until = 0 }: Partial<ProblemTime>) =>
-  until > 0 && <b>{t('Resolved at {} after {}:', when(until), length(until - since))} </b>;
+  until > 0 && (
+    <b>{t('Resolved at {} after {}:', formatRecentTime(until), formatTimeSpan(until - since))} </b>
+  );

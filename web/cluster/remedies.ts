@@ -2,8 +2,8 @@ import type { App__Output as App } from '../../src/generated/covey/v1/App.ts';
 import type { Node__Output as Node } from '../../src/generated/covey/v1/Node.ts';
 import type { Problem__Output as Problem } from '../../src/generated/covey/v1/Problem.ts';
 import type { StatusReason } from '../../src/handlers/status/reasons.ts';
-import { isLost } from '../facts.ts';
-import type { Act } from '../wanted.ts';
+import { isMasterLost } from '../facts.ts';
+import type { UiAction } from '../wanted.ts';
 
 interface Cluster {
   apps: readonly App[];
@@ -17,7 +17,7 @@ const DISK_CHECKS = ['store space', 'host disk'];
 export function remedyOf(
   problem: Pick<Problem, 'reason' | 'app' | 'node' | 'subject'>,
   { apps, nodes }: Cluster,
-): Act | undefined {
+): UiAction | undefined {
   // A newer peer may send other reasons. They get no action.
   const reason = problem.reason as StatusReason;
   if (reason === 'check-failed' && DISK_CHECKS.includes(problem.subject))
@@ -28,7 +28,7 @@ export function remedyOf(
     case 'master-down':
     case 'master-not-member': {
       const isSlaveAlive = nodes.some(({ name, state }) => name === app.slave && state === 'alive');
-      return isLost(app, nodes) && isSlaveAlive ? { kind: 'move', app, isLost: true } : undefined;
+      return isMasterLost(app, nodes) && isSlaveAlive ? { kind: 'move', app, isLost: true } : undefined;
     }
     case 'app-not-running':
     case 'service-down':

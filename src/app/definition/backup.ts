@@ -1,17 +1,17 @@
 import { z } from 'zod';
 import { formatDuration, parseInterval, parseRetention } from '../../lib/durations.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { commandExtension, wordsOf } from './cron.ts';
-import { told } from './told.ts';
+import { commandArguments, commandExtension } from './cron.ts';
+import { refineWith } from './told.ts';
 
 const commandSchema = z.looseObject({ service: z.string(), command: z.array(z.string()) });
 
 /** An app's backup settings as stored in its record. Missing settings use the cluster's values. */
 export const backupSchema = z.looseObject({
   /** The interval between backups, or `off` for manual backups only. */
-  every: z.string().superRefine(told(parseBackupInterval)).nullish(),
+  every: z.string().superRefine(refineWith(parseBackupInterval)).nullish(),
   /** The retention pattern, in the same format as for snapshots. */
-  keep: z.string().superRefine(told(parseRetention)).nullish(),
+  keep: z.string().superRefine(refineWith(parseRetention)).nullish(),
   /** Exclusions. Each is the full name of a volume, optionally followed by `/` and a path in it. */
   exclude: z.array(z.string()).nullish(),
   /** Runs in a container of the app before the snapshots are taken. */
@@ -20,7 +20,7 @@ export const backupSchema = z.looseObject({
   after: commandSchema.nullish(),
 });
 
-export type BackupWishes = z.output<typeof backupSchema>;
+export type AppBackupSettings = z.output<typeof backupSchema>;
 
 /** The lower limit exists because all apps share the node's bandwidth and the backup store. */
 const MIN_INTERVAL_MS = 10 * 60_000;
@@ -29,8 +29,8 @@ const command = z.strictObject({ service: z.string().optional(), command: comman
 
 /** The schema of `x-covey.backup` in the compose file. */
 export const backupExtension = z.strictObject({
-  every: z.string().superRefine(told(parseBackupInterval)).nullish(),
-  keep: z.string().superRefine(told(parseRetention)).nullish(),
+  every: z.string().superRefine(refineWith(parseBackupInterval)).nullish(),
+  keep: z.string().superRefine(refineWith(parseRetention)).nullish(),
   exclude: z.array(z.string()).nullish(),
   before: command.nullish(),
   after: command.nullish(),
@@ -40,11 +40,11 @@ export const backupExtension = z.strictObject({
 const PATH = /^[^/\\\p{Cc}]+(\/[^/\\\p{Cc}]+)*$/u;
 
 /** Returns the backup settings that a compose file declares, and one line for each problem. */
-export function backupOf(
+export function parseBackupSettings(
   declared: z.output<typeof backupExtension> | undefined,
   services: readonly string[],
   volumes: readonly { short: string; full: string; replicated: boolean }[],
-): { backup: BackupWishes | null; problems: string[] } {
+): { backup: AppBackupSettings | null; problems: string[] } {
   if (declared === undefined) return { backup: null, problems: [] };
   const { every, keep, exclude, before, after } = declared;
   const problems: string[] = [];
@@ -70,7 +70,7 @@ export function backupOf(
       );
     if (hook.service !== undefined && !services.includes(service))
       problems.push(`x-covey: backup.${name}: the compose file has no service ${service}`);
-    return { service, command: wordsOf(hook.command) };
+    return { service, command: commandArguments(hook.command) };
   };
   const commands = { before: commandOf('before', before), after: commandOf('after', after) };
   if (after && !before) problems.push('x-covey: backup.after: requires a `before` command');
@@ -92,7 +92,7 @@ export function backupOf(
 
 interface RecordFields {
   volumes: readonly string[];
-  backup?: BackupWishes | null | undefined;
+  backup?: AppBackupSettings | null | undefined;
 }
 
 /** Returns the full names of the volumes that the app's backups include. */
@@ -100,7 +100,7 @@ export const volumesBackedUp = ({ volumes, backup }: RecordFields): string[] =>
   volumes.filter((volume) => !backup?.exclude?.includes(volume));
 
 /** Returns the paths excluded from those volumes. Each starts with its volume's full name. */
-export const pathsLeftOut = ({ backup }: Pick<RecordFields, 'backup'>): string[] =>
+export const excludedBackupPaths = ({ backup }: Pick<RecordFields, 'backup'>): string[] =>
   (backup?.exclude ?? []).filter((each) => each.includes('/'));
 
 /**
@@ -108,7 +108,7 @@ export const pathsLeftOut = ({ backup }: Pick<RecordFields, 'backup'>): string[]
  * manual backups.
  * @param every the cluster's interval; 0 disables scheduled backups for all apps
  */
-export function backupEvery({ backup }: Pick<RecordFields, 'backup'>, every: number): number {
+export function backupIntervalMs({ backup }: Pick<RecordFields, 'backup'>, every: number): number {
   return every === 0 || !backup?.every ? every : parseInterval(backup.every);
 }
 

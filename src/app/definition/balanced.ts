@@ -2,8 +2,8 @@ import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
 import { siteAddresses } from '../../render/caddyfile/address.ts';
 import { readCaddyfile } from '../../render/caddyfile/app.ts';
-import { isIdentifier } from '../../render/haproxy/line.ts';
-import type { HaproxyPart } from '../../render/haproxy/sections.ts';
+import { isHaproxyIdentifier } from '../../render/haproxy/line.ts';
+import type { ServiceHaproxy } from '../../render/haproxy/sections.ts';
 import { type ComposeConfig, type ComposeService, containerName } from './compose.ts';
 import { upstreamsOf } from './sites.ts';
 
@@ -30,7 +30,7 @@ const perNodeDataFields = {
 };
 
 /** The multi-node services that a release requests. All of them run on the same nodes. */
-export const askedBalance = z.object({
+export const balanceSpecSchema = z.object({
   nodes: z.union([z.literal('all'), z.array(z.string())]),
   services,
   hosts,
@@ -45,7 +45,7 @@ export const balancedSchema = z.looseObject({
   ...perNodeDataFields,
 });
 
-export type AskedBalance = z.output<typeof askedBalance>;
+export type BalanceSpec = z.output<typeof balanceSpecSchema>;
 export type Balanced = z.output<typeof balancedSchema>;
 
 /** The fields of a record that determine where the app runs. */
@@ -54,23 +54,25 @@ interface Placement {
   balanced?: Balanced | null | undefined;
 }
 
-export function furtherNodes({ master, balanced }: Placement): string[] {
+export function additionalNodes({ master, balanced }: Placement): string[] {
   return (balanced?.nodes ?? []).filter((node) => node !== master);
 }
 
-export function servicesOn(node: string, record: Placement): readonly string[] {
-  return record.balanced && furtherNodes(record).includes(node) ? record.balanced.services : [];
+export function balancedServicesOn(node: string, record: Placement): readonly string[] {
+  return record.balanced && additionalNodes(record).includes(node) ? record.balanced.services : [];
 }
 
 /**
  * Returns the per-node volumes on a node. The node retains them regardless of which node is the
  * master, because no other node has their data.
  */
-export const ownVolumesOn = (node: string, { balanced }: Pick<Placement, 'balanced'>): readonly string[] =>
-  (balanced?.nodes.includes(node) && balanced.volumes) || [];
+export const perNodeVolumesOn = (
+  node: string,
+  { balanced }: Pick<Placement, 'balanced'>,
+): readonly string[] => (balanced?.nodes.includes(node) && balanced.volumes) || [];
 
 /** Whether every site of the app can be served by any of several nodes. */
-export function isBalancedWhole({ balanced, domains }: Placement & { domains: readonly string[] }): boolean {
+export function isFullyBalanced({ balanced, domains }: Placement & { domains: readonly string[] }): boolean {
   if (!balanced || balanced.nodes.length < 2) return false;
   return domains.every((domain) => balanced.hosts.includes(domain.toLowerCase().replace(/:\d+$/, '')));
 }
@@ -83,8 +85,8 @@ export const majorityOf = (members: number): number => Math.floor(members / 2) +
  * but nodes that have left are not.
  * @throws CoveyError `invalid`
  */
-export function placeBalanced(
-  spec: AskedBalance | null | undefined,
+export function resolveBalancedNodes(
+  spec: BalanceSpec | null | undefined,
   master: string,
   members: readonly { name: string; state: string }[],
 ): Balanced | null {
@@ -124,16 +126,16 @@ interface BalanceContext {
   /** Each service's CADDYFILE, with `$CONTAINER` replaced. */
   sites: ReadonlyMap<string, string>;
   /** Each service's HAPROXY. */
-  ports: ReadonlyMap<string, HaproxyPart>;
+  ports: ReadonlyMap<string, ServiceHaproxy>;
   /** The app's own volumes, without the external ones. */
   volumes: readonly Volume[];
 }
 
 /** Returns the services that request several nodes, or one line for each problem. */
-export function balancedOf(
+export function parseBalanceSpec(
   config: ComposeConfig,
   context: BalanceContext,
-): { balanced: AskedBalance | null; problems: string[] } {
+): { balanced: BalanceSpec | null; problems: string[] } {
   const labelled = Object.entries(config.services).flatMap(([name, { labels }]) => {
     const label = labels?.[NODES_LABEL];
     return label === undefined || label === null ? [] : [{ name, nodes: parseNodesLabel(String(label)) }];
@@ -155,14 +157,16 @@ export function balancedOf(
       `\`${NODES_LABEL}\` of ${differing.join(', ')} differs from that of ${first.name}: use the same value in all services that have the label`,
     );
   if (problems.length > 0 || typeof first.nodes === 'string') return { balanced: null, problems };
-  const balanced: AskedBalance = {
+  const balanced: BalanceSpec = {
     nodes: first.nodes.length === 0 ? 'all' : first.nodes,
     services: names,
     hosts: [...new Set(names.flatMap((name) => hostsIn(context.sites.get(name) ?? '')))],
   };
   const mounted = names.flatMap((name) => mountedBy(config.services[name] ?? {}, context.volumes));
   if (mounted.length > 0) balanced.volumes = [...new Set(mounted.map(({ full }) => full))];
-  const ports = names.filter((name) => isByPort(config.services[name] ?? {}) && context.ports.has(name));
+  const ports = names.filter(
+    (name) => isReachedByPort(config.services[name] ?? {}) && context.ports.has(name),
+  );
   if (ports.length > 0) balanced.ports = ports;
   if (deciding.length > 0) balanced.quorum = deciding;
   return { balanced, problems };
@@ -187,7 +191,7 @@ function findQuorumServices({ services }: ComposeConfig, balancedServices: reado
 }
 
 /** Whether a service runs on several nodes and has no site, so that clients reach it by port. */
-export const isByPort = ({ labels, environment }: ComposeService): boolean =>
+export const isReachedByPort = ({ labels, environment }: ComposeService): boolean =>
   labels?.[NODES_LABEL] != null && !environment?.CADDYFILE?.trim();
 
 const mountedBy = (service: ComposeService, volumes: readonly Volume[]): Volume[] =>
@@ -197,7 +201,7 @@ const mountedBy = (service: ComposeService, volumes: readonly Volume[]): Volume[
  * Whether each node has its own volume of this name. That is the case if its label turns
  * replication off and a multi-node service mounts it.
  */
-export function isOwnOfEach({ services, volumes }: ComposeConfig, short: string): boolean {
+export function isPerNodeVolume({ services, volumes }: ComposeConfig, short: string): boolean {
   if (volumes?.[short]?.labels?.[REPLICATE_LABEL]?.trim().toLowerCase() !== 'off') return false;
   return Object.values(services).some(
     (service) =>
@@ -209,7 +213,7 @@ export function isOwnOfEach({ services, volumes }: ComposeConfig, short: string)
 function parseNodesLabel(label: string): string[] | string {
   if (label.trim() === 'all') return [];
   const names = label.split(',').map((name) => name.trim());
-  const fault = names.find((name) => !isIdentifier(name));
+  const fault = names.find((name) => !isHaproxyIdentifier(name));
   if (fault !== undefined) return `must be "all" or a comma-separated list of nodes, not "${label}"`;
   return [...new Set(names)];
 }
@@ -233,7 +237,7 @@ function serviceFaults(
       ({ short }) =>
         `cannot be used with the replicated volume ${short}, because only one node can write to it: to give each node its own volume, label the volume \`${REPLICATE_LABEL}: "off"\``,
     ),
-    ...(isByPort(service) ? unpublishedPortFaults(service, ports.get(name) ?? {}) : []),
+    ...(isReachedByPort(service) ? unpublishedPortFaults(service, ports.get(name) ?? {}) : []),
     ...(caddyfile !== '' && (upstreams.length === 0 || upstreams.some(({ http }) => !http))
       ? ['requires a site that sends requests to the container of this service over plain HTTP']
       : []),
@@ -251,7 +255,10 @@ function serviceFaults(
  * Reports each `peer_port` that the service does not publish. HAProxy on each node connects to the
  * service on all nodes, so these ports must be open on the nodes themselves.
  */
-function unpublishedPortFaults({ network_mode: mode, ports }: ComposeService, part: HaproxyPart): string[] {
+function unpublishedPortFaults(
+  { network_mode: mode, ports }: ComposeService,
+  part: ServiceHaproxy,
+): string[] {
   if (mode === 'host') return [];
   const open = (ports ?? []).map(({ published }) => String(published ?? ''));
   const peerPorts = Object.values(part).flatMap(({ backends }) =>
@@ -270,7 +277,7 @@ function hostsIn(caddyfile: string): string[] {
 }
 
 /** The parts of a release that a node other than the master needs, besides its directory. */
-export interface Needs {
+export interface NodeReleaseNeeds {
   /** The services whose images the node needs. `all` means every service that is started. */
   images: 'all' | readonly string[];
   runs: readonly string[];
@@ -280,12 +287,12 @@ export interface Needs {
  * Returns what a record requires of a node. The slave needs all images, so that it can take over.
  * Other nodes need only the images of the services that they run.
  */
-export function needsOf(
+export function releaseNeedsOf(
   node: string,
   record: Placement & { slave: string | null; commit?: string | undefined },
-): Needs | undefined {
+): NodeReleaseNeeds | undefined {
   if (!record.commit || record.master === node) return undefined;
-  const runs = servicesOn(node, record);
+  const runs = balancedServicesOn(node, record);
   if (record.slave === node) return { images: 'all', runs };
   return runs.length > 0 ? { images: runs, runs } : undefined;
 }

@@ -1,10 +1,10 @@
 import { CoveyError } from '../../lib/errors.ts';
-import { faultOfAsked } from '../../lib/node-ports.ts';
-import { readYaml } from '../../render/yaml.ts';
+import { checkTargetProblem } from '../../lib/node-ports.ts';
+import { parseYamlVariable } from '../../render/yaml.ts';
 import { type AppRecord, siteUrls } from '../record.ts';
 
 /** The health checks that are registered with Consul for an app, on its master. */
-export interface Checks {
+export interface AppChecks {
   urls: string[];
   /** The app's `service.json`, which replaces the URL checks. Empty if the app has none. */
   definition: string;
@@ -15,14 +15,14 @@ export interface Checks {
  * with one of the node's own ports is skipped. That is harmless, because sites are served on ports
  * 80 and 443 regardless of the port in their address.
  */
-export function checksOf(record: Pick<AppRecord, 'urls' | 'check_urls' | 'service_json'>): Checks {
+export function appChecksOf(record: Pick<AppRecord, 'urls' | 'check_urls' | 'service_json'>): AppChecks {
   return {
     urls: [...new Set([...siteUrls(record).filter(isAllowed), ...(record.check_urls ?? [])])],
     definition: record.service_json ?? '',
   };
 }
 
-const isAllowed = (url: string): boolean => !/^https?:/i.test(url) || faultOfAsked(url) === undefined;
+const isAllowed = (url: string): boolean => !/^https?:/i.test(url) || checkTargetProblem(url) === undefined;
 
 /**
  * Parses CONSUL_CHECK_URLS: a YAML or JSON list of URLs, or a single URL.
@@ -30,10 +30,10 @@ const isAllowed = (url: string): boolean => !/^https?:/i.test(url) || faultOfAsk
  * @throws CoveyError `invalid`
  */
 export function parseCheckUrls(source: string, { isOld = false } = {}): string[] {
-  const value = readYaml('CONSUL_CHECK_URLS', source);
+  const value = parseYamlVariable('CONSUL_CHECK_URLS', source);
   const items: unknown[] = Array.isArray(value) ? value : value === null ? [] : [value];
   const faults = items.flatMap((item) => {
-    const fault = faultOf(item) ?? (isOld ? undefined : faultOfAsked(String(item)));
+    const fault = faultOf(item) ?? (isOld ? undefined : checkTargetProblem(String(item)));
     return fault === undefined ? [] : [`CONSUL_CHECK_URLS ${JSON.stringify(item)}: ${fault}`];
   });
   // The error lists every invalid URL with its problem.

@@ -1,4 +1,4 @@
-import type { Release, Volume } from '../release.ts';
+import type { Release, ReleaseVolume } from '../release.ts';
 
 /** The label that protects a volume from being overwritten by a migration. */
 const NONMIGRABLE_LABEL = 'com.github.mlfmonde.cluster.nonmigrable';
@@ -10,7 +10,7 @@ interface Pair {
 }
 
 /** The source's data that a migration copies to the target, and the volumes that it skips. */
-export interface Common {
+export interface CommonVolumes {
   pairs: Pair[];
   /** Target volumes whose label forbids overwriting them. */
   nonmigrable: string[];
@@ -21,10 +21,13 @@ export interface Common {
 }
 
 /** Pairs the replicated volumes of two apps by short name. Other volumes stay on their node. */
-export function commonVolumes(source: Pick<Release, 'volumes'>, target: Pick<Release, 'volumes'>): Common {
+export function commonVolumes(
+  source: Pick<Release, 'volumes'>,
+  target: Pick<Release, 'volumes'>,
+): CommonVolumes {
   const sourceVolumes = new Map(replicated(source).map((volume) => [volume.short, volume.full]));
   const targetNames = new Set(replicated(target).map((volume) => volume.short));
-  const common: Common = { pairs: [], nonmigrable: [], missing: [], unwanted: [] };
+  const common: CommonVolumes = { pairs: [], nonmigrable: [], missing: [], unwanted: [] };
   for (const volume of replicated(target)) {
     const from = sourceVolumes.get(volume.short);
     if (isNonmigrable(volume)) common.nonmigrable.push(volume.full);
@@ -35,10 +38,10 @@ export function commonVolumes(source: Pick<Release, 'volumes'>, target: Pick<Rel
   return common;
 }
 
-function replicated({ volumes }: Pick<Release, 'volumes'>): Volume[] {
+function replicated({ volumes }: Pick<Release, 'volumes'>): ReleaseVolume[] {
   return volumes.filter((volume) => volume.replicated);
 }
 
-function isNonmigrable({ labels }: Volume): boolean {
+function isNonmigrable({ labels }: ReleaseVolume): boolean {
   return ['true', '1'].includes((labels[NONMIGRABLE_LABEL] ?? '').trim().toLowerCase());
 }

@@ -77,7 +77,7 @@ export const composeSchema = z.object({
 export type ComposeConfig = z.output<typeof composeSchema>;
 export type ComposeService = ComposeConfig['services'][string];
 
-export function replicas(service: ComposeService): number {
+export function serviceReplicas(service: ComposeService): number {
   return service.scale ?? service.deploy?.replicas ?? 1;
 }
 
@@ -90,7 +90,7 @@ export function containerName(project: string, name: string, service: ComposeSer
  * Returns why the proxy cannot resolve a container name, as a clause that follows "its name".
  * Returns undefined if the name is usable.
  */
-export function nameFault(container: string, proxy: 'caddy' | 'haproxy'): string | undefined {
+export function containerNameFault(container: string, proxy: 'caddy' | 'haproxy'): string | undefined {
   const labels = container.split('.');
   const long = labels.find((label) => label.length > 63);
   if (long !== undefined)
@@ -103,7 +103,7 @@ export function nameFault(container: string, proxy: 'caddy' | 'haproxy'): string
   return /^[\d.]+$/.test(container) ? 'consists only of digits' : undefined;
 }
 
-export function joins(config: ComposeConfig, service: ComposeService, network: string): boolean {
+export function joinsNetwork(config: ComposeConfig, service: ComposeService, network: string): boolean {
   return Object.keys(service.networks ?? {}).some((key) => (config.networks?.[key]?.name ?? key) === network);
 }
 

@@ -1,7 +1,7 @@
 import { Cron } from 'croner';
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
-import { told } from './told.ts';
+import { refineWith } from './told.ts';
 
 /** A cron job as stored in the record. */
 export const cronSchema = z.looseObject({
@@ -13,7 +13,7 @@ export const cronSchema = z.looseObject({
   command: z.array(z.string()),
 });
 
-export type CronCommand = z.output<typeof cronSchema>;
+export type CronJob = z.output<typeof cronSchema>;
 
 /** The limit per app. All jobs that are due start at the same time. */
 const MAX_JOBS = 20;
@@ -23,8 +23,8 @@ const COMMAND_ERROR = 'must be a shell command or a list of arguments';
 const scheduleFields = {
   schedule: z
     .string({ error: 'must be a cron expression, such as "*/15 * * * *"' })
-    .superRefine(told(assertSchedule)),
-  timezone: z.string().superRefine(told(assertTimezone)).default('UTC'),
+    .superRefine(refineWith(assertSchedule)),
+  timezone: z.string().superRefine(refineWith(assertTimezone)).default('UTC'),
 };
 
 /** The schedule for image updates: `x-covey.update` in the compose file, and its stored form. */
@@ -37,7 +37,7 @@ export const commandExtension = z.union(
   { error: COMMAND_ERROR },
 );
 
-export const wordsOf = (command: z.output<typeof commandExtension>): string[] =>
+export const commandArguments = (command: z.output<typeof commandExtension>): string[] =>
   typeof command === 'string' ? ['sh', '-c', command] : command;
 
 /** The schema of `x-covey.cron` in the compose file, which maps names to jobs. */
@@ -51,10 +51,10 @@ export const cronExtension = z.record(
 );
 
 /** Returns the cron jobs that a compose file declares, and one line for each problem. */
-export function cronOf(
+export function parseCronJobs(
   declared: z.output<typeof cronExtension>,
   services: readonly string[],
-): { cron: CronCommand[]; problems: string[] } {
+): { cron: CronJob[]; problems: string[] } {
   const problems: string[] = [];
   if (Object.keys(declared).length > MAX_JOBS)
     problems.push(`x-covey: cron: an app can have at most ${MAX_JOBS} cron jobs`);
@@ -70,7 +70,7 @@ export function cronOf(
       );
     if (chosen !== undefined && !services.includes(chosen))
       problems.push(`x-covey: cron.${name}: the compose file has no service ${chosen}`);
-    return { name, ...times, service, command: wordsOf(command) };
+    return { name, ...times, service, command: commandArguments(command) };
   });
   return { cron, problems };
 }

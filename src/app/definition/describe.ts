@@ -4,37 +4,45 @@ import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning, readWarnings, warningFields } from '../../lib/warnings.ts';
 import { renderCaddyPart } from '../../render/caddy.ts';
-import { domainsOf, siteAddresses, urlsOf } from '../../render/caddyfile/address.ts';
+import {
+  domainsOfSiteAddresses,
+  siteAddresses,
+  urlsOfSiteAddresses,
+} from '../../render/caddyfile/address.ts';
 import { joinCaddyfiles, readCaddyfile } from '../../render/caddyfile/app.ts';
 import { printCaddyfile } from '../../render/caddyfile/printer.ts';
-import { caddyfileProblems, unsafeIn } from '../../render/caddyfile/problems.ts';
+import { caddyfileProblems, caddyfileViolations } from '../../render/caddyfile/problems.ts';
 import { renderHaproxyApp } from '../../render/haproxy/config.ts';
-import { mergeHaproxy, parseHaproxy, refusedIn } from '../../render/haproxy/definition.ts';
-import { hostsOf } from '../../render/haproxy/domains.ts';
-import { type HaproxyDefinition, type HaproxyPart, isBuiltIn } from '../../render/haproxy/sections.ts';
-import { outsideOf, ownFolderWarnings, stayingWarnings } from '../outside.ts';
-import type { Release, Volume } from '../release.ts';
+import { haproxyViolations, mergeHaproxy, parseHaproxy } from '../../render/haproxy/definition.ts';
+import { hostsOfDomains } from '../../render/haproxy/domains.ts';
+import {
+  type HaproxyDefinition,
+  isBuiltInFrontend,
+  type ServiceHaproxy,
+} from '../../render/haproxy/sections.ts';
+import { findOutsideResources, unreplicatedDataWarnings, writableReleaseWarnings } from '../outside.ts';
+import type { Release, ReleaseVolume } from '../release.ts';
 import { withOwnContainers } from '../stand-ins.ts';
-import { backupOf } from './backup.ts';
-import { balancedOf, isByPort, isOwnOfEach } from './balanced.ts';
+import { parseBackupSettings } from './backup.ts';
+import { isPerNodeVolume, isReachedByPort, parseBalanceSpec } from './balanced.ts';
 import { parseCheckUrls } from './checks.ts';
 import {
   type ComposeConfig,
   type ComposeService,
   composeSchema,
   containerName,
-  joins,
-  nameFault,
-  replicas,
+  containerNameFault,
+  joinsNetwork,
+  serviceReplicas,
   volumeName,
 } from './compose.ts';
 import { keyProblems, swarmKeyWarnings } from './compose-keys.ts';
-import { cronOf } from './cron.ts';
+import { parseCronJobs } from './cron.ts';
 import { hostNeedsOf, portProblems } from './host-needs.ts';
-import { scheduleProblems, takeoverCaveats } from './schedules.ts';
+import { failoverWarnings, scheduleProblems } from './schedules.ts';
 import { upstreamsOf } from './sites.ts';
-import { swapOf, unchangedServices } from './start-first.ts';
-import { declaredBackup, declaredByItself, sharedOf, takeoverOf } from './takeover.ts';
+import { findStartFirstSwap, unchangedServices } from './start-first.ts';
+import { declaredAutomation, declaredBackup, declaredSharedVolumes, parseTakeover } from './takeover.ts';
 import { describeVolumeOptions } from './volume-options.ts';
 
 const CONTAINER = '$CONTAINER';
@@ -51,7 +59,7 @@ export const noLongerAllowedWarning = (fault: string): Problem =>
     fix: 'Correct this before you deploy the next commit.',
   });
 
-export interface Source {
+export interface ReleaseSource {
   /** The parsed output of `docker compose config --format json`. */
   config: unknown;
   project: string;
@@ -80,8 +88,8 @@ export interface Source {
  * Builds the description of a release from its compose file.
  * @throws CoveyError `invalid`, listing all problems
  */
-export function describeRelease(source: Source): Release {
-  const { release, problems } = examineRelease(source);
+export function describeRelease(source: ReleaseSource): Release {
+  const { release, problems } = tryDescribeRelease(source);
   if (release !== undefined) return release;
   const clauses = problems.map((problem) => problem.replace(/\.$/, ''));
   throw new CoveyError('invalid', `The release is invalid: ${clauses.join('; ')}.`, {
@@ -89,7 +97,7 @@ export function describeRelease(source: Source): Release {
   });
 }
 
-export function examineRelease(source: Source): { release?: Release; problems: string[] } {
+export function tryDescribeRelease(source: ReleaseSource): { release?: Release; problems: string[] } {
   const parsed = composeSchema.safeParse(source.config);
   if (!parsed.success) {
     const issues = parsed.error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`);
@@ -110,15 +118,15 @@ export function examineRelease(source: Source): { release?: Release; problems: s
     }
   };
 
-  const running = Object.entries(config.services).filter(([, service]) => replicas(service) > 0);
+  const running = Object.entries(config.services).filter(([, service]) => serviceReplicas(service) > 0);
   const namesOf = (services: typeof running): Record<string, string> =>
     Object.fromEntries(
       services.map(([name, service]) => [name, containerName(source.project, name, service)]),
     );
   const containers = namesOf(running);
-  const reachable = namesOf(running.filter(([, service]) => joins(config, service, CLUSTER_NETWORK)));
+  const reachable = namesOf(running.filter(([, service]) => joinsNetwork(config, service, CLUSTER_NETWORK)));
   const sites = new Map<string, string>();
-  const haproxies = new Map<string, { ct: string; part: HaproxyPart }>();
+  const haproxies = new Map<string, { ct: string; part: ServiceHaproxy }>();
   const checkUrls: string[] = [];
   /** Faults that would reject a new commit, but are tolerated in a release that has run. */
   const tolerated: string[] = [];
@@ -130,14 +138,14 @@ export function examineRelease(source: Source): { release?: Release; problems: s
       const text = attempt(name, () => bind(caddyfile, { name, service, config, container }));
       const faults = caddyfileProblems(text ?? caddyfile);
       problems.push(...faults.map((fault) => `service ${name}: ${fault}`));
-      const unsafe = unsafeIn(caddyfile, source.nodes).map((fault) => `service ${name}: ${fault}`);
+      const unsafe = caddyfileViolations(caddyfile, source.nodes).map((fault) => `service ${name}: ${fault}`);
       (isOld ? tolerated : problems).push(...unsafe);
       if (text !== undefined && faults.length === 0) sites.set(name, withOwnContainers(text, reachable));
     }
     if (haproxy?.trim()) {
       const serviceContext = { name, service, config, container };
       const ct =
-        isByPort(service) && container
+        isReachedByPort(service) && container
           ? container
           : attempt(name, () => reachableContainer(serviceContext, 'HAPROXY'));
       const part = attempt(name, () => parseHaproxy(haproxy, { isOld }));
@@ -150,29 +158,33 @@ export function examineRelease(source: Source): { release?: Release; problems: s
   const addresses = siteAddresses(readCaddyfile(caddyfile));
   // Also check the containers that the CADDYFILE names directly, without $CONTAINER.
   for (const { container } of upstreamsOf({ caddyfile, ct: containers })) {
-    const fault = nameFault(container, 'caddy');
+    const fault = containerNameFault(container, 'caddy');
     if (fault !== undefined) problems.push(unresolvableNameError('CADDYFILE', container, fault).message);
   }
   const haproxy =
     attempt(Object.keys(containers).join(', '), () => mergeHaproxy([...haproxies.values()], { isOld })) ?? {};
-  if (isOld) tolerated.push(...refusedIn(haproxy));
+  if (isOld) tolerated.push(...haproxyViolations(haproxy));
   const volumes = volumesOf(config, source);
   problems.push(...volumes.flatMap(scheduleProblems));
-  const failover = takeoverOf(config['x-covey']);
+  const failover = parseTakeover(config['x-covey']);
   const host = hostNeedsOf(config, source.project, CLUSTER_NETWORK);
   const services = Object.keys(config.services);
-  const { cron, update, follow } = declaredByItself(config['x-covey']);
-  const commands = cronOf(cron, services);
-  const { backup, problems: backupProblems } = backupOf(declaredBackup(config['x-covey']), services, volumes);
+  const { cron, update, follow } = declaredAutomation(config['x-covey']);
+  const commands = parseCronJobs(cron, services);
+  const { backup, problems: backupProblems } = parseBackupSettings(
+    declaredBackup(config['x-covey']),
+    services,
+    volumes,
+  );
   problems.push(...failover.problems, ...commands.problems, ...backupProblems, ...portProblems(host.ports));
   if (problems.length > 0) return { problems };
   const ports = new Map([...haproxies].map(([name, { part }]) => [name, part]));
-  const balancing = balancedOf(config, { project: source.project, sites, ports, volumes });
+  const balancing = parseBalanceSpec(config, { project: source.project, sites, ports, volumes });
   const { folder, before, files = new Set() } = source;
-  const shared = sharedOf(config['x-covey']);
+  const shared = declaredSharedVolumes(config['x-covey']);
   const outsideOptions = { volumes, shared, folder, files, common: CLUSTER_NETWORK };
-  const { outside, problems: sharingProblems } = outsideOf(config, outsideOptions);
-  const startFirst = swapOf(config, { folder, now: source.config, before });
+  const { outside, problems: sharingProblems } = findOutsideResources(config, outsideOptions);
+  const startFirst = findStartFirstSwap(config, { folder, now: source.config, before });
   problems.push(...balancing.problems, ...startFirst.problems, ...sharingProblems);
   if (problems.length > 0) return { problems };
   const variables = variablesOf(config);
@@ -185,8 +197,8 @@ export function examineRelease(source: Source): { release?: Release; problems: s
     containers,
     volumes,
     caddyfile,
-    urls: urlsOf(addresses),
-    domains: domainsOf(addresses),
+    urls: urlsOfSiteAddresses(addresses),
+    domains: domainsOfSiteAddresses(addresses),
     haproxy,
     hasUpdateScript: source.hasUpdateScript,
     hasPostMigrateScript: source.hasPostMigrateScript ?? false,
@@ -207,8 +219,8 @@ export function examineRelease(source: Source): { release?: Release; problems: s
       ...tolerated.map(noLongerAllowedWarning),
       ...(caddyfile === '' && Object.keys(haproxy).length === 0 ? [NO_ROUTES_WARNING] : []),
       ...swarmKeyWarnings(source.config),
-      ...ownFolderWarnings(config, { folder, files }),
-      ...stayingWarnings(
+      ...writableReleaseWarnings(config, { folder, files }),
+      ...unreplicatedDataWarnings(
         { ...outside, volumes: outside.volumes.filter((name) => !perNodeVolumes.has(name)) },
         source.driver,
       ),
@@ -255,13 +267,13 @@ function reachableContainer({ service, config, container }: ServiceContext, vari
       `${variable} cannot reach a service with \`network_mode: ${service.network_mode}\`: ${advice}.`,
     );
   }
-  if (!joins(config, service, CLUSTER_NETWORK)) {
+  if (!joinsNetwork(config, service, CLUSTER_NETWORK)) {
     throw new CoveyError(
       'invalid',
       `${variable} requires the service to be on the external network ${CLUSTER_NETWORK}.`,
     );
   }
-  const fault = nameFault(container, variable === 'HAPROXY' ? 'haproxy' : 'caddy');
+  const fault = containerNameFault(container, variable === 'HAPROXY' ? 'haproxy' : 'caddy');
   if (fault !== undefined) throw unresolvableNameError(variable, container, fault);
   return container;
 }
@@ -274,12 +286,12 @@ function unresolvableNameError(variable: string, container: string, fault: strin
   );
 }
 
-function volumesOf(config: ComposeConfig, source: Source): Volume[] {
+function volumesOf(config: ComposeConfig, source: ReleaseSource): ReleaseVolume[] {
   return Object.entries(config.volumes ?? {}).flatMap(([short, volume]) => {
     if (volume?.external) return []; // not owned by the app
     const driver = volume?.driver ?? 'local';
     const isOurs = driver === source.driver;
-    const ofEach = isOurs && isOwnOfEach(config, short);
+    const ofEach = isOurs && isPerNodeVolume(config, short);
     return [
       {
         short,
@@ -294,7 +306,7 @@ function volumesOf(config: ComposeConfig, source: Source): Volume[] {
   });
 }
 
-export interface Examined {
+export interface ReleaseValidation {
   /** Every problem that prevents a deploy. If there are any, `release` is absent. */
   problems: string[];
   /** Settings that do not prevent a deploy, but may be unintended. */
@@ -303,8 +315,8 @@ export interface Examined {
 }
 
 /** Validates a compose file as a deploy does, except for checks that need a node or a proxy. */
-export function examine(source: Source, name: string): Examined {
-  const { release, problems } = examineRelease(source);
+export function validateRelease(source: ReleaseSource, name: string): ReleaseValidation {
+  const { release, problems } = tryDescribeRelease(source);
   const asSentence = (problem: string) => joinSentences([problem]);
   if (release === undefined) return { problems: problems.map(asSentence), warnings: [] };
   const refused = renderingProblems(name, release);
@@ -312,7 +324,7 @@ export function examine(source: Source, name: string): Examined {
   // The slave is chosen at deploy time, so assume that there is one.
   return {
     problems: [],
-    warnings: [...readWarnings(release), ...takeoverCaveats(release, 'any')],
+    warnings: [...readWarnings(release), ...failoverWarnings(release, 'any')],
     release,
   };
 }
@@ -323,7 +335,7 @@ function renderingProblems(name: string, { caddyfile, domains, haproxy }: Releas
   const app = { name, master: node, maintenance: false };
   const parts = [
     () => renderCaddyPart({ ...app, caddyfile }, { internalCa: false }),
-    () => hostsOf(name, domains),
+    () => hostsOfDomains(name, domains),
     () => renderHaproxyApp({ ...app, ip: '192.0.2.1', domains, haproxy: haproxy as HaproxyDefinition }, node),
   ];
   return parts.flatMap((render) => {
@@ -347,7 +359,7 @@ export interface AppPort {
 /** Returns the ports that a release opens on every node, excluding rules for ports 80 and 443. */
 export function appPorts(release: Pick<Release, 'haproxy'>): AppPort[] {
   return Object.entries(release.haproxy as HaproxyDefinition).flatMap(([frontend, entry]) =>
-    isBuiltIn(frontend) ? [] : (entry.frontend?.bind ?? []).map((bind) => ({ frontend, bind })),
+    isBuiltInFrontend(frontend) ? [] : (entry.frontend?.bind ?? []).map((bind) => ({ frontend, bind })),
   );
 }
 

@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { type Follow, roleSchema } from '../follow.ts';
 import { parseHours } from '../hours.ts';
-import { askedTrials } from '../merge-requests.ts';
-import { told } from './told.ts';
+import { parsePreviewLifetimeChange } from '../merge-requests.ts';
+import { refineWith } from './told.ts';
 
 /** The schema of `x-covey.follow` in the compose file: `true`, or a mapping of options. */
 export const followExtension = z.preprocess(
@@ -13,7 +13,7 @@ export const followExtension = z.preprocess(
         'not-between': z.string().optional(),
         zone: z.string().optional(),
         report: z.string().optional(),
-        try: z.string().superRefine(told(askedTrials)).optional(),
+        try: z.string().superRefine(refineWith(parsePreviewLifetimeChange)).optional(),
       },
       {
         error:
@@ -21,7 +21,7 @@ export const followExtension = z.preprocess(
       },
     )
     .superRefine(({ 'not-between': hours = PLACEHOLDER_HOURS, zone = '' }, issue) =>
-      told(() => parseHours(hours, zone))(hours, issue),
+      refineWith(() => parseHours(hours, zone))(hours, issue),
     )
     .nullable(),
 );
@@ -39,7 +39,9 @@ export const followingSchema = z.looseObject({
 
 export type DeclaredFollow = z.output<typeof followingSchema>;
 
-export function followingOf(declared: z.output<typeof followExtension> | undefined): DeclaredFollow | null {
+export function parseFollowOptions(
+  declared: z.output<typeof followExtension> | undefined,
+): DeclaredFollow | null {
   if (!declared) return null;
   const { 'not-between': hours = '', zone = '', report = '', try: trials = '' } = declared;
   return { not_between: hours, zone, report, trials };
@@ -73,6 +75,6 @@ export function declaredFollow(
     hours: hours === '' ? undefined : parseHours(hours, zone),
     report: report || undefined,
     // A preview may share the app's compose file, but never gets previews of its own.
-    trials: (!trial && askedTrials(trials)) || undefined,
+    trials: (!trial && parsePreviewLifetimeChange(trials)) || undefined,
   };
 }

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { haproxyDefaults } from '../../render/haproxy/settings.ts';
-import { type ComposeConfig, replicas } from './compose.ts';
+import { type ComposeConfig, serviceReplicas } from './compose.ts';
 
 /**
  * A node port that Docker must publish, chosen from the range `from` to `to`. An empty `address`
@@ -40,7 +40,7 @@ export type HostNeeds = z.output<typeof hostNeedsSchema>;
 
 /** @param clusterNetwork the network that all apps share, which exists on every node */
 export function hostNeedsOf(config: ComposeConfig, project: string, clusterNetwork: string): HostNeeds {
-  const running = Object.entries(config.services).filter(([, service]) => replicas(service) > 0);
+  const running = Object.entries(config.services).filter(([, service]) => serviceReplicas(service) > 0);
   const used = new Set(running.flatMap(([, service]) => Object.keys(service.networks ?? {})));
   const networks = [...used].map((short) => {
     const declared = config.networks?.[short];
@@ -77,7 +77,10 @@ export function hostNeedsOf(config: ComposeConfig, project: string, clusterNetwo
   };
 }
 
-export function needsFor(services: readonly string[], { ports, networks, external }: HostNeeds): HostNeeds {
+export function hostNeedsForServices(
+  services: readonly string[],
+  { ports, networks, external }: HostNeeds,
+): HostNeeds {
   const isFor = (one: { services: string[] }) => one.services.some((name) => services.includes(name));
   return {
     ports: ports.filter(({ service }) => services.includes(service)),
@@ -147,6 +150,6 @@ function portsOf({ services }: ComposeConfig): PublishedPort[] {
         },
       ];
     });
-    return Array.from({ length: replicas(definition) }, () => declared).flat();
+    return Array.from({ length: serviceReplicas(definition) }, () => declared).flat();
   });
 }

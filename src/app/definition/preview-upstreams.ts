@@ -1,5 +1,5 @@
 import { readCaddyfile } from '../../render/caddyfile/app.ts';
-import { judge } from '../../render/caddyfile/judge.ts';
+import { validateCaddyfile } from '../../render/caddyfile/judge.ts';
 import type { Release } from '../release.ts';
 
 /**
@@ -13,7 +13,8 @@ export function foreignUpstreams({
   if (caddyfile === '') return [];
   const file = readCaddyfile(caddyfile);
   const own = new Set(Object.values(containers).map((name) => name.toLowerCase()));
-  const faults = (isOwn: (host: string) => boolean) => judge(file, [], isOwn).map(({ message }) => message);
+  const faults = (isOwn: (host: string) => boolean) =>
+    validateCaddyfile(file, [], isOwn).map(({ message }) => message);
   // The other rules for tenants, such as those about files, do not apply to previews.
   const unrelated = new Set(faults(() => true));
   const isSocket = (message: string) => /"unix(\+h2c)?\//.test(message);

@@ -3,10 +3,10 @@ import { formatDuration, parseInterval, parseRetention } from '../../lib/duratio
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
-import type { Release, Volume } from '../release.ts';
-import { type Balanced, ownVolumesOn } from './balanced.ts';
-import { takeoverBounds } from './takeover.ts';
-import { told } from './told.ts';
+import type { Release, ReleaseVolume } from '../release.ts';
+import { type Balanced, perNodeVolumesOn } from './balanced.ts';
+import { failoverLimits } from './takeover.ts';
+import { refineWith } from './told.ts';
 
 /** The volume labels for the replication interval, the snapshot interval and the retention. */
 const LABELS = { replicate: 'covey.replicate', snapshot: 'covey.snapshot', retention: 'covey.retention' };
@@ -24,16 +24,16 @@ const KINDS = ['replicate', 'snapshot', 'retention'] as const;
 export const scheduleSchema = z.looseObject({
   /** Full name of the volume. */
   volume: z.string(),
-  replicate: z.string().superRefine(told(PARSERS.replicate)).optional(),
-  snapshot: z.string().superRefine(told(PARSERS.snapshot)).optional(),
-  retention: z.string().superRefine(told(PARSERS.retention)).optional(),
+  replicate: z.string().superRefine(refineWith(PARSERS.replicate)).optional(),
+  snapshot: z.string().superRefine(refineWith(PARSERS.snapshot)).optional(),
+  retention: z.string().superRefine(refineWith(PARSERS.retention)).optional(),
 });
 
-export type Schedule = z.output<typeof scheduleSchema>;
+export type VolumeSchedule = z.output<typeof scheduleSchema>;
 
 interface Scheduled {
   slave: string | null;
-  schedules?: readonly Schedule[] | null | undefined;
+  schedules?: readonly VolumeSchedule[] | null | undefined;
   balanced?: Balanced | null | undefined;
 }
 
@@ -44,22 +44,22 @@ interface Placement extends Scheduled {
 }
 
 /** Returns the schedule labels of a BTRFS volume, with their values as written. */
-function labelsOf({ replicated, ofEach, labels }: Volume): [(typeof KINDS)[number], string][] {
+function labelsOf({ replicated, ofEach, labels }: ReleaseVolume): [(typeof KINDS)[number], string][] {
   const own = KINDS.map((kind) => [kind, labels[LABELS[kind]]] as const);
   return own.flatMap(([kind, text]) => ((replicated || ofEach) && text !== undefined ? [[kind, text]] : []));
 }
 
 /** Whether a volume of any driver is labelled as having no data worth a snapshot. */
-export const wantsNoSnapshots = (labels: Readonly<Record<string, string>>): boolean =>
+export const hasSnapshotsOff = (labels: Readonly<Record<string, string>>): boolean =>
   labels[LABELS.snapshot]?.trim().toLowerCase() === 'off';
 
 /** Returns the schedules that a release declares. Volumes without a schedule label are omitted. */
-export function schedulesOf(volumes: readonly Volume[]): Schedule[] {
+export function schedulesOf(volumes: readonly ReleaseVolume[]): VolumeSchedule[] {
   const labelled = volumes.filter((volume) => labelsOf(volume).length > 0);
   return labelled.map((volume) => ({ volume: volume.full, ...Object.fromEntries(labelsOf(volume)) }));
 }
 
-export function scheduleProblems(volume: Volume): string[] {
+export function scheduleProblems(volume: ReleaseVolume): string[] {
   return labelsOf(volume).flatMap(([kind, text]) => {
     try {
       PARSERS[kind](text);
@@ -73,7 +73,7 @@ export function scheduleProblems(volume: Volume): string[] {
 /**
  * Returns how many snapshots each node may retain of a volume with these labels. Errors: `invalid`.
  */
-export function mostSnapshots(labels: Readonly<Record<string, string>>): number {
+export function maxRetainedSnapshots(labels: Readonly<Record<string, string>>): number {
   const valueOfLabel = (kind: (typeof KINDS)[number]) => labels[LABELS[kind]] ?? DEFAULTS[kind];
   const every = [parseInterval(valueOfLabel('replicate')), parseInterval(valueOfLabel('snapshot'))].filter(
     (each) => each > 0,
@@ -85,7 +85,7 @@ export function mostSnapshots(labels: Readonly<Record<string, string>>): number 
 }
 
 /** Returns how often a volume is replicated to the slave, in milliseconds. 0 means never. */
-export function replicateEvery(record: Scheduled, volume: string): number {
+export function replicationIntervalMs(record: Scheduled, volume: string): number {
   if (record.slave === null) return 0;
   return parseInterval(scheduleOf(record, volume)?.replicate ?? DEFAULTS.replicate);
 }
@@ -94,15 +94,18 @@ export function replicateEvery(record: Scheduled, volume: string): number {
  * Returns the per-node volumes that are on BTRFS. They are the only per-node volumes with a
  * schedule, because a schedule label is what makes a BTRFS volume per-node.
  */
-export const volumesOfEach = (record: Scheduled): string[] =>
+export const perNodeBtrfsVolumes = (record: Scheduled): string[] =>
   (record.balanced?.volumes ?? []).filter((volume) => scheduleOf(record, volume) !== undefined);
 
 /** Returns all volumes of the app that have snapshots on any node. */
-export const snapshotted = (record: Placement): string[] => [...record.volumes, ...volumesOfEach(record)];
+export const snapshottedVolumes = (record: Placement): string[] => [
+  ...record.volumes,
+  ...perNodeBtrfsVolumes(record),
+];
 
 /** Returns the volumes with snapshots that the app writes to on the given node. */
-export function writtenOn(node: string, record: Placement): string[] {
-  const own = volumesOfEach(record).filter((volume) => ownVolumesOn(node, record).includes(volume));
+export function volumesWrittenOn(node: string, record: Placement): string[] {
+  const own = perNodeBtrfsVolumes(record).filter((volume) => perNodeVolumesOn(node, record).includes(volume));
   return [...(record.master === node ? record.volumes : []), ...own];
 }
 
@@ -110,13 +113,13 @@ export function writtenOn(node: string, record: Placement): string[] {
  * Returns how often a volume is snapshotted on the node that writes to it, in milliseconds. 0 means
  * never. A volume that has a slave is snapshotted only if it has the label `covey.snapshot`.
  */
-export function snapshotEvery(record: Scheduled, volume: string): number {
+export function snapshotIntervalMs(record: Scheduled, volume: string): number {
   const label = scheduleOf(record, volume)?.snapshot;
-  if (label === undefined && record.slave !== null && !volumesOfEach(record).includes(volume)) return 0;
+  if (label === undefined && record.slave !== null && !perNodeBtrfsVolumes(record).includes(volume)) return 0;
   return parseInterval(label ?? DEFAULTS.snapshot);
 }
 
-export interface Retention {
+export interface VolumeRetention {
   pattern: string;
   /** The node that the volume is replicated to or from. Null if it is not replicated. */
   partner: string | null;
@@ -126,15 +129,18 @@ export interface Retention {
  * Returns how a node purges a volume's snapshots. Returns null if the record makes the node neither
  * a writer of the volume nor its slave.
  */
-export function retentionOn(node: string, record: Placement, volume: string): Retention | null {
+export function retentionOn(node: string, record: Placement, volume: string): VolumeRetention | null {
   const { master, slave } = record;
   const isReplica = slave === node && record.volumes.includes(volume);
-  if (!isReplica && !writtenOn(node, record).includes(volume)) return null;
+  if (!isReplica && !volumesWrittenOn(node, record).includes(volume)) return null;
   const pattern = scheduleOf(record, volume)?.retention ?? DEFAULTS.retention;
-  return { pattern, partner: replicateEvery(record, volume) === 0 ? null : master === node ? slave : master };
+  return {
+    pattern,
+    partner: replicationIntervalMs(record, volume) === 0 ? null : master === node ? slave : master,
+  };
 }
 
-function scheduleOf({ schedules }: Scheduled, volume: string): Schedule | undefined {
+function scheduleOf({ schedules }: Scheduled, volume: string): VolumeSchedule | undefined {
   return schedules?.find((schedule) => schedule.volume === volume);
 }
 
@@ -142,11 +148,11 @@ function scheduleOf({ schedules }: Scheduled, volume: string): Schedule | undefi
  * Returns warnings about why the release's automatic failover may fail or lose data.
  * @param slave null if the app has no slave
  */
-export function takeoverCaveats(
+export function failoverWarnings(
   { takeover, volumes }: Pick<Release, 'takeover' | 'volumes'>,
   slave: string | null,
 ): Problem[] {
-  const limits = takeoverBounds({ takeover });
+  const limits = failoverLimits({ takeover });
   if (limits === undefined) return [];
   const schedules = schedulesOf(volumes);
   const needsSlave = createWarning('failover-no-slave', {
@@ -159,7 +165,7 @@ export function takeoverCaveats(
       const message = `Volume ${volume} is not replicated, so it starts empty after an automatic failover.`;
       return createWarning('failover-volume-empty', { volume, message });
     }
-    const every = replicateEvery({ slave: 'any', schedules }, volume);
+    const every = replicationIntervalMs({ slave: 'any', schedules }, volume);
     if (every === 0)
       return createWarning('failover-no-replica', {
         volume,

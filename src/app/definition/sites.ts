@@ -1,9 +1,9 @@
 import { z } from 'zod';
 import { readCaddyfile } from '../../render/caddyfile/app.ts';
 import { argTexts, type Caddyfile, type Directive } from '../../render/caddyfile/ast.ts';
-import { expandAll } from '../../render/caddyfile/snippets.ts';
-import { hostsOf } from '../../render/haproxy/domains.ts';
-import { isBuiltIn } from '../../render/haproxy/sections.ts';
+import { expandImports } from '../../render/caddyfile/snippets.ts';
+import { hostsOfDomains } from '../../render/haproxy/domains.ts';
+import { isBuiltInFrontend } from '../../render/haproxy/sections.ts';
 
 /** A container port to which an app's sites send requests. */
 export const upstreamSchema = z.object({
@@ -36,7 +36,7 @@ export function upstreamsOf({ caddyfile, ct }: SiteFields): Upstream[] {
   );
 }
 
-export function asksForCertificates(caddyfile: string): boolean {
+export function usesClientAuth(caddyfile: string): boolean {
   const hasClientAuth = (directives: readonly Directive[]): boolean =>
     directives.some(({ name, block = [] }) => name.text === 'client_auth' || hasClientAuth(block));
   return hasClientAuth(directivesOf(caddyfile));
@@ -44,7 +44,9 @@ export function asksForCertificates(caddyfile: string): boolean {
 
 function proxiesOf(caddyfile: string): Directive[] {
   const proxies = (directives: readonly Directive[]): Directive[] =>
-    directives.flatMap((item) => (PROXIES.includes(item.name.text) ? [item] : proxies(item.block ?? [])));
+    directives.flatMap((item) =>
+      PROXY_DIRECTIVES.includes(item.name.text) ? [item] : proxies(item.block ?? []),
+    );
   return proxies(directivesOf(caddyfile));
 }
 
@@ -55,10 +57,10 @@ function directivesOf(caddyfile: string): Directive[] {
   } catch {
     return []; // edited manually; rendering reports the error
   }
-  return file.sites.flatMap(({ directives }) => expandAll(directives, file.snippets));
+  return file.sites.flatMap(({ directives }) => expandImports(directives, file.snippets));
 }
 
-export const PROXIES: readonly string[] = ['reverse_proxy', 'php_fastcgi'];
+export const PROXY_DIRECTIVES: readonly string[] = ['reverse_proxy', 'php_fastcgi'];
 
 /**
  * Returns the upstreams of a proxy directive. Matchers, placeholders and sockets are skipped,
@@ -86,9 +88,9 @@ function usesOtherTransport({ name, block = [] }: Directive): boolean {
 }
 
 /** Returns the hosts of an app's sites, or an empty list if one of them is invalid. */
-export function siteHosts(name: string, { domains }: { domains: string[] }): string[] {
+export function validSiteHosts(name: string, { domains }: { domains: string[] }): string[] {
   try {
-    return hostsOf(name, domains);
+    return hostsOfDomains(name, domains);
   } catch {
     return []; // rendering the routes reports the error
   }
@@ -96,5 +98,5 @@ export function siteHosts(name: string, { domains }: { domains: string[] }): str
 
 /** Whether an app's HAPROXY opens ports of its own, besides rules for the ports of sites. */
 export function hasOwnPorts(haproxy: Readonly<Record<string, unknown>>): boolean {
-  return Object.keys(haproxy).some((key) => !isBuiltIn(key));
+  return Object.keys(haproxy).some((key) => !isBuiltInFrontend(key));
 }

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import type { Swap } from '../release.ts';
-import { type ComposeConfig, type ComposeService, replicas } from './compose.ts';
+import type { StartFirstSwap } from '../release.ts';
+import { type ComposeConfig, type ComposeService, serviceReplicas } from './compose.ts';
 
 /**
  * The service label for start-first. `false` forbids a second container of the service. `true`
@@ -26,11 +26,11 @@ interface SwapContext {
  * two containers would share a port, data or a name. Otherwise, only the labelled services may, and
  * only if all the others are unchanged.
  */
-export function swapOf(
+export function findStartFirstSwap(
   config: ComposeConfig,
   context: SwapContext,
-): { swap: Swap | null; problems: string[] } {
-  const all = Object.entries(config.services).filter(([, service]) => replicas(service) > 0);
+): { swap: StartFirstSwap | null; problems: string[] } {
+  const all = Object.entries(config.services).filter(([, service]) => serviceReplicas(service) > 0);
   const problems = all.flatMap(([name, service]) =>
     faultOf(service, context.folder).map((fault) => `service ${name}: ${fault}`),
   );
@@ -43,7 +43,7 @@ export function swapOf(
   const kept = all.map(([name]) => name).filter((name) => !services.includes(name));
   // A build may produce a different image from the same configuration.
   const stays = (name: string) =>
-    !config.services[name]?.build && isUnchanged(name, context.now, context.before);
+    !config.services[name]?.build && isServiceUnchanged(name, context.now, context.before);
   const changed = [
     ...kept.filter((name) => !stays(name)),
     ...services.filter((name) => hasChangedNetwork(name, context)),
@@ -77,7 +77,7 @@ function faultOf(service: ComposeService, folder: string | undefined): string[] 
 function findObstacle(service: ComposeService, folder: string | undefined): string | undefined {
   const { networks, ports, volumes, volumes_from: others, pid, ipc } = service;
   if (labelOf(service) === 'false') return `${START_FIRST_LABEL} "false"`;
-  if (replicas(service) > 1) return 'several replicas';
+  if (serviceReplicas(service) > 1) return 'several replicas';
   if (service.container_name) return '`container_name`';
   if (service.mac_address) return '`mac_address`';
   const mode = [service.network_mode, pid, ipc].find((each) => each && !PRIVATE_MODES.includes(each));
@@ -142,7 +142,7 @@ function hasChangedNetwork(service: string, context: SwapContext): boolean {
 }
 
 /** Whether both configurations define the service identically, except for `ignoredKeys`. */
-export function isUnchanged(
+export function isServiceUnchanged(
   service: string,
   now: unknown,
   before: unknown,
@@ -163,7 +163,7 @@ export function isUnchanged(
  */
 export function unchangedServices({ services }: ComposeConfig, now: unknown, before: unknown): string[] {
   return Object.entries(services)
-    .filter(([name, { build }]) => !build && isUnchanged(name, now, before, ['logging']))
+    .filter(([name, { build }]) => !build && isServiceUnchanged(name, now, before, ['logging']))
     .map(([name]) => name);
 }
 

@@ -3,19 +3,19 @@ import { formatDuration, parseInterval } from '../../lib/durations.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { backupExtension } from './backup.ts';
 import { cronExtension, updateExtension } from './cron.ts';
-import { followExtension, followingOf } from './following.ts';
-import { told } from './told.ts';
+import { followExtension, parseFollowOptions } from './following.ts';
+import { refineWith } from './told.ts';
 
 /** A master that is cut off from the cluster has stopped the app within this time. */
-export const SHORTEST_AFTER = 10_000;
+export const MIN_FAILOVER_DELAY_MS = 10_000;
 
 const DEFAULT_AFTER = '10s';
 
 /** `x-covey.takeover` from the compose file, as stored in the record. */
 export const takeoverSchema = z.looseObject({
   /** How long the master must be unreachable before the slave takes over. */
-  after: z.string().superRefine(told(parseDelay)),
-  max_age: z.string().superRefine(told(parseMaxAge)),
+  after: z.string().superRefine(refineWith(parseDelay)),
+  max_age: z.string().superRefine(refineWith(parseMaxAge)),
 });
 
 export type Takeover = z.output<typeof takeoverSchema>;
@@ -24,7 +24,7 @@ export type Takeover = z.output<typeof takeoverSchema>;
  * Returns the delay and the maximum replica age for automatic failover, in milliseconds. Returns
  * undefined if the app has no automatic failover.
  */
-export function takeoverBounds(record: {
+export function failoverLimits(record: {
   takeover?: Takeover | null | undefined;
 }): { after: number; maxAge: number } | undefined {
   const { takeover } = record;
@@ -34,10 +34,10 @@ export function takeoverBounds(record: {
 const extension = z.strictObject({
   takeover: z
     .strictObject({
-      after: z.string().default(DEFAULT_AFTER).superRefine(told(parseDelay)),
+      after: z.string().default(DEFAULT_AFTER).superRefine(refineWith(parseDelay)),
       'max-age': z
         .string({ error: 'must be the maximum age of the replicas, such as "1h"' })
-        .superRefine(told(parseMaxAge)),
+        .superRefine(refineWith(parseMaxAge)),
     })
     .nullish(),
   shared: z.array(z.string()).nullish(),
@@ -49,7 +49,7 @@ const extension = z.strictObject({
   follow: followExtension.optional(),
   /** The backup settings. See `parseBackupSettings`. */
   backup: backupExtension.nullish(),
-  /** The service in whose container a tenant's scripts run. See `scriptService`. */
+  /** The service in whose container a tenant's scripts run. See `findScriptService`. */
   scripts: z.string().nullish(),
 });
 
@@ -57,7 +57,7 @@ const extension = z.strictObject({
  * Returns the short names of the volumes in `x-covey.shared`, which other apps may also write to.
  * Returns an empty list if `x-covey` is invalid.
  */
-export function sharedOf(xCovey: unknown): string[] {
+export function declaredSharedVolumes(xCovey: unknown): string[] {
   return extension.safeParse(xCovey).data?.shared ?? [];
 }
 
@@ -65,9 +65,9 @@ export function sharedOf(xCovey: unknown): string[] {
  * Returns the cron jobs, the update schedule and the follow options. All of them are empty if
  * `x-covey` is invalid.
  */
-export function declaredByItself(xCovey: unknown) {
+export function declaredAutomation(xCovey: unknown) {
   const { cron, update, follow } = extension.safeParse(xCovey).data ?? {};
-  return { cron: cron ?? {}, update: update ?? null, follow: followingOf(follow) };
+  return { cron: cron ?? {}, update: update ?? null, follow: parseFollowOptions(follow) };
 }
 
 /** Returns `x-covey.backup`, or undefined if it is missing or `x-covey` is invalid. */
@@ -76,7 +76,7 @@ export function declaredBackup(xCovey: unknown): z.output<typeof backupExtension
 }
 
 /** Validates all of `x-covey`. Returns its failover settings, or one line for each problem. */
-export function takeoverOf(xCovey: unknown): { takeover: Takeover | null; problems: string[] } {
+export function parseTakeover(xCovey: unknown): { takeover: Takeover | null; problems: string[] } {
   if (xCovey === undefined || xCovey === null) return { takeover: null, problems: [] };
   const parsed = extension.safeParse(xCovey);
   if (!parsed.success) {
@@ -94,10 +94,10 @@ export function takeoverOf(xCovey: unknown): { takeover: Takeover | null; proble
 
 function parseDelay(text: string): number {
   const after = parseInterval(text);
-  if (after >= SHORTEST_AFTER) return after;
+  if (after >= MIN_FAILOVER_DELAY_MS) return after;
   throw new CoveyError(
     'invalid',
-    `The delay ${text} is too short: use at least ${formatDuration(SHORTEST_AFTER)}.`,
+    `The delay ${text} is too short: use at least ${formatDuration(MIN_FAILOVER_DELAY_MS)}.`,
   );
 }
 

@@ -1,7 +1,7 @@
 import { asCoveyError } from '../../lib/errors.ts';
 
 /** Returns a zod refinement that runs `parse` on a string and reports its error as an issue. */
-export function told(parse: (text: string) => unknown) {
+export function refineWith(parse: (text: string) => unknown) {
   return (text: string, issue: { addIssue(message: string): void }) => {
     try {
       parse(text);

@@ -1,14 +1,26 @@
 import { posix } from 'node:path';
-import { alike, any, both, each, type Fault, map, never, oneOf, type Rule, shown, text } from './rule.ts';
-import { hosts, isInside, labels, ulimits } from './service-rules.ts';
+import {
+  allowAny,
+  allowOneOf,
+  allRules,
+  eachItemRule,
+  forbid,
+  formatSettingValue,
+  mappingRule,
+  type PolicyFault,
+  type PolicyRule,
+  ruleForKeys,
+  stringRule,
+} from './rule.ts';
+import { extraHostsRule, isInsideRelease, labelsRule, ulimitsRule } from './service-rules.ts';
 
 const BUILD_HINT =
   'Remove it. A build can use only the repository and the files that its Dockerfile downloads.';
 
 /** Requires a directory or file in the repository. */
-const inside = (instead: string): Rule =>
-  text((path, scope) =>
-    isInside(path, scope) ? undefined : { what: `${path} is outside the repository`, instead },
+const inside = (instead: string): PolicyRule =>
+  stringRule((path, scope) =>
+    isInsideRelease(path, scope) ? undefined : { what: `${path} is outside the repository`, instead },
   );
 
 /**
@@ -41,7 +53,7 @@ function findCustomFrontend(dockerfile: string): { name: string; line: number } 
 }
 
 /** Returns a line of the Dockerfile that is not allowed for tenants, if there is one. */
-export function dockerfileFault(text: string): (Omit<Fault, 'path'> & { line: number }) | undefined {
+export function dockerfileFault(text: string): (Omit<PolicyFault, 'path'> & { line: number }) | undefined {
   const frontend = findCustomFrontend(text);
   if (frontend) {
     const { name: needle, line } = frontend;
@@ -56,7 +68,7 @@ export function dockerfileFault(text: string): (Omit<Fault, 'path'> & { line: nu
     const instead = 'Download the file with `RUN`, or add it to the repository.';
     return {
       line: index + 1,
-      what: `\`ADD\` would download ${shown(url)} from the node's own network`,
+      what: `\`ADD\` would download ${formatSettingValue(url)} from the node's own network`,
       instead,
       needle: url,
     };
@@ -64,15 +76,15 @@ export function dockerfileFault(text: string): (Omit<Fault, 'path'> & { line: nu
   return undefined;
 }
 
-const context = text((path, scope) => {
-  if (isInside(path, scope)) return undefined;
+const context = stringRule((path, scope) => {
+  if (isInsideRelease(path, scope)) return undefined;
   const instead =
     'Use a directory in the repository, or an image with `FROM` in the Dockerfile. To share files between services, use a build stage and `target`.';
   return { what: `${path} is not a directory in the repository`, instead };
 });
 
 /** buildx would treat everything after a "=" in the name as the directory. */
-const contextNames: Rule = (value, path) =>
+const contextNames: PolicyRule = (value, path) =>
   Object.keys(value ?? {})
     .filter((name) => name.includes('='))
     .map((name) => ({
@@ -82,16 +94,16 @@ const contextNames: Rule = (value, path) =>
       needle: name,
     }));
 
-const rules = map({
-  ...alike('no_cache platforms pull', any),
-  provenance: oneOf(['true', 'false', 'mode=min', 'mode=max']),
+const rules = mappingRule({
+  ...ruleForKeys('no_cache platforms pull', allowAny),
+  provenance: allowOneOf(['true', 'false', 'mode=min', 'mode=max']),
   // Any other value could name a scanner image, which can read the build.
-  sbom: oneOf(['true', 'false']),
-  shm_size: any,
-  target: any,
-  labels,
-  ulimits,
-  extra_hosts: hosts,
+  sbom: allowOneOf(['true', 'false']),
+  shm_size: allowAny,
+  target: allowAny,
+  labels: labelsRule,
+  ulimits: ulimitsRule,
+  extra_hosts: extraHostsRule,
   args: (value, path) =>
     Object.keys(value ?? {})
       .filter((name) => name.startsWith('BUILDKIT_'))
@@ -101,16 +113,16 @@ const rules = map({
         instead: 'Remove it.',
         needle: name,
       })),
-  dockerfile_inline: text(dockerfileFault),
+  dockerfile_inline: stringRule(dockerfileFault),
   context: inside('Use a directory in the repository. Add code from other repositories as a submodule.'),
-  dockerfile: any, // `buildRule` checks its full path
-  additional_contexts: both(contextNames, each(context)),
-  network: oneOf(['none', 'default'], 'Remove it. A build can reach the internet, but not the node.'),
-  secrets: each(
-    map({
-      ...alike('target uid gid mode', any),
+  dockerfile: allowAny, // `buildRule` checks its full path
+  additional_contexts: allRules(contextNames, eachItemRule(context)),
+  network: allowOneOf(['none', 'default'], 'Remove it. A build can reach the internet, but not the node.'),
+  secrets: eachItemRule(
+    mappingRule({
+      ...ruleForKeys('target uid gid mode', allowAny),
       // For a secret without a file, buildx would read the node's file with the secret's name.
-      source: text((name, { fileSecrets }) =>
+      source: stringRule((name, { fileSecrets }) =>
         fileSecrets.includes(name)
           ? undefined
           : {
@@ -120,18 +132,22 @@ const rules = map({
       ),
     }),
   ),
-  ...alike('cache_from cache_to entitlements isolation privileged ssh tags', never(BUILD_HINT)),
+  ...ruleForKeys('cache_from cache_to entitlements isolation privileged ssh tags', forbid(BUILD_HINT)),
 });
 
-export const buildRule: Rule = (value, path, scope) => {
+export const buildRule: PolicyRule = (value, path, scope) => {
   const [context, ...files] = filesOfBuild(value).slice(0, 4);
-  const [outside] = files.filter((file) => !isInside(file, scope));
-  const isContextInside = context !== undefined && isInside(context, scope);
+  const [outside] = files.filter((file) => !isInsideRelease(file, scope));
+  const isContextInside = context !== undefined && isInsideRelease(context, scope);
   if (!isContextInside || outside === undefined) return rules(value, path, scope);
   const at = (value as { dockerfile?: unknown }).dockerfile === 'Dockerfile' ? 'context' : 'dockerfile';
   const instead = 'Commit the file itself to the repository.';
-  const fault = { path: [...path, at], what: `${shown(outside)} is outside the repository`, instead };
+  const fault = {
+    path: [...path, at],
+    what: `${formatSettingValue(outside)} is outside the repository`,
+    instead,
+  };
   return [...rules(value, path, scope), fault];
 };
 
-export const insideRule = inside('Add the file to the repository, and use its relative path.');
+export const inRepositoryRule = inside('Add the file to the repository, and use its relative path.');

@@ -1,13 +1,13 @@
 import { posix } from 'node:path';
-import type { Limits } from '../../access/people.ts';
+import type { TenantLimits } from '../../access/people.ts';
 import { isRepositoryAllowed } from '../../access/repositories.ts';
 import { dockerfileFault } from './build-rules.ts';
-import { dockerfilesOf, judge, knownKeys, pathsNamed } from './judge.ts';
-import { type Checkout, readSources } from './reading.ts';
-import type { Refusal } from './refusal.ts';
+import { checkTenantPolicy, dockerfilesOf, referencedHostPaths, tenantComposeKeys } from './judge.ts';
+import { type CheckoutReader, scanComposeFiles } from './reading.ts';
+import type { PolicyViolation } from './refusal.ts';
 
 /** Read access to a tenant's repository, on whichever machine it is checked out. */
-export interface Reading extends Checkout {
+export interface TenantCheckout extends CheckoutReader {
   /** The file names that compose searches for. */
   starts: readonly string[];
   /** Returns the compose model, including the services of all profiles. */
@@ -16,8 +16,8 @@ export interface Reading extends Checkout {
   leaving(paths: readonly string[]): Promise<ReadonlySet<string>>;
 }
 
-export interface Owned {
-  limits: Limits;
+export interface TenantReleaseContext {
+  limits: TenantLimits;
   project: string;
   /** The absolute path of the release directory. */
   folder: string;
@@ -30,23 +30,23 @@ export interface Owned {
  * Returns all violations of the tenant policy in a repository. Compose runs only if it would read
  * nothing outside the repository. Until that is fixed, the remaining violations are not reported.
  */
-export async function examineOwned(
-  checkout: Reading,
-  context: Owned,
-): Promise<{ refusals: Refusal[]; isRead: boolean }> {
-  const refusals: Refusal[] = [];
+export async function validateTenantRelease(
+  checkout: TenantCheckout,
+  context: TenantReleaseContext,
+): Promise<{ refusals: PolicyViolation[]; isRead: boolean }> {
+  const refusals: PolicyViolation[] = [];
   if ((await checkout.leaves('service.json')) || (await checkout.read('service.json')) !== undefined)
     refusals.push({
       file: 'service.json',
       what: 'this file is not allowed for tenants, because Consul runs its checks from the node, which has more network access than your app',
       instead: 'Remove the file, and list URLs of your sites in `CONSUL_CHECK_URLS`.',
     });
-  const read = await readSources(checkout, { starts: checkout.starts, known: knownKeys });
+  const read = await scanComposeFiles(checkout, { starts: checkout.starts, known: tenantComposeKeys });
   refusals.push(...read.refusals);
   if (read.refusals.length > 0) return { refusals, isRead: false };
   const config = await checkout.config();
-  const leaving = await checkout.leaving(pathsNamed(config));
-  const configViolations = judge(config, { ...context, leaving }, read.sources);
+  const leaving = await checkout.leaving(referencedHostPaths(config));
+  const configViolations = checkTenantPolicy(config, { ...context, leaving }, read.sources);
   return {
     refusals: [
       ...refusals,
@@ -57,8 +57,12 @@ export async function examineOwned(
   };
 }
 
-async function dockerfileViolations(checkout: Reading, config: unknown, folder: string): Promise<Refusal[]> {
-  const refusals: Refusal[] = [];
+async function dockerfileViolations(
+  checkout: TenantCheckout,
+  config: unknown,
+  folder: string,
+): Promise<PolicyViolation[]> {
+  const refusals: PolicyViolation[] = [];
   for (const path of dockerfilesOf(config)) {
     const file = posix.relative(folder, path);
     if (file.startsWith('../') || (await checkout.leaves(file))) continue; // already reported
@@ -72,7 +76,7 @@ async function dockerfileViolations(checkout: Reading, config: unknown, folder: 
  * Returns the submodules that a deploy would not fetch. Relative URLs are skipped, because they
  * depend on the repository's URL.
  */
-export function refusedSubmodules(gitmodules: string, { repositories }: Limits): Refusal[] {
+export function submoduleViolations(gitmodules: string, { repositories }: TenantLimits): PolicyViolation[] {
   return gitmodules.split('\n').flatMap((text, index) => {
     const url = /^url\s*=(.*)$/i.exec(text.trim())?.[1]?.replaceAll('"', '').trim();
     if (url === undefined || /^\.\.?\//.test(url) || isRepositoryAllowed(url, repositories)) return [];

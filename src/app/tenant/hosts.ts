@@ -14,7 +14,7 @@ export function isHostAllowed(host: string, domains: readonly string[]): boolean
 }
 
 /** Returns a hint that states the tenant's port range. */
-export const portsText = (ports: readonly [number, number] | undefined): string =>
+export const portRangeHint = (ports: readonly [number, number] | undefined): string =>
   ports === undefined
     ? 'Ask a cluster admin for a port range.'
     : `Use a port from ${ports[0]} to ${ports[1]}.`;

@@ -1,41 +1,41 @@
 import { CLUSTER_NETWORK } from '../../access/people.ts';
-import { type ComposeService, replicas } from '../definition/compose.ts';
-import { mostSnapshots } from '../definition/schedules.ts';
-import { buildRule, filesOfBuild, insideRule } from './build-rules.ts';
-import { nameFault, ownName } from './names.ts';
-import { holds, type Place, pairsOf } from './places.ts';
-import type { Source } from './reading.ts';
-import type { Refusal } from './refusal.ts';
+import { type ComposeService, serviceReplicas } from '../definition/compose.ts';
+import { maxRetainedSnapshots } from '../definition/schedules.ts';
+import { buildRule, filesOfBuild, inRepositoryRule } from './build-rules.ts';
+import { projectNameRule, tenantHostNameFault } from './names.ts';
+import { type YamlNode, yamlContains, yamlPairsOf } from './places.ts';
+import type { ComposeSourceFile } from './reading.ts';
+import type { PolicyViolation } from './refusal.ts';
 import {
-  type About,
-  alike,
-  any,
-  both,
-  each,
-  type Fault,
-  ifReadable,
-  isNothing,
-  map,
-  never,
-  oneOf,
-  type Rule,
-  type Rules,
-  shown,
+  allowAny,
+  allowOneOf,
+  allRules,
+  eachItemRule,
+  forbid,
+  formatSettingValue,
+  ignoreInvalid,
+  isUnsetValue,
+  mappingRule,
+  type PolicyFault,
+  type PolicyRule,
+  type PolicyRules,
+  type PolicyScope,
+  ruleForKeys,
 } from './rule.ts';
-import { labels, serviceRules } from './service-rules.ts';
+import { labelsRule, tenantServiceRules } from './service-rules.ts';
 
 const NAME_HINT = 'Remove `name`, so that compose generates one.';
 
-const service = map({ ...serviceRules, build: buildRule });
+const service = mappingRule({ ...tenantServiceRules, build: buildRule });
 
-const services: Rule = (value, path, scope) =>
+const services: PolicyRule = (value, path, scope) =>
   Object.entries((value ?? {}) as Record<string, Record<string, unknown>>).flatMap(([name, declared]) => {
     const at = [...path, name];
-    const fault = nameFault(name, name, scope);
-    const isTagged = !isNothing(declared?.build) && !isNothing(declared?.image);
-    const tagged: Fault = {
+    const fault = tenantHostNameFault(name, name, scope);
+    const isTagged = !isUnsetValue(declared?.build) && !isUnsetValue(declared?.image);
+    const tagged: PolicyFault = {
       path: [...at, 'image'],
-      what: `${shown(declared?.image)} would tag the built image for all apps on the node`,
+      what: `${formatSettingValue(declared?.image)} would tag the built image for all apps on the node`,
       instead: 'Remove `image`, so that compose generates the name.',
     };
     return [
@@ -45,30 +45,33 @@ const services: Rule = (value, path, scope) =>
     ];
   });
 
-const network: Rule = (value, path, scope) => {
+const network: PolicyRule = (value, path, scope) => {
   const { external, name } = (value ?? {}) as Record<string, unknown>;
   // In a tenant's release, the tenant's own network replaces the cluster network.
   if (external && (name ?? path.at(-1)) === CLUSTER_NETWORK) return [];
   const instead = `Remove it, or use ${CLUSTER_NETWORK}, through which Caddy reaches your app.`;
-  return map({
-    attachable: any,
-    enable_ipv4: any,
-    enable_ipv6: any,
-    internal: any,
-    labels,
-    name: external ? any : ownName(NAME_HINT),
-    external: never(instead, `network ${shown(name ?? path.at(-1))} does not belong to this app`),
-    driver: oneOf(['bridge', 'default']),
-    driver_opts: never('Remove it.'),
-    ipam: never('Remove it. Docker assigns free addresses.'),
+  return mappingRule({
+    attachable: allowAny,
+    enable_ipv4: allowAny,
+    enable_ipv6: allowAny,
+    internal: allowAny,
+    labels: labelsRule,
+    name: external ? allowAny : projectNameRule(NAME_HINT),
+    external: forbid(
+      instead,
+      `network ${formatSettingValue(name ?? path.at(-1))} does not belong to this app`,
+    ),
+    driver: allowOneOf(['bridge', 'default']),
+    driver_opts: forbid('Remove it.'),
+    ipam: forbid('Remove it. Docker assigns free addresses.'),
   })(value, path, scope);
 };
 
 /** More snapshots slow down every write to the volume store, for all apps. */
 const MAX_SNAPSHOTS = 500;
 
-const schedule: Rule = (value, path) => {
-  const count = ifReadable(() => [mostSnapshots((value ?? {}) as Record<string, string>)])[0] ?? 0;
+const schedule: PolicyRule = (value, path) => {
+  const count = ignoreInvalid(() => [maxRetainedSnapshots((value ?? {}) as Record<string, string>)])[0] ?? 0;
   if (count <= MAX_SNAPSHOTS) return [];
   const what = `the schedule would retain more than ${MAX_SNAPSHOTS} snapshots`;
   const instead =
@@ -76,44 +79,44 @@ const schedule: Rule = (value, path) => {
   return [{ path, what, instead }];
 };
 
-const volume: Rule = (value, path, scope) => {
+const volume: PolicyRule = (value, path, scope) => {
   const { driver = 'local', external } = (value ?? {}) as Record<string, unknown>;
-  return map({
-    labels: both(labels, schedule),
-    name: external ? any : ownName(NAME_HINT),
-    external: never('Remove it. An app can use only its own volumes.'),
-    driver: oneOf(['local', scope.driver]),
+  return mappingRule({
+    labels: allRules(labelsRule, schedule),
+    name: external ? allowAny : projectNameRule(NAME_HINT),
+    external: forbid('Remove it. An app can use only its own volumes.'),
+    driver: allowOneOf(['local', scope.driver]),
     driver_opts:
       driver === scope.driver
-        ? map({ copyonwrite: any })
-        : never('Remove it. A volume must be a directory that Docker creates.'),
+        ? mappingRule({ copyonwrite: allowAny })
+        : forbid('Remove it. A volume must be a directory that Docker creates.'),
   })(value, path, scope);
 };
 
-const IN_REPOSITORY = never('Use `file` with a file in the repository.');
+const IN_REPOSITORY = forbid('Use `file` with a file in the repository.');
 
 const file = {
-  name: any,
-  content: any,
-  labels,
-  file: insideRule,
-  ...alike('driver driver_opts environment external template_driver', IN_REPOSITORY),
+  name: allowAny,
+  content: allowAny,
+  labels: labelsRule,
+  file: inRepositoryRule,
+  ...ruleForKeys('driver driver_opts environment external template_driver', IN_REPOSITORY),
 };
 
-const topRules: Rules = {
-  name: any,
+const topRules: PolicyRules = {
+  name: allowAny,
   services,
-  networks: each(network),
-  volumes: each(volume),
-  configs: each(map(file)),
+  networks: eachItemRule(network),
+  volumes: eachItemRule(volume),
+  configs: eachItemRule(mappingRule(file)),
   // External secrets are safe, because covey stores them separately for each app.
-  secrets: each(map({ ...file, external: any })),
+  secrets: eachItemRule(mappingRule({ ...file, external: allowAny })),
 };
 
 /** The keys that a compose file may have before compose reads it. Others have unknown effects. */
-export const knownKeys = {
+export const tenantComposeKeys = {
   top: new Set([...Object.keys(topRules), 'include', 'version']),
-  service: new Set([...Object.keys(serviceRules), 'build']),
+  service: new Set([...Object.keys(tenantServiceRules), 'build']),
 };
 
 /** The limit exists because the line of each violation is searched for separately. */
@@ -124,11 +127,11 @@ const MAX_REPORTED_VIOLATIONS = 100;
  * @param config the compose model, including the services of all profiles
  * @param sources the compose files as written, which provide file names and line numbers
  */
-export function judge(
+export function checkTenantPolicy(
   config: unknown,
-  scope: Omit<About, 'services' | 'proxiedServices' | 'upstreamServices' | 'fileSecrets'>,
-  sources: readonly Source[],
-): Refusal[] {
+  scope: Omit<PolicyScope, 'services' | 'proxiedServices' | 'upstreamServices' | 'fileSecrets'>,
+  sources: readonly ComposeSourceFile[],
+): PolicyViolation[] {
   const {
     services: declared = {},
     networks,
@@ -142,13 +145,13 @@ export function judge(
   const proxied = Object.entries(declared).filter(([, each]) =>
     Object.keys(each.networks ?? {}).some(isClusterNetwork),
   );
-  const faults = map(topRules)(config, [], {
+  const faults = mappingRule(topRules)(config, [], {
     ...scope,
     services: Object.keys(declared),
     fileSecrets: Object.entries(secrets ?? {}).flatMap(([name, each]) => (each?.file ? [name] : [])),
     proxiedServices: proxied.map(([name]) => name.toLowerCase()),
     upstreamServices: proxied.flatMap(([name, each]) =>
-      replicas(each) > 0 && !each.profiles?.length ? [name] : [],
+      serviceReplicas(each) > 0 && !each.profiles?.length ? [name] : [],
     ),
   });
   // These keys would make covey treat the release as one that it has already pinned.
@@ -171,7 +174,7 @@ export function judge(
  * Returns the host paths that a release refers to. A symbolic link in any of them could lead out of
  * the release directory.
  */
-export function pathsNamed(config: unknown): string[] {
+export function referencedHostPaths(config: unknown): string[] {
   const { services = {}, configs, secrets } = (config ?? {}) as Record<string, Record<string, unknown>>;
   const files = [configs, secrets].flatMap((all) => Object.values(all ?? {}) as { file?: unknown }[]);
   const all = (
@@ -189,7 +192,10 @@ export function dockerfilesOf(config: unknown): string[] {
   return [...new Set(Object.values(services).flatMap(({ build }) => filesOfBuild(build)[1] ?? []))];
 }
 
-function toViolation({ path, what, instead, needle }: Fault, sources: readonly Source[]): Refusal {
+function toViolation(
+  { path, what, instead, needle }: PolicyFault,
+  sources: readonly ComposeSourceFile[],
+): PolicyViolation {
   const [top = '', name, ...rest] = path;
   const kind = top.replace(/s$/, '');
   const owner = name === undefined ? top : `${kind} ${name}`;
@@ -204,8 +210,8 @@ function toViolation({ path, what, instead, needle }: Fault, sources: readonly S
 function locate(
   path: readonly string[],
   needle: string | undefined,
-  sources: readonly Source[],
-): Pick<Refusal, 'file' | 'line'> {
+  sources: readonly ComposeSourceFile[],
+): Pick<PolicyViolation, 'file' | 'line'> {
   let best = { depth: 0, file: sources[0]?.file ?? 'compose.yaml', line: undefined as number | undefined };
   for (const each of [path, ...extendedPaths(path, sources)]) {
     for (const { file, documents } of sources) {
@@ -220,17 +226,17 @@ function locate(
   return { file: best.file, line: best.line };
 }
 
-function descend(document: Place, path: readonly string[], needle = '') {
-  let [node, depth, line]: [Place, number, number | undefined] = [document, 0, undefined];
+function descend(document: YamlNode, path: readonly string[], needle = '') {
+  let [node, depth, line]: [YamlNode, number, number | undefined] = [document, 0, undefined];
   /** If the current node is a list, moves to the item that contains the needle. */
   const selectItem = () => {
     const items = node.kind === 'list' && needle !== '' ? node.items : [];
-    const item = items.find((each) => holds(each, needle));
+    const item = items.find((each) => yamlContains(each, needle));
     if (item) [node, line] = [item, item.line];
   };
   for (const key of path) {
     selectItem();
-    const [pair] = pairsOf(node, key);
+    const [pair] = yamlPairsOf(node, key);
     if (pair === undefined) break;
     [node, depth, line] = [pair.value, depth + 1, pair.line];
   }
@@ -242,15 +248,15 @@ function descend(document: Place, path: readonly string[], needle = '') {
 }
 
 /** Returns the same path in each service that the service extends. */
-function extendedPaths(path: readonly string[], sources: readonly Source[]): string[][] {
+function extendedPaths(path: readonly string[], sources: readonly ComposeSourceFile[]): string[][] {
   const [top, name, ...rest] = path;
   if (top !== 'services' || name === undefined) return [];
   const names = [name];
   for (const each of names) {
     for (const document of sources.flatMap(({ documents }) => documents)) {
-      const found = pairsOf(pairsOf(document, top)[0]?.value, each)[0]?.value;
-      for (const { value } of pairsOf(found, 'extends')) {
-        const base = value.kind === 'text' ? value : pairsOf(value, 'service')[0]?.value;
+      const found = yamlPairsOf(yamlPairsOf(document, top)[0]?.value, each)[0]?.value;
+      for (const { value } of yamlPairsOf(found, 'extends')) {
+        const base = value.kind === 'text' ? value : yamlPairsOf(value, 'service')[0]?.value;
         if (base?.kind === 'text' && !names.includes(base.text)) names.push(base.text);
       }
     }

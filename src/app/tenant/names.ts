@@ -1,10 +1,16 @@
-import { isOwnHost, plainHost } from '../../render/hosts.ts';
-import { type About, type Fault, type Rule, shown, text } from './rule.ts';
+import { canonicalHost, isLocalOrMetadataHost } from '../../render/hosts.ts';
+import {
+  formatSettingValue,
+  type PolicyFault,
+  type PolicyRule,
+  type PolicyScope,
+  stringRule,
+} from './rule.ts';
 
 /** The limit for host and image names. The patterns below would be slow on longer input. */
 const MAX_NAME_CHARS = 253;
 
-type NameFault = Omit<Fault, 'path'> | undefined;
+type NameFault = Omit<PolicyFault, 'path'> | undefined;
 
 /** The names of the cluster's own programs, and the hosts that Docker resolves to the node. */
 const RESERVED_NAME =
@@ -23,14 +29,14 @@ const hasProjectPrefix = (name: string, project: string) =>
  * Checks a name under which other containers can reach the service, on any network. Caddy is on the
  * networks of all apps, so it could send the service requests that are meant for another app.
  */
-export function nameFault(
+export function tenantHostNameFault(
   written: string,
   service: string,
-  { project, taken, proxiedServices }: About,
+  { project, taken, proxiedServices }: PolicyScope,
 ): NameFault {
   const name = written.toLowerCase();
   const instead = 'Choose another name.';
-  if (name.length > MAX_NAME_CHARS) return { what: `${shown(written)} is too long`, instead };
+  if (name.length > MAX_NAME_CHARS) return { what: `${formatSettingValue(written)} is too long`, instead };
   if (hasProjectPrefix(name, project)) return undefined;
   if (RESERVED_NAME.test(name)) return { what: `${written} is reserved for the cluster`, instead };
   if (
@@ -47,12 +53,12 @@ export function nameFault(
   return undefined;
 }
 
-export const aliasRule: Rule = (value, path, scope) =>
-  text((name) => nameFault(name, path[1] ?? '', scope))(value, path, scope);
+export const aliasRule: PolicyRule = (value, path, scope) =>
+  stringRule((name) => tenantHostNameFault(name, path[1] ?? '', scope))(value, path, scope);
 
 /** Requires a node-wide name to start with the project. Only those names belong to the app. */
-export const ownName = (instead: string): Rule =>
-  text((name, { project }) =>
+export const projectNameRule = (instead: string): PolicyRule =>
+  stringRule((name, { project }) =>
     hasProjectPrefix(name, project)
       ? undefined
       : { what: `the name ${name} could collide with other apps on the node`, instead },
@@ -62,17 +68,17 @@ export const ownName = (instead: string): Rule =>
  * Checks the name of a pulled image. Docker prefers a local image with that name or ID, so an ID,
  * or a name that only covey and compose assign, could refer to another app's image.
  */
-function imageFault(written: string, { project }: Pick<About, 'project'>): NameFault {
+function imageFault(written: string, { project }: Pick<PolicyScope, 'project'>): NameFault {
   const instead = 'Use the name and tag of an image in a registry, such as "postgres:17".';
-  if (written.length > MAX_NAME_CHARS) return { what: `${shown(written)} is too long`, instead };
+  if (written.length > MAX_NAME_CHARS) return { what: `${formatSettingValue(written)} is too long`, instead };
   // Docker strips these prefixes, so a pull with them could replace a local image.
   const image = written.replace(/^((index[.])?docker[.]io[/])?(library[/])?/, '');
   const [first = ''] = image.split('/');
   const isLocal = !image.includes('/') || !(/[.:A-Z]/.test(first) || first === 'localhost');
-  const registry = isLocal ? 'docker.io' : plainHost(first.replace(/:\d*$/, ''));
+  const registry = isLocal ? 'docker.io' : canonicalHost(first.replace(/:\d*$/, ''));
   if (/^(sha256:)?[0-9a-f]+$/.test(image)) return { what: `${image} could be an image ID`, instead };
   if (hasProjectPrefix(image, project)) return undefined; // compose's name for a built image
-  if (registry === undefined || isOwnHost(registry))
+  if (registry === undefined || isLocalOrMetadataHost(registry))
     return { what: `${image} refers to a registry on the node itself`, instead };
   if (isLocal && /^covey([-_/]|$)/.test(image))
     return { what: `${image} is an image name reserved for covey`, instead };
@@ -81,4 +87,4 @@ function imageFault(written: string, { project }: Pick<About, 'project'>): NameF
   return undefined;
 }
 
-export const imageRule: Rule = text(imageFault);
+export const imageRule: PolicyRule = stringRule(imageFault);

@@ -2,15 +2,15 @@ import { EVENT_ID, type Event, getScalarValue, parseEvents } from 'js-yaml';
 import { CoveyError } from '../../lib/errors.ts';
 
 /** A value as written in a YAML file, with the line on which it starts. */
-export type Place =
+export type YamlNode =
   | { readonly kind: 'text'; readonly line: number; readonly text: string }
-  | { readonly kind: 'list'; readonly line: number; readonly items: readonly Place[] }
-  | { readonly kind: 'map'; readonly line: number; readonly pairs: readonly Pair[] };
+  | { readonly kind: 'list'; readonly line: number; readonly items: readonly YamlNode[] }
+  | { readonly kind: 'map'; readonly line: number; readonly pairs: readonly YamlPair[] };
 
-export interface Pair {
+export interface YamlPair {
   readonly key: string;
   readonly line: number;
-  readonly value: Place;
+  readonly value: YamlNode;
 }
 
 /**
@@ -23,7 +23,7 @@ const TAGS = /^(!reset|!override|!!(str|int|float|bool|null|map|seq|merge))$/;
  * Parses all documents of a compose file. Anything that compose could read differently is an error.
  * @throws CoveyError `invalid`, with the line number and a hint
  */
-export function readPlaces(source: string): Place[] {
+export function parseYamlNodes(source: string): YamlNode[] {
   const lines = [0, ...[...source.matchAll(/\n/g)].map(({ index }) => index + 1)];
   const lineOf = (offset: number): number => {
     let [low, high] = [1, lines.length];
@@ -55,11 +55,11 @@ export function readPlaces(source: string): Place[] {
       hint: 'Correct the syntax.',
     });
   }
-  const anchors = new Map<string, Place>();
-  const documents: Place[] = [];
+  const anchors = new Map<string, YamlNode>();
+  const documents: YamlNode[] = [];
   /** The stack of open documents and collections, innermost last. */
-  const open: { event: Event; items: Place[] }[] = [];
-  const add = (event: Extract<Event, { tagStart: number }>, node: Place) => {
+  const open: { event: Event; items: YamlNode[] }[] = [];
+  const add = (event: Extract<Event, { tagStart: number }>, node: YamlNode) => {
     const tag = event.tagStart < 0 ? '' : source.slice(event.tagStart, event.tagEnd);
     if (tag !== '' && !TAGS.test(tag))
       throw fail(
@@ -105,7 +105,7 @@ export function readPlaces(source: string): Place[] {
 }
 
 /** Groups alternating keys and values into pairs. */
-function toPairs(items: readonly Place[]): Pair[] {
+function toPairs(items: readonly YamlNode[]): YamlPair[] {
   return items.flatMap((key, index) => {
     const value = items[index + 1];
     if (index % 2 === 1 || value === undefined) return [];
@@ -123,20 +123,24 @@ function startOf(event: Event): number {
  * Returns a map's pairs with the given key, in order of precedence: its own, then those merged with
  * `<<`. Each map is visited once, however many aliases refer to it.
  */
-export function pairsOf(node: Place | undefined, key?: string, seen = new Set<Place>()): Pair[] {
+export function yamlPairsOf(
+  node: YamlNode | undefined,
+  key?: string,
+  seen = new Set<YamlNode>(),
+): YamlPair[] {
   if (node?.kind !== 'map' || seen.has(node)) return [];
   seen.add(node);
   const own = node.pairs.filter((pair) => pair.key !== '<<' && (key === undefined || pair.key === key));
   const merged = node.pairs.filter((pair) => pair.key === '<<').map(({ value }) => value);
   const maps = merged.flatMap((value) => (value.kind === 'list' ? value.items : [value]));
-  return [...own, ...maps.flatMap((map) => pairsOf(map, key, seen))];
+  return [...own, ...maps.flatMap((map) => yamlPairsOf(map, key, seen))];
 }
 
 /** Whether the text appears anywhere in a node. */
-export function holds(node: Place, text: string, seen = new Set<Place>()): boolean {
+export function yamlContains(node: YamlNode, text: string, seen = new Set<YamlNode>()): boolean {
   if (seen.has(node)) return false;
   seen.add(node);
   if (node.kind === 'text') return node.text.includes(text);
-  if (node.kind === 'list') return node.items.some((item) => holds(item, text, seen));
-  return node.pairs.some(({ key, value }) => key === text || holds(value, text, seen));
+  if (node.kind === 'list') return node.items.some((item) => yamlContains(item, text, seen));
+  return node.pairs.some(({ key, value }) => key === text || yamlContains(value, text, seen));
 }

@@ -1,10 +1,10 @@
 import { posix } from 'node:path';
 import { asCoveyError } from '../../lib/errors.ts';
-import { type Pair, type Place, pairsOf, readPlaces } from './places.ts';
-import type { Refusal } from './refusal.ts';
+import { parseYamlNodes, type YamlNode, type YamlPair, yamlPairsOf } from './places.ts';
+import type { PolicyViolation } from './refusal.ts';
 
 /** A checked-out repository, accessed by paths relative to its root. Only covey writes to it. */
-export interface Checkout {
+export interface CheckoutReader {
   /** Returns undefined if the file does not exist. */
   read(path: string): Promise<string | undefined>;
   /** Whether a symbolic link in the path leads out of the repository. */
@@ -12,9 +12,9 @@ export interface Checkout {
 }
 
 /** A compose file in the repository, as written. */
-export interface Source {
+export interface ComposeSourceFile {
   readonly file: string;
-  readonly documents: readonly Place[];
+  readonly documents: readonly YamlNode[];
 }
 
 interface SupportedKeys {
@@ -27,7 +27,7 @@ interface SupportedKeys {
 interface QueuedFile {
   file: string;
   base: string;
-  from?: Refusal;
+  from?: PolicyViolation;
 }
 
 /** Files can include each other. No handwritten repository reaches these limits. */
@@ -44,12 +44,12 @@ const ADD_FILE_HINT = 'Add the file to the repository, and use its relative path
  * would expose or use anything outside the repository. Compose must not run if there are any.
  * @param starts the file names that compose searches for
  */
-export async function readSources(
-  checkout: Checkout,
+export async function scanComposeFiles(
+  checkout: CheckoutReader,
   { starts, known: supported }: { starts: readonly string[]; known: SupportedKeys },
-): Promise<{ sources: Source[]; refusals: Refusal[] }> {
-  const sources: Source[] = [];
-  const refusals: Refusal[] = [];
+): Promise<{ sources: ComposeSourceFile[]; refusals: PolicyViolation[] }> {
+  const sources: ComposeSourceFile[] = [];
+  const refusals: PolicyViolation[] = [];
   const seen = new Set<string>();
   let referenceCount = 0;
   const queue: QueuedFile[] = starts.map((file) => ({ file, base: '.' }));
@@ -77,9 +77,9 @@ export async function readSources(
       if (from) refusals.push({ ...from, what: `${file} is not in the repository`, instead: ADD_FILE_HINT });
       continue;
     }
-    let documents: Place[];
+    let documents: YamlNode[];
     try {
-      documents = readPlaces(text);
+      documents = parseYamlNodes(text);
     } catch (thrown) {
       const { message, hint = '', code } = asCoveyError(thrown);
       if (code !== 'invalid') throw thrown;
@@ -146,15 +146,15 @@ interface FileReference {
  * Yields the files that a compose file makes compose read. This is a generator because aliases can
  * repeat a long list any number of times.
  */
-function* referencedFiles(document: Place): Iterable<FileReference> {
-  for (const { value } of pairsOf(document, 'include'))
+function* referencedFiles(document: YamlNode): Iterable<FileReference> {
+  for (const { value } of yamlPairsOf(document, 'include'))
     for (const item of itemsOf(value)) yield* filesIncluded(item);
-  for (const { value } of pairsOf(document, 'services'))
-    for (const service of pairsOf(value)) yield* filesOfService(service);
+  for (const { value } of yamlPairsOf(document, 'services'))
+    for (const service of yamlPairsOf(value)) yield* filesOfService(service);
 }
 
-function filesIncluded(item: Place): FileReference[] {
-  const text = (key: string) => pairsOf(item, key).flatMap((pair) => textsOf(pair.value));
+function filesIncluded(item: YamlNode): FileReference[] {
+  const text = (key: string) => yamlPairsOf(item, key).flatMap((pair) => textsOf(pair.value));
   const [directory] = text('project_directory');
   const paths = item.kind === 'text' ? [item] : text('path');
   // Without `project_directory`, compose reads the `.env` next to the first included file.
@@ -167,12 +167,12 @@ function filesIncluded(item: Place): FileReference[] {
   ];
 }
 
-function filesOfService({ value: service }: Pair): FileReference[] {
-  const extended = pairsOf(service, 'extends').flatMap(({ value }) => pairsOf(value, 'file'));
+function filesOfService({ value: service }: YamlPair): FileReference[] {
+  const extended = yamlPairsOf(service, 'extends').flatMap(({ value }) => yamlPairsOf(value, 'file'));
   const texts = (['env_file', 'label_file'] as const).flatMap((key) =>
-    pairsOf(service, key).flatMap(({ value }) =>
+    yamlPairsOf(service, key).flatMap(({ value }) =>
       itemsOf(value).flatMap((item) => {
-        const paths = item.kind === 'map' ? pairsOf(item, 'path').map((pair) => pair.value) : [item];
+        const paths = item.kind === 'map' ? yamlPairsOf(item, 'path').map((pair) => pair.value) : [item];
         return paths.flatMap(textsOf).map((path) => fileReference(key, path));
       }),
     ),
@@ -192,12 +192,12 @@ const fileReference = (key: string, { line, text }: { line: number; text: string
   kind: 'text',
 });
 
-const itemsOf = (node: Place): readonly Place[] => (node.kind === 'list' ? node.items : [node]);
+const itemsOf = (node: YamlNode): readonly YamlNode[] => (node.kind === 'list' ? node.items : [node]);
 
-const textsOf = (node: Place) => itemsOf(node).flatMap((item) => (item.kind === 'text' ? [item] : []));
+const textsOf = (node: YamlNode) => itemsOf(node).flatMap((item) => (item.kind === 'text' ? [item] : []));
 
-function* unknownKeys(file: string, document: Place, supported: SupportedKeys): Iterable<Refusal> {
-  const unknown = (pairs: readonly Pair[], keys: ReadonlySet<string>, prefix: string) =>
+function* unknownKeys(file: string, document: YamlNode, supported: SupportedKeys): Iterable<PolicyViolation> {
+  const unknown = (pairs: readonly YamlPair[], keys: ReadonlySet<string>, prefix: string) =>
     pairs
       .filter(({ key }) => !keys.has(key) && !key.startsWith('x-'))
       .map(({ key, line }) => ({
@@ -206,10 +206,10 @@ function* unknownKeys(file: string, document: Place, supported: SupportedKeys): 
         what: `${prefix}${key}: this setting is unknown to covey`,
         instead: 'Remove it, or contact a cluster admin if your app needs it.',
       }));
-  yield* unknown(pairsOf(document), supported.top, '');
-  for (const { value: services } of pairsOf(document, 'services'))
-    for (const { key, value } of pairsOf(services))
-      yield* unknown(pairsOf(value), supported.service, `service ${key}: `);
+  yield* unknown(yamlPairsOf(document), supported.top, '');
+  for (const { value: services } of yamlPairsOf(document, 'services'))
+    for (const { key, value } of yamlPairsOf(services))
+      yield* unknown(yamlPairsOf(value), supported.service, `service ${key}: `);
 }
 
 /**
@@ -227,7 +227,7 @@ const RESERVED_VARIABLE = new RegExp(
 /** These only select services, or set the project name, which covey overrides. */
 const HARMLESS_VARIABLES = ['COMPOSE_PROFILES', 'COMPOSE_PROJECT_NAME'];
 
-async function dotEnvViolations(checkout: Checkout): Promise<Refusal[]> {
+async function dotEnvViolations(checkout: CheckoutReader): Promise<PolicyViolation[]> {
   const file = '.env';
   if (await checkout.leaves(file))
     return [{ file, what: `${file} links to a path outside the repository`, instead: ADD_FILE_HINT }];

@@ -2,7 +2,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 
 /** A violation of the tenant policy in a repository. */
-export interface Refusal {
+export interface PolicyViolation {
   /** The path relative to the repository's root. */
   readonly file: string;
   /** The 1-based line number. Undefined if the violation concerns the whole file. */
@@ -12,13 +12,13 @@ export interface Refusal {
   readonly instead: string;
 }
 
-export function formatRefusal({ file, line, what, instead }: Refusal): string {
+export function formatPolicyViolation({ file, line, what, instead }: PolicyViolation): string {
   return joinSentences([`${file}${line === undefined ? '' : `:${line}`}: ${what}`, instead]);
 }
 
 /** Returns a single error that lists all violations for the tenant. */
-export function refusedTo(tenant: string, violations: readonly Refusal[]): CoveyError {
-  const lines = [...new Set(violations.map(formatRefusal))];
+export function policyViolationError(tenant: string, violations: readonly PolicyViolation[]): CoveyError {
+  const lines = [...new Set(violations.map(formatPolicyViolation))];
   return new CoveyError(
     'denied',
     `The release uses settings that are not allowed for tenant ${tenant}:\n${lines.join('\n')}`,

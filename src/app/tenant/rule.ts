@@ -1,9 +1,9 @@
-import type { Limits } from '../../access/people.ts';
+import type { TenantLimits } from '../../access/people.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
 /** The facts about the release and its tenant that rules can use. */
-export interface About {
-  readonly limits: Limits;
+export interface PolicyScope {
+  readonly limits: TenantLimits;
   readonly project: string;
   /** The absolute path of the release directory. */
   readonly folder: string;
@@ -22,7 +22,7 @@ export interface About {
   readonly taken: readonly string[];
 }
 
-export interface Fault {
+export interface PolicyFault {
   /** The path from the root of the compose model. */
   readonly path: readonly string[];
   /** The problem, as a clause that follows the path and a colon. */
@@ -33,40 +33,47 @@ export interface Fault {
 }
 
 /** Checks a value of the compose model. Returns an empty list if the value is allowed. */
-export type Rule = (value: unknown, path: readonly string[], scope: About) => Fault[];
+export type PolicyRule = (value: unknown, path: readonly string[], scope: PolicyScope) => PolicyFault[];
 
-export type Rules = Readonly<Record<string, Rule>>;
+export type PolicyRules = Readonly<Record<string, PolicyRule>>;
 
 /** Allows any value. */
-export const any: Rule = () => [];
+export const allowAny: PolicyRule = () => [];
 
 /** Applies one rule to several space-separated keys. */
-export const alike = (keys: string, rule: Rule): Rules =>
+export const ruleForKeys = (keys: string, rule: PolicyRule): PolicyRules =>
   Object.fromEntries(keys.split(' ').map((key) => [key, rule]));
 
 /** Whether compose printed the value for a setting that is missing or turned off. */
-export function isNothing(value: unknown): boolean {
+export function isUnsetValue(value: unknown): boolean {
   if (value === null || value === undefined || value === '' || value === false) return true;
   return typeof value === 'object' && Object.keys(value).length === 0;
 }
 
 /** Forbids a setting, unless it is unset. */
-export const never =
-  (instead: string, why = 'this setting is not allowed for tenants'): Rule =>
+export const forbid =
+  (instead: string, why = 'this setting is not allowed for tenants'): PolicyRule =>
   (value, path) =>
-    isNothing(value) ? [] : [{ path, what: why, instead }];
+    isUnsetValue(value) ? [] : [{ path, what: why, instead }];
 
 /** Allows only the given values, which are compared as strings. */
-export const oneOf =
-  (values: readonly string[], instead = `Use ${values.join(' or ')}.`): Rule =>
+export const allowOneOf =
+  (values: readonly string[], instead = `Use ${values.join(' or ')}.`): PolicyRule =>
   (value, path) =>
-    isNothing(value) || values.includes(String(value))
+    isUnsetValue(value) || values.includes(String(value))
       ? []
-      : [{ path, what: `${shown(value)} is not allowed for tenants`, instead, needle: String(value) }];
+      : [
+          {
+            path,
+            what: `${formatSettingValue(value)} is not allowed for tenants`,
+            instead,
+            needle: String(value),
+          },
+        ];
 
 /** Checks a value as a string with the function `fault`. */
-export const text =
-  (fault: (value: string, scope: About) => Omit<Fault, 'path'> | undefined): Rule =>
+export const stringRule =
+  (fault: (value: string, scope: PolicyScope) => Omit<PolicyFault, 'path'> | undefined): PolicyRule =>
   (value, path, scope) => {
     if (value === null || value === undefined) return [];
     const found = fault(typeof value === 'object' ? JSON.stringify(value) : String(value), scope);
@@ -74,27 +81,29 @@ export const text =
   };
 
 /** Applies a rule to each item of a list, or to each value of a map. */
-export const each =
-  (rule: Rule): Rule =>
+export const eachItemRule =
+  (rule: PolicyRule): PolicyRule =>
   (value, path, scope) =>
     Array.isArray(value)
       ? value.flatMap((item) => rule(item, path, scope).map((fault) => ({ ...needleOf(item), ...fault })))
       : Object.entries(value ?? {}).flatMap(([key, item]) => rule(item, [...path, key], scope));
 
 /** Returns a text that identifies a list item in both its short and its long syntax. */
-function needleOf(item: unknown): Pick<Fault, 'needle'> {
+function needleOf(item: unknown): Pick<PolicyFault, 'needle'> {
   const { target, source } = (item ?? {}) as Record<string, unknown>;
   const needle = typeof item === 'string' ? item : (target ?? source);
   return needle === undefined ? {} : { needle: String(needle) };
 }
 
 /** Allows a map with only the given keys. Compose never prints another type where a map belongs. */
-export const map =
-  (rules: Rules): Rule =>
+export const mappingRule =
+  (rules: PolicyRules): PolicyRule =>
   (value, path, scope) => {
     if (value === null || value === undefined) return [];
     if (typeof value !== 'object' || Array.isArray(value))
-      return [{ path, what: `${shown(value)} has the wrong type`, instead: 'Write it as a mapping.' }];
+      return [
+        { path, what: `${formatSettingValue(value)} has the wrong type`, instead: 'Write it as a mapping.' },
+      ];
     return Object.entries(value).flatMap(([key, item]) => {
       if (key.startsWith('x-')) return []; // compose ignores extension keys
       const rule = Object.hasOwn(rules, key) ? rules[key] : undefined;
@@ -102,7 +111,7 @@ export const map =
     });
   };
 
-const unknownKeyRule: Rule = (value, path) =>
+const unknownKeyRule: PolicyRule = (value, path) =>
   value === null
     ? []
     : [
@@ -114,16 +123,16 @@ const unknownKeyRule: Rule = (value, path) =>
       ];
 
 /** Applies all of the rules. */
-export const both =
-  (...rules: Rule[]): Rule =>
+export const allRules =
+  (...rules: PolicyRule[]): PolicyRule =>
   (value, path, scope) =>
     rules.flatMap((rule) => rule(value, path, scope));
 
-export const shown = (value: unknown): string =>
+export const formatSettingValue = (value: unknown): string =>
   (typeof value === 'string' ? value : (JSON.stringify(value) ?? '')).slice(0, 100);
 
 /** Ignores parse errors, because `tryDescribeRelease` reports those for every app. */
-export function ifReadable<T>(read: () => T[]): T[] {
+export function ignoreInvalid<T>(read: () => T[]): T[] {
   try {
     return read();
   } catch (thrown) {

@@ -1,21 +1,21 @@
-import { isPortAllowed, portsText } from './hosts.ts';
+import { isPortAllowed, portRangeHint } from './hosts.ts';
 import { aliasRule, imageRule } from './names.ts';
 import {
-  type About,
-  alike,
-  any,
-  both,
-  each,
-  type Fault,
-  isNothing,
-  map,
-  never,
-  oneOf,
-  type Rule,
-  shown,
-  text,
+  allowAny,
+  allowOneOf,
+  allRules,
+  eachItemRule,
+  forbid,
+  formatSettingValue,
+  isUnsetValue,
+  mappingRule,
+  type PolicyFault,
+  type PolicyRule,
+  type PolicyScope,
+  ruleForKeys,
+  stringRule,
 } from './rule.ts';
-import { environment } from './sites.ts';
+import { environmentRule } from './sites.ts';
 
 const PRIVILEGES_HINT =
   'Remove it. The default privileges are enough for most programs. Contact a cluster admin if your app needs more.';
@@ -23,12 +23,15 @@ const ISOLATION_HINT = 'Remove it. A container can access only its own processes
 const LIMITS_HINT = 'Remove it, and set `cpus` and `mem_limit` instead.';
 
 /** Whether a path is in the release directory, without a symbolic link that leads out of it. */
-export function isInside(path: string, { folder, leaving }: Pick<About, 'folder' | 'leaving'>): boolean {
+export function isInsideRelease(
+  path: string,
+  { folder, leaving }: Pick<PolicyScope, 'folder' | 'leaving'>,
+): boolean {
   return (path === folder || path.startsWith(`${folder}/`)) && !path.includes('/../') && !leaving.has(path);
 }
 
 /** Forbids labels that the node's own programs interpret. All other labels are harmless. */
-export const labels: Rule = (value, path) =>
+export const labelsRule: PolicyRule = (value, path) =>
   Object.keys(Array.isArray(value) ? {} : (value ?? {})).flatMap((label) =>
     /^(com[.]docker|io[.]docker|desktop[.]docker|traefik|caddy|haproxy)([._]|$)/.test(label) ||
     (label.startsWith('covey.') && !ALLOWED_COVEY_LABELS.includes(label))
@@ -52,7 +55,7 @@ const ALLOWED_COVEY_LABELS = [
 ];
 
 /** Restricts the nodes in `covey.nodes` to the tenant's allowed nodes. */
-const nodes: Rule = (value, path, { limits }) => {
+const nodes: PolicyRule = (value, path, { limits }) => {
   const requested = (value as Record<string, unknown> | null)?.['covey.nodes'];
   if (typeof requested !== 'string' || limits.nodes.length === 0) return [];
   const forbidden = requested
@@ -72,19 +75,21 @@ const nodes: Rule = (value, path, { limits }) => {
 };
 
 /** Allows the namespace of another service of the app (`service:NAME`), or one of `more`. */
-const namespaceRule = (...more: string[]): Rule =>
-  text((value, { services }) => {
+const namespaceRule = (...more: string[]): PolicyRule =>
+  stringRule((value, { services }) => {
     if (more.includes(value)) return undefined;
     const [, name] = /^service:(.+)$/.exec(value) ?? [];
     if (name !== undefined && services.includes(name)) return undefined;
     return { what: `${value} is not allowed for tenants`, instead: ISOLATION_HINT };
   });
 
-export const ulimits: Rule = map(alike('as core cpu data fsize memlock nofile nproc stack', any));
+export const ulimitsRule: PolicyRule = mappingRule(
+  ruleForKeys('as core cpu data fsize memlock nofile nproc stack', allowAny),
+);
 
 /** Forbids `extra_hosts` that point to the node, or to an address that only the node can reach. */
-export const hosts: Rule = each(
-  text((value) => {
+export const extraHostsRule: PolicyRule = eachItemRule(
+  stringRule((value) => {
     const address = value.replace(/^[^=:]*[=:]/, '').replace(/^\[|\]$/g, '');
     const isLoopback = /^(127[.]|::1$)/.test(address); // the container itself
     const isIpAddress = /^[\da-f.:]+$/i.test(address);
@@ -103,27 +108,46 @@ export const hosts: Rule = each(
 
 const READ_ONLY_HINT = 'Mount a file or directory of the repository with `:ro`, and use a volume for data.';
 
-const mount: Rule = (value, path, scope) => {
+const mount: PolicyRule = (value, path, scope) => {
   const { type, source, target, read_only: readOnly } = value as Record<string, unknown>;
-  const fault = (what: string, instead = READ_ONLY_HINT): Fault[] => [
+  const fault = (what: string, instead = READ_ONLY_HINT): PolicyFault[] => [
     { path, what, instead, needle: `${target}` },
   ];
   if (type === 'volume')
-    return map({ ...MOUNT, volume: map({ nocopy: any, subpath: any }) })(value, path, scope);
-  if (type === 'tmpfs') return map({ ...MOUNT, tmpfs: map({ size: any, mode: any }) })(value, path, scope);
-  if (type !== 'bind') return fault(`a mount of type ${shown(type)} is not allowed for tenants`);
-  if (typeof source !== 'string' || !isInside(source, scope))
-    return fault(`the host path ${shown(source)} is not allowed for tenants`);
+    return mappingRule({ ...MOUNT, volume: mappingRule({ nocopy: allowAny, subpath: allowAny }) })(
+      value,
+      path,
+      scope,
+    );
+  if (type === 'tmpfs')
+    return mappingRule({ ...MOUNT, tmpfs: mappingRule({ size: allowAny, mode: allowAny }) })(
+      value,
+      path,
+      scope,
+    );
+  if (type !== 'bind') return fault(`a mount of type ${formatSettingValue(type)} is not allowed for tenants`);
+  if (typeof source !== 'string' || !isInsideRelease(source, scope))
+    return fault(`the host path ${formatSettingValue(source)} is not allowed for tenants`);
   // Otherwise a container could change the files from which covey, as root, starts its release.
   if (readOnly !== true)
-    return fault(`the mount at ${shown(target)} gives write access to the release directory`);
-  return map({ ...MOUNT, bind: map({ create_host_path: any, selinux: any }) })(value, path, scope);
+    return fault(`the mount at ${formatSettingValue(target)} gives write access to the release directory`);
+  return mappingRule({ ...MOUNT, bind: mappingRule({ create_host_path: allowAny, selinux: allowAny }) })(
+    value,
+    path,
+    scope,
+  );
 };
 
-const MOUNT = { type: any, source: any, target: any, read_only: any, consistency: any };
+const MOUNT = {
+  type: allowAny,
+  source: allowAny,
+  target: allowAny,
+  read_only: allowAny,
+  consistency: allowAny,
+};
 
-const tmpfs: Rule = each(
-  text((value) => {
+const tmpfs: PolicyRule = eachItemRule(
+  stringRule((value) => {
     const [, options = ''] = value.split(/:(.*)/s);
     const forbidden = options
       .split(',')
@@ -136,16 +160,16 @@ const tmpfs: Rule = each(
   }),
 );
 
-const port: Rule = (value, path, { limits }) => {
+const port: PolicyRule = (value, path, { limits }) => {
   const { target, published } = value as Record<string, unknown>;
   const [, from, to = from] = /^(\d+)(?:-(\d+))?$/.exec(String(published ?? '')) ?? [];
-  const instead = `${portsText(limits.ports)} For a site, use \`CADDYFILE\` instead.`;
+  const instead = `${portRangeHint(limits.ports)} For a site, use \`CADDYFILE\` instead.`;
   const needle = String(published ?? target);
   if (from === undefined || Number(from) === 0)
     return [
       {
         path,
-        what: `Docker would publish container port ${shown(target)} on a random node port`,
+        what: `Docker would publish container port ${formatSettingValue(target)} on a random node port`,
         instead,
         needle,
       },
@@ -154,41 +178,53 @@ const port: Rule = (value, path, { limits }) => {
   return [{ path, what: `you are not allowed to publish port ${published}`, instead, needle }];
 };
 
-const network: Rule = (value, path, scope) => {
+const network: PolicyRule = (value, path, scope) => {
   // Fixed addresses are forbidden: on a shared network, one could be another container's.
-  const allowed = { aliases: each(aliasRule), priority: any, gw_priority: any };
-  return map(allowed)(value, path, scope);
+  const allowed = { aliases: eachItemRule(aliasRule), priority: allowAny, gw_priority: allowAny };
+  return mappingRule(allowed)(value, path, scope);
 };
 
-const logging: Rule = both(
-  map({
-    driver: oneOf(['json-file', 'local', 'none']),
-    options: map({ 'max-size': any, 'max-file': any, compress: any, mode: any, tag: any }),
+const logging: PolicyRule = allRules(
+  mappingRule({
+    driver: allowOneOf(['json-file', 'local', 'none']),
+    options: mappingRule({
+      'max-size': allowAny,
+      'max-file': allowAny,
+      compress: allowAny,
+      mode: allowAny,
+      tag: allowAny,
+    }),
   }),
   (value, path) => {
     const { driver, options } = (value ?? {}) as { driver?: string; options?: Record<string, string> };
-    if (isNothing(value) || driver === 'none' || options?.['max-size']) return [];
+    if (isUnsetValue(value) || driver === 'none' || options?.['max-size']) return [];
     const instead = 'Set `max-size`, or remove `logging` so that covey applies its default limit.';
     return [{ path, what: 'the log has no size limit and could fill the disk', instead }];
   },
 );
 
-const hook = each(
-  map({ command: any, user: any, working_dir: any, environment: any, privileged: never(PRIVILEGES_HINT) }),
+const hook = eachItemRule(
+  mappingRule({
+    command: allowAny,
+    user: allowAny,
+    working_dir: allowAny,
+    environment: allowAny,
+    privileged: forbid(PRIVILEGES_HINT),
+  }),
 );
 
 /** More processes or threads than any service needs. A service may set a lower limit. */
 const MAX_PIDS = 4096;
 
-const upTo = (max: number): Rule =>
-  text((value) =>
+const upTo = (max: number): PolicyRule =>
+  stringRule((value) =>
     Number(value) > 0 && Number(value) <= max
       ? undefined
       : { what: `${value} is out of range`, instead: `Use a number from 1 to ${max}.` },
   );
 
 /** Docker treats 0 as unlimited. */
-const aboveZero: Rule = text((value) =>
+const aboveZero: PolicyRule = stringRule((value) =>
   Number(value) > 0
     ? undefined
     : { what: `${value} is not a valid limit`, instead: 'Use a value greater than 0.' },
@@ -196,67 +232,73 @@ const aboveZero: Rule = text((value) =>
 
 const amounts = { cpus: aboveZero, memory: aboveZero, pids: upTo(MAX_PIDS) };
 
-const deploy = map({
-  mode: oneOf(['replicated']),
-  replicas: any,
-  endpoint_mode: any,
-  labels,
-  placement: any,
-  restart_policy: any,
-  update_config: any,
-  rollback_config: any,
-  resources: map({
-    limits: map({ ...amounts, devices: never(PRIVILEGES_HINT) }),
-    reservations: map({
-      cpus: any,
-      memory: any,
-      devices: never(PRIVILEGES_HINT),
-      generic_resources: never(PRIVILEGES_HINT),
+const deploy = mappingRule({
+  mode: allowOneOf(['replicated']),
+  replicas: allowAny,
+  endpoint_mode: allowAny,
+  labels: labelsRule,
+  placement: allowAny,
+  restart_policy: allowAny,
+  update_config: allowAny,
+  rollback_config: allowAny,
+  resources: mappingRule({
+    limits: mappingRule({ ...amounts, devices: forbid(PRIVILEGES_HINT) }),
+    reservations: mappingRule({
+      cpus: allowAny,
+      memory: allowAny,
+      devices: forbid(PRIVILEGES_HINT),
+      generic_resources: forbid(PRIVILEGES_HINT),
     }),
   }),
 });
 
-const sysctls: Rule = map({
-  ...alike('net.core.somaxconn net.ipv4.ip_unprivileged_port_start net.ipv4.ip_local_port_range', any),
-  ...alike('net.ipv4.tcp_keepalive_intvl net.ipv4.tcp_keepalive_probes net.ipv4.tcp_keepalive_time', any),
+const sysctls: PolicyRule = mappingRule({
+  ...ruleForKeys(
+    'net.core.somaxconn net.ipv4.ip_unprivileged_port_start net.ipv4.ip_local_port_range',
+    allowAny,
+  ),
+  ...ruleForKeys(
+    'net.ipv4.tcp_keepalive_intvl net.ipv4.tcp_keepalive_probes net.ipv4.tcp_keepalive_time',
+    allowAny,
+  ),
 });
 
-const file = each(map(alike('source target uid gid mode', any)));
+const file = eachItemRule(mappingRule(ruleForKeys('source target uid gid mode', allowAny)));
 
 /**
  * The allowlist of service keys. Any other key is forbidden, including those of a newer compose.
  */
-export const serviceRules = {
-  ...alike('attach cap_drop command depends_on develop entrypoint', any),
-  environment,
-  expose: any,
-  healthcheck: any,
-  init: any,
-  platform: any,
-  profiles: any,
-  ...alike('read_only restart scale stdin_open tty user working_dir', any),
-  stop_grace_period: any,
-  stop_signal: any,
-  mem_reservation: any,
+export const tenantServiceRules = {
+  ...ruleForKeys('attach cap_drop command depends_on develop entrypoint', allowAny),
+  environment: environmentRule,
+  expose: allowAny,
+  healthcheck: allowAny,
+  init: allowAny,
+  platform: allowAny,
+  profiles: allowAny,
+  ...ruleForKeys('read_only restart scale stdin_open tty user working_dir', allowAny),
+  stop_grace_period: allowAny,
+  stop_signal: allowAny,
+  mem_reservation: allowAny,
   configs: file,
   secrets: file,
   // Compose has already read these files when it prints a service. See `scanComposeFiles`.
-  env_file: any,
-  label_file: any,
-  extends: any,
+  env_file: allowAny,
+  label_file: allowAny,
+  extends: allowAny,
   image: imageRule,
-  container_name: never('Remove it. Services reach each other by their service names.'),
+  container_name: forbid('Remove it. Services reach each other by their service names.'),
   hostname: aliasRule,
-  domainname: never('Remove it.'),
-  labels: both(labels, nodes),
-  networks: each(network),
-  links: each(text((link, scope) => linkFault(link, scope))),
-  external_links: never('Remove it. Only services of the same app can reach each other by name.'),
-  extra_hosts: hosts,
-  ports: each(port),
-  volumes: each(mount),
-  volumes_from: each(
-    text((value, { services }) =>
+  domainname: forbid('Remove it.'),
+  labels: allRules(labelsRule, nodes),
+  networks: eachItemRule(network),
+  links: eachItemRule(stringRule((link, scope) => linkFault(link, scope))),
+  external_links: forbid('Remove it. Only services of the same app can reach each other by name.'),
+  extra_hosts: extraHostsRule,
+  ports: eachItemRule(port),
+  volumes: eachItemRule(mount),
+  volumes_from: eachItemRule(
+    stringRule((value, { services }) =>
       services.includes(value.split(':')[0] ?? '')
         ? undefined
         : { what: `${value} is not a service of this app`, instead: 'Use a service of this app.' },
@@ -268,18 +310,18 @@ export const serviceRules = {
   cpus: aboveZero,
   mem_limit: aboveZero,
   pids_limit: upTo(MAX_PIDS),
-  shm_size: any, // counts toward the container's memory limit
-  ulimits,
+  shm_size: allowAny, // counts toward the container's memory limit
+  ulimits: ulimitsRule,
   sysctls,
   post_start: hook,
   pre_stop: hook,
   network_mode: namespaceRule('none'),
   ipc: namespaceRule('none', 'private', 'shareable'),
   pid: namespaceRule(),
-  cgroup: oneOf(['private'], ISOLATION_HINT),
-  security_opt: each(oneOf(['no-new-privileges:true', 'no-new-privileges'], PRIVILEGES_HINT)),
-  group_add: each(
-    text((group) =>
+  cgroup: allowOneOf(['private'], ISOLATION_HINT),
+  security_opt: eachItemRule(allowOneOf(['no-new-privileges:true', 'no-new-privileges'], PRIVILEGES_HINT)),
+  group_add: eachItemRule(
+    stringRule((group) =>
       /^\d+$/.test(group)
         ? undefined
         : {
@@ -291,20 +333,23 @@ export const serviceRules = {
   pull_policy: (value, path, scope) =>
     value === 'never' || value === 'build'
       ? [{ path, what: `${value} could use another app's image on the node`, instead: 'Remove it.' }]
-      : any(value, path, scope),
-  ...alike(
+      : allowAny(value, path, scope),
+  ...ruleForKeys(
     'cap_add credential_spec device_cgroup_rules devices gpus privileged runtime',
-    never(PRIVILEGES_HINT),
+    forbid(PRIVILEGES_HINT),
   ),
-  ...alike('use_api_socket annotations provider models storage_opt isolation', never(PRIVILEGES_HINT)),
-  ...alike('cgroup_parent userns_mode uts', never(ISOLATION_HINT)),
-  ...alike('blkio_config cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period', never(LIMITS_HINT)),
-  ...alike('cpu_rt_runtime cpu_shares cpuset mem_swappiness memswap_limit', never(LIMITS_HINT)),
-  ...alike('oom_kill_disable oom_score_adj', never(LIMITS_HINT)),
-  ...alike('dns dns_opt dns_search mac_address', never('Remove it.')),
-} satisfies Record<string, Rule>;
+  ...ruleForKeys('use_api_socket annotations provider models storage_opt isolation', forbid(PRIVILEGES_HINT)),
+  ...ruleForKeys('cgroup_parent userns_mode uts', forbid(ISOLATION_HINT)),
+  ...ruleForKeys(
+    'blkio_config cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period',
+    forbid(LIMITS_HINT),
+  ),
+  ...ruleForKeys('cpu_rt_runtime cpu_shares cpuset mem_swappiness memswap_limit', forbid(LIMITS_HINT)),
+  ...ruleForKeys('oom_kill_disable oom_score_adj', forbid(LIMITS_HINT)),
+  ...ruleForKeys('dns dns_opt dns_search mac_address', forbid('Remove it.')),
+} satisfies Record<string, PolicyRule>;
 
-function linkFault(link: string, scope: About) {
+function linkFault(link: string, scope: PolicyScope) {
   const [service = '', alias = service] = link.split(':');
   if (!scope.services.includes(service))
     return { what: `${link} is not a service of this app`, instead: 'Use a service of this app.' };

@@ -1,17 +1,17 @@
 import { siteAddresses } from '../../render/caddyfile/address.ts';
 import { readCaddyfile } from '../../render/caddyfile/app.ts';
-import { judge } from '../../render/caddyfile/judge.ts';
+import { validateCaddyfile } from '../../render/caddyfile/judge.ts';
 import { parseHaproxy } from '../../render/haproxy/definition.ts';
-import { readBind } from '../../render/haproxy/line.ts';
-import { bindsOf, isBuiltIn } from '../../render/haproxy/sections.ts';
+import { parseBindPorts } from '../../render/haproxy/line.ts';
+import { frontendBinds, isBuiltInFrontend } from '../../render/haproxy/sections.ts';
 import { parseCheckUrls } from '../definition/checks.ts';
 import { withOwnContainers } from '../stand-ins.ts';
-import { isHostAllowed, isPortAllowed, portsText } from './hosts.ts';
-import { type About, type Fault, ifReadable, type Rule } from './rule.ts';
+import { isHostAllowed, isPortAllowed, portRangeHint } from './hosts.ts';
+import { ignoreInvalid, type PolicyFault, type PolicyRule, type PolicyScope } from './rule.ts';
 
-type SiteFault = Omit<Fault, 'path'>;
+type SiteFault = Omit<PolicyFault, 'path'>;
 
-function hostFaults(hosts: readonly string[], { limits }: About): SiteFault[] {
+function hostFaults(hosts: readonly string[], { limits }: PolicyScope): SiteFault[] {
   const hint =
     limits.domains.length === 0
       ? 'Ask a cluster admin for a domain.'
@@ -21,14 +21,14 @@ function hostFaults(hosts: readonly string[], { limits }: About): SiteFault[] {
     .map((host) => ({ what: `${host} is not an allowed domain`, instead: hint, needle: host }));
 }
 
-function portFaults(source: string, { limits: { ports } }: About): SiteFault[] {
+function portFaults(source: string, { limits: { ports } }: PolicyScope): SiteFault[] {
   return Object.entries(parseHaproxy(source)).flatMap(([key, { frontend, backends }]) => {
-    if (isBuiltIn(key)) {
+    if (isBuiltInFrontend(key)) {
       const what = `${key} is the frontend that all sites share`;
       return [{ what, instead: 'Use `CADDYFILE` instead.', needle: key }];
     }
-    const bound = bindsOf(frontend ?? {}).flatMap((bind) => {
-      const ranges = readBind(bind);
+    const bound = frontendBinds(frontend ?? {}).flatMap((bind) => {
+      const ranges = parseBindPorts(bind);
       return typeof ranges === 'string' ? [] : ranges;
     });
     const peers = backends.flatMap(({ peer_port: port }) =>
@@ -38,7 +38,7 @@ function portFaults(source: string, { limits: { ports } }: About): SiteFault[] {
       .filter(([from, to]) => !isPortAllowed(from, to, ports))
       .map(([from, to]) => ({
         what: `you are not allowed to use node port ${from === to ? from : `${from}-${to}`}`,
-        instead: portsText(ports),
+        instead: portRangeHint(ports),
         needle: `${from}`,
       }));
   });
@@ -85,13 +85,13 @@ function lineFaults(source: string): SiteFault[] {
  * other apps may use the same service names, so service names are replaced by container names
  * before the check. Faults that apply to every app are reported elsewhere.
  */
-function reachFaults(text: string, { project, upstreamServices }: About): SiteFault[] {
+function reachFaults(text: string, { project, upstreamServices }: PolicyScope): SiteFault[] {
   const containers = upstreamServices.map((name) => [name, `${project}-${name}-1`] as const);
   const file = readCaddyfile(withOwnContainers(text, Object.fromEntries(containers)));
   const own = new Set(containers.map(([, container]) => container.toLowerCase()));
   const isOwn = (host: string) => host === '$container' || own.has(host.replace(/\d+$/, '1'));
-  const generalFaults = new Set(judge(file, []).map(({ message }) => message));
-  const faults = judge(file, [], isOwn).filter(({ message }) => !generalFaults.has(message));
+  const generalFaults = new Set(validateCaddyfile(file, []).map(({ message }) => message));
+  const faults = validateCaddyfile(file, [], isOwn).filter(({ message }) => !generalFaults.has(message));
   return faults.map(({ message, hint = '' }) => {
     const [, needle, why = ''] = /^CADDYFILE line \d+, column \d+: "(.*?)" (.*)$/s.exec(message) ?? [];
     return needle === undefined
@@ -100,20 +100,20 @@ function reachFaults(text: string, { project, upstreamServices }: About): SiteFa
   });
 }
 
-const VARIABLES: Readonly<Record<string, (value: string, scope: About) => SiteFault[]>> = {
+const VARIABLES: Readonly<Record<string, (value: string, scope: PolicyScope) => SiteFault[]>> = {
   // A file that parses but cannot be checked is an error.
   CADDYFILE: (value, scope) =>
-    ifReadable(() => [readCaddyfile(value)]).flatMap((file) => [
+    ignoreInvalid(() => [readCaddyfile(value)]).flatMap((file) => [
       ...hostFaults(
         siteAddresses(file).map(({ host }) => host),
         scope,
       ),
       ...reachFaults(value, scope),
     ]),
-  HAPROXY: (value, scope) => ifReadable(() => [...portFaults(value, scope), ...lineFaults(value)]),
+  HAPROXY: (value, scope) => ignoreInvalid(() => [...portFaults(value, scope), ...lineFaults(value)]),
   // The Consul agent requests these URLs from the node, which has more network access than the app.
   CONSUL_CHECK_URLS: (value, scope) => {
-    const urls = ifReadable(() => parseCheckUrls(value, { isOld: true }));
+    const urls = ignoreInvalid(() => parseCheckUrls(value, { isOld: true }));
     return hostFaults(
       urls.map((url) => new URL(url).hostname),
       scope,
@@ -122,7 +122,7 @@ const VARIABLES: Readonly<Record<string, (value: string, scope: About) => SiteFa
 };
 
 /** Checks the domains and ports that a service requests through its environment variables. */
-export const environment: Rule = (value, path, scope) =>
+export const environmentRule: PolicyRule = (value, path, scope) =>
   Object.entries(VARIABLES).flatMap(([name, faultsOf]) => {
     const text = (value as Record<string, unknown> | null)?.[name];
     if (typeof text !== 'string' || text.trim() === '') return [];

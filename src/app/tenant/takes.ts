@@ -1,19 +1,22 @@
-import { boundsOf } from '../../access/bounds.ts';
+import { serviceLimitsOf } from '../../access/bounds.ts';
 import { SERVICE_DEFAULTS, type Tenant } from '../../access/people.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
 /** The maximum CPUs and memory (in bytes) that services may use. */
-export type Takes = { cpus: number; memory: number };
+export type ResourceTotals = { cpus: number; memory: number };
 
-type ServiceModel = Parameters<typeof boundsOf>[0] & { scale?: number; deploy?: { replicas?: number } };
+type ServiceModel = Parameters<typeof serviceLimitsOf>[0] & {
+  scale?: number;
+  deploy?: { replicas?: number };
+};
 
 /** Returns the total for one node of all services in a compose model, or of the named ones. */
-export function takesOf(config: unknown, names?: readonly string[]): Takes {
+export function resourceTotalsOf(config: unknown, names?: readonly string[]): ResourceTotals {
   const services = (config as { services?: Record<string, ServiceModel> } | null)?.services ?? {};
   const sum = { cpus: 0, memory: 0 };
   for (const [name, service] of Object.entries(services)) {
     if (names && !names.includes(name)) continue;
-    const { cpus, memory } = boundsOf(service);
+    const { cpus, memory } = serviceLimitsOf(service);
     const count = service.scale ?? service.deploy?.replicas ?? 1;
     sum.cpus += count * cpus;
     sum.memory += count * memory;
@@ -22,7 +25,7 @@ export function takesOf(config: unknown, names?: readonly string[]): Takes {
 }
 
 /** Returns the total of several apps. An app that an older version deployed has no value. */
-export const sumOf = (all: readonly (Takes | null | undefined)[]): Takes => ({
+export const sumResourceTotals = (all: readonly (ResourceTotals | null | undefined)[]): ResourceTotals => ({
   cpus: rounded(all.reduce((sum, each) => sum + (each?.cpus ?? 0), 0)),
   memory: all.reduce((sum, each) => sum + (each?.memory ?? 0), 0),
 });
@@ -33,11 +36,11 @@ const rounded = (cpus: number): number => Math.round(cpus * 1000) / 1000;
  * Returns the total across all nodes of an app. The master runs all services, and each additional
  * node runs only the multi-node ones.
  */
-export function takesOnAll(
-  onMaster: Takes,
-  perAdditionalNode: Takes | undefined,
+export function resourceTotalsAcrossNodes(
+  onMaster: ResourceTotals,
+  perAdditionalNode: ResourceTotals | undefined,
   additionalNodeCount: number,
-): Takes {
+): ResourceTotals {
   const { cpus, memory } = perAdditionalNode ?? { cpus: 0, memory: 0 };
   return {
     cpus: rounded(onMaster.cpus + additionalNodeCount * cpus),
@@ -50,12 +53,12 @@ const MIB = 1024 * 1024;
 const formatCpus = (cpus: number): string => `${cpus} ${cpus === 1 ? 'CPU' : 'CPUs'}`;
 
 /** Returns an error if the app and the tenant's other apps together exceed the tenant's limits. */
-export function excess(
+export function quotaExceededError(
   { limits }: Tenant,
-  own: Takes,
-  others: readonly (Takes | null | undefined)[],
+  own: ResourceTotals,
+  others: readonly (ResourceTotals | null | undefined)[],
 ): CoveyError | undefined {
-  const { cpus, memory } = sumOf([own, ...others]);
+  const { cpus, memory } = sumResourceTotals([own, ...others]);
   const faults = [
     ...(limits.cpus !== undefined && cpus > limits.cpus + 1e-6
       ? [`${formatCpus(cpus)} (limit: ${limits.cpus})`]

@@ -2,11 +2,11 @@ import type { Command } from 'commander';
 import { formatSize } from '../../access/sizes.ts';
 import type { Limits, Limits__Output as ReportedLimits } from '../../generated/covey/v1/Limits.ts';
 import type { TenantUse__Output as TenantUse } from '../../generated/covey/v1/TenantUse.ts';
-import { collect, count } from '../options.ts';
-import { ports, processors, size } from './amounts.ts';
+import { collectRepeatedOption, parsePositiveIntegerOption } from '../options.ts';
+import { parseCpusOption, parsePortRangeOption, parseSizeOption } from './amounts.ts';
 
 /** The flags that set a tenant's limits. The value `none` is stored as 0 or as an empty list. */
-export interface LimitOptions {
+export interface TenantLimitOptions {
   repo?: string[];
   domain?: string[];
   node?: string[];
@@ -25,21 +25,25 @@ export function addLimitOptions(command: Command): Command {
     .option(
       '--repo <pattern>',
       'allow deploys from these repositories, such as "git.example.com/agency/*" (repeatable)',
-      collect,
+      collectRepeatedOption,
     )
-    .option('--domain <domain>', 'allow this domain, such as "*.agency.example" (repeatable)', collect)
-    .option('--node <node>', 'allow this node (repeatable); `all` allows every node', collect)
+    .option(
+      '--domain <domain>',
+      'allow this domain, such as "*.agency.example" (repeatable)',
+      collectRepeatedOption,
+    )
+    .option('--node <node>', 'allow this node (repeatable); `all` allows every node', collectRepeatedOption)
     .option(
       '--runtime <name>',
       "run all of the tenant's containers with this Docker runtime, such as runsc (gVisor)",
     )
-    .option('--apps <n>', 'limit the number of apps', orNone(count))
-    .option('--cpus <n>', 'limit the total CPUs of all apps', orNone(processors))
-    .option('--memory <size>', 'limit the total memory of all apps, such as 4G', orNone(size))
-    .option('--disk <size>', 'limit the size of volumes and containers per node', orNone(size))
-    .option('--images <size>', 'limit the size of images per node', orNone(size))
+    .option('--apps <n>', 'limit the number of apps', orNone(parsePositiveIntegerOption))
+    .option('--cpus <n>', 'limit the total CPUs of all apps', orNone(parseCpusOption))
+    .option('--memory <size>', 'limit the total memory of all apps, such as 4G', orNone(parseSizeOption))
+    .option('--disk <size>', 'limit the size of volumes and containers per node', orNone(parseSizeOption))
+    .option('--images <size>', 'limit the size of images per node', orNone(parseSizeOption))
     .option('--ports <from-to>', 'allow publishing these node ports, such as 20000-20099', (text) =>
-      text === 'none' ? [0, 0] : ports(text),
+      text === 'none' ? [0, 0] : parsePortRangeOption(text),
     );
 }
 
@@ -49,7 +53,10 @@ const orNone =
     text === 'none' ? 0 : parse(text);
 
 /** Returns the current limits with the options applied. Limits without an option do not change. */
-export function changedLimits(options: LimitOptions, current: ReportedLimits | null | undefined): Limits {
+export function applyLimitOptions(
+  options: TenantLimitOptions,
+  current: ReportedLimits | null | undefined,
+): Limits {
   const { repo, domain, node, apps, cpus, memory, disk, images, ports: range, runtime } = options;
   const list = (values: string[] | undefined, emptyKeyword: string, previous: string[] = []) =>
     values === undefined ? previous : values.filter((each) => each !== emptyKeyword);
@@ -68,7 +75,7 @@ export function changedLimits(options: LimitOptions, current: ReportedLimits | n
   };
 }
 
-export const aligned = (rows: readonly (readonly [string, string])[]): string[] =>
+export const alignLabeledRows = (rows: readonly (readonly [string, string])[]): string[] =>
   rows.map(([label, value]) => `${label.padEnd(14)}${value}`);
 
 /**

@@ -3,8 +3,8 @@ import type { Token__Output as Token } from '../../generated/covey/v1/Token.ts';
 import type { TokensReply__Output as TokensReply } from '../../generated/covey/v1/TokensReply.ts';
 import { parseInterval } from '../../lib/durations.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { ask } from '../ask.ts';
-import { plain, table, time } from '../output.ts';
+import { callAndPrint } from '../ask.ts';
+import { formatTable, formatUtcTime, sanitizeLine } from '../output.ts';
 
 const help = `
 A token authenticates a program or a person as a user, without a certificate.
@@ -24,13 +24,13 @@ export function tokenCommand(): Command {
     .option('--for <time>', 'expire the token after this time, such as 12h or 90d (default: never)')
     .action(async (user: string, options: { note?: string; for?: string }, subcommand: Command) => {
       const seconds = options.for === undefined ? 0 : parseInterval(options.for) / 1_000;
-      await ask(
+      await callAndPrint(
         subcommand,
         clusterMethods.MakeToken,
         { user, note: options.note ?? '', seconds },
         (reply) => {
           // The notice goes to standard error, so that the token alone can be piped.
-          if (reply.token) process.stderr.write(`${plain(createdText(reply.token))}\n`);
+          if (reply.token) process.stderr.write(`${sanitizeLine(createdText(reply.token))}\n`);
           return reply.text;
         },
       );
@@ -41,7 +41,7 @@ export function tokenCommand(): Command {
     .addHelpText('after', '\nExample:\n  covey token list agency')
     .argument('[user]', 'user whose tokens to list (default: all users)')
     .action(async (user = '', _: object, subcommand: Command) => {
-      await ask(subcommand, clusterMethods.Tokens, { user }, tokensText);
+      await callAndPrint(subcommand, clusterMethods.Tokens, { user }, tokensText);
     });
   command
     .command('remove')
@@ -50,13 +50,13 @@ export function tokenCommand(): Command {
     .argument('<id>', 'ID of the token, as listed by `covey token list`')
     .action(async (id: string, _: object, subcommand: Command) => {
       const text = `Revoked token ${id}.`;
-      await ask(subcommand, clusterMethods.RemoveToken, { id }, () => text);
+      await callAndPrint(subcommand, clusterMethods.RemoveToken, { id }, () => text);
     });
   return command;
 }
 
 function createdText({ id, user, until }: Token): string {
-  const validity = until === 0 ? 'valid until it is revoked' : `valid until ${time(until)}`;
+  const validity = until === 0 ? 'valid until it is revoked' : `valid until ${formatUtcTime(until)}`;
   return `covey: Created token ${id} for ${user}, ${validity}. It will not be shown again.`;
 }
 
@@ -66,11 +66,11 @@ function tokensText({ tokens }: TokensReply): string {
     each.error === '' ? each.user : 'unreadable',
     each.note || '-',
     each.by || '-',
-    time(each.since),
+    formatUtcTime(each.since),
     untilText(each.until),
   ]);
-  return table(['TOKEN', 'USER', 'NOTE', 'BY', 'SINCE', 'UNTIL'], rows, 'No tokens.');
+  return formatTable(['TOKEN', 'USER', 'NOTE', 'BY', 'SINCE', 'UNTIL'], rows, 'No tokens.');
 }
 
 const untilText = (until: number): string =>
-  until > 0 && until <= Date.now() ? `expired ${time(until)}` : time(until, 'no expiry');
+  until > 0 && until <= Date.now() ? `expired ${formatUtcTime(until)}` : formatUtcTime(until, 'no expiry');

@@ -7,12 +7,18 @@ import type { User__Output as User } from '../../generated/covey/v1/User.ts';
 import type { UsersReply__Output as UsersReply } from '../../generated/covey/v1/UsersReply.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { ask } from '../ask.ts';
-import { listed, plain, print, printJson, table, time } from '../output.ts';
-import { type Session, withPeer } from '../session.ts';
-import { addLimitOptions, aligned, changedLimits, type LimitOptions, limitRows } from './limits.ts';
+import { callAndPrint } from '../ask.ts';
+import { formatTable, formatTitledList, formatUtcTime, print, printJson, sanitizeLine } from '../output.ts';
+import { type CliSession, withPeer } from '../session.ts';
+import {
+  addLimitOptions,
+  alignLabeledRows,
+  applyLimitOptions,
+  limitRows,
+  type TenantLimitOptions,
+} from './limits.ts';
 
-type Options = LimitOptions & { role?: string };
+type Options = TenantLimitOptions & { role?: string };
 
 const roleOption = () =>
   new Option('--role <role>', "set the user's role; see docs/guides/access.md").choices(ROLES);
@@ -70,7 +76,7 @@ export function userCommand(): Command {
     .description('list the users')
     .addHelpText('after', '\nExample:\n  covey user list')
     .action(async (_: object, subcommand: Command) => {
-      await ask(subcommand, clusterMethods.Users, {}, usersText);
+      await callAndPrint(subcommand, clusterMethods.Users, {}, usersText);
     });
   command
     .command('show')
@@ -88,7 +94,7 @@ export function userCommand(): Command {
     .addHelpText('after', '\nExample:\n  covey user remove agency')
     .argument('<name>', 'name of the user')
     .action(async (name: string, _: object, subcommand: Command) => {
-      await ask(subcommand, clusterMethods.RemoveUser, { name }, removedText);
+      await callAndPrint(subcommand, clusterMethods.RemoveUser, { name }, removedText);
     });
   command
     .command('block')
@@ -124,7 +130,7 @@ export function userCommand(): Command {
         options: { subject?: string; next?: true; disable?: true },
         subcommand: Command,
       ) => {
-        await ask(subcommand, clusterMethods.BindUser, { name, ...options }, boundText);
+        await callAndPrint(subcommand, clusterMethods.BindUser, { name, ...options }, boundText);
       },
     );
   return command;
@@ -136,7 +142,7 @@ function throwUnknownUser(name: string): never {
   });
 }
 
-async function findUser(name: string, { connection, signal }: Session): Promise<User | undefined> {
+async function findUser(name: string, { connection, signal }: CliSession): Promise<User | undefined> {
   const { users } = await connection.call(clusterMethods.Users, {}, { signal });
   return users.find((each) => each.name === name);
 }
@@ -151,7 +157,7 @@ function toUserSpec(options: Options, current: User | undefined): UserSpec {
     role: roleName,
     blocked: current?.blocked ?? false,
     // The peer rejects limits for roles other than tenant, so they are sent if the user set any.
-    limits: isTenant ? (changedLimits(limits, current?.limits) as User['limits']) : null,
+    limits: isTenant ? (applyLimitOptions(limits, current?.limits) as User['limits']) : null,
   };
 }
 
@@ -178,29 +184,29 @@ async function updateUser(
   });
 }
 
-function printUser(account: User, { json }: Session): void {
+function printUser(account: User, { json }: CliSession): void {
   if (json) printJson(account);
   else print(userText(account));
 }
 
 function userText(account: User): string {
   const { name, role: roleName, blocked, limits, apps, use, tokens, error } = account;
-  if (error !== '') return plain(`User ${name} is denied access: ${error}`);
-  const title = `${plain(name)}: ${plain(roleName)}${blocked ? ', blocked' : ''}`;
+  if (error !== '') return sanitizeLine(`User ${name} is denied access: ${error}`);
+  const title = `${sanitizeLine(name)}: ${sanitizeLine(roleName)}${blocked ? ', blocked' : ''}`;
   const rows = limits ? limitRows(limits, apps, use) : [];
   const extraRows: [string, string][] = [['tokens', String(tokens)]];
   if (account.login) extraRows.push(['login', loginText(account.login)]);
   if (apps.length > 0) extraRows.push(['owns', apps.join(', ')]);
-  return listed(title, aligned([...rows, ...extraRows]));
+  return formatTitledList(title, alignLabeledRows([...rows, ...extraRows]));
 }
 
 function loginText({ issuer, subject, disabled }: LoginBinding): string {
-  return disabled ? 'disabled' : plain(`account ${subject}${issuer && ` at ${issuer}`}`);
+  return disabled ? 'disabled' : sanitizeLine(`account ${subject}${issuer && ` at ${issuer}`}`);
 }
 
 function boundText({ name, login, sessions }: BindUserReply): string {
   const bound = login ? loginText(login) : 'the next account that signs in under this name';
-  return `Login of ${plain(name)}: ${bound}. Sessions revoked: ${sessions.length}.`;
+  return `Login of ${sanitizeLine(name)}: ${bound}. Sessions revoked: ${sessions.length}.`;
 }
 
 function usersText({ users }: UsersReply): string {
@@ -211,10 +217,10 @@ function usersText({ users }: UsersReply): string {
     String(each.apps.length),
     String(each.tokens),
     each.by || '-',
-    time(each.since),
+    formatUtcTime(each.since),
   ]);
   const emptyText = 'No users. Anyone with an operator certificate is an admin.';
-  return table(['USER', 'ROLE', 'STATE', 'APPS', 'TOKENS', 'BY', 'SINCE'], rows, emptyText);
+  return formatTable(['USER', 'ROLE', 'STATE', 'APPS', 'TOKENS', 'BY', 'SINCE'], rows, emptyText);
 }
 
 function removedText({ name, apps, tokens }: RemoveUserReply): string {
@@ -224,5 +230,5 @@ function removedText({ name, apps, tokens }: RemoveUserReply): string {
       ? [`Their apps keep running, and operators must now manage them: ${apps.join(', ')}`]
       : []),
   ];
-  return lines.map(plain).join('\n');
+  return lines.map(sanitizeLine).join('\n');
 }

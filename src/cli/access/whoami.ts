@@ -1,22 +1,24 @@
 import { Command } from 'commander';
 import type { WhoAmIReply__Output as WhoAmIReply } from '../../generated/covey/v1/WhoAmIReply.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { ask } from '../ask.ts';
-import { listed, plain } from '../output.ts';
-import { aligned, limitRows } from './limits.ts';
+import { callAndPrint } from '../ask.ts';
+import { formatTitledList, sanitizeLine } from '../output.ts';
+import { alignLabeledRows, limitRows } from './limits.ts';
 
 export function whoamiCommand(): Command {
   return new Command('whoami')
     .description('show your user name, role and limits')
     .addHelpText('after', '\nExample:\n  covey whoami')
     .action(async (_: object, command: Command) => {
-      await ask(command, clusterMethods.WhoAmI, {}, whoAmIText);
+      await callAndPrint(command, clusterMethods.WhoAmI, {}, whoAmIText);
     });
 }
 
 function whoAmIText({ name, role, token, limits, apps, use }: WhoAmIReply): string {
   const tokenNote = token === '' ? '' : `, authenticated with token ${token}`;
-  const title = plain(role === 'peer' ? `${name}: node, with full access` : `${name}: ${role}${tokenNote}`);
+  const title = sanitizeLine(
+    role === 'peer' ? `${name}: node, with full access` : `${name}: ${role}${tokenNote}`,
+  );
   const rows = limits ? limitRows(limits, apps, use) : [];
-  return listed(title, aligned(rows));
+  return formatTitledList(title, alignLabeledRows(rows));
 }

@@ -1,12 +1,12 @@
 import { type Command, InvalidArgumentError } from 'commander';
-import type { Limits } from '../../access/people.ts';
-import { ports, processors, size } from '../access/amounts.ts';
-import { collect } from '../options.ts';
+import type { TenantLimits } from '../../access/people.ts';
+import { parseCpusOption, parsePortRangeOption, parseSizeOption } from '../access/amounts.ts';
+import { collectRepeatedOption } from '../options.ts';
 
 /**
  * The role that `covey check` assumes, and its limits. Limits that are not set are not enforced.
  */
-export interface AsOptions {
+export interface CheckAsOptions {
   as?: 'tenant';
   domain?: string[];
   submodules?: string[];
@@ -17,30 +17,34 @@ export interface AsOptions {
 
 const LIMIT_OPTIONS = ['domain', 'submodules', 'ports', 'cpus', 'memory'] as const;
 
-export function addAsOptions(command: Command): Command {
+export function addCheckAsOptions(command: Command): Command {
   return command
     .option('--as <role>', 'also apply the restrictions of this role; must be `tenant`', parseRole)
     .option(
       '--domain <domain>',
       'allow this domain, such as "*.agency.example" (repeatable; requires `--as`)',
-      collect,
+      collectRepeatedOption,
     )
     .option(
       '--submodules <pattern>',
       'allow submodules from these repositories, such as "git.example.com/agency/*" (repeatable; requires `--as`)',
-      collect,
+      collectRepeatedOption,
     )
     .option(
       '--ports <from-to>',
       'allow publishing these node ports, such as 20000-20099 (requires `--as`)',
-      ports,
+      parsePortRangeOption,
     )
-    .option('--cpus <n>', 'limit the total CPUs of all services (requires `--as`)', processors)
-    .option('--memory <size>', 'limit the total memory of all services, such as 4G (requires `--as`)', size);
+    .option('--cpus <n>', 'limit the total CPUs of all services (requires `--as`)', parseCpusOption)
+    .option(
+      '--memory <size>',
+      'limit the total memory of all services, such as 4G (requires `--as`)',
+      parseSizeOption,
+    );
 }
 
 /** Returns the name of the first limit option that was passed without `--as`, if any. */
-export const limitAlone = (options: AsOptions): string | undefined =>
+export const findLimitWithoutRole = (options: CheckAsOptions): string | undefined =>
   options.as ? undefined : LIMIT_OPTIONS.find((name) => options[name] !== undefined);
 
 function parseRole(text: string): 'tenant' {
@@ -48,7 +52,13 @@ function parseRole(text: string): 'tenant' {
   throw new InvalidArgumentError('The only supported role is `tenant`.');
 }
 
-export function limitsOf({ domain, submodules, ports, cpus, memory }: AsOptions): Limits {
+export function limitsFromCheckOptions({
+  domain,
+  submodules,
+  ports,
+  cpus,
+  memory,
+}: CheckAsOptions): TenantLimits {
   return {
     domains: domain ?? ['*'],
     repositories: submodules ?? ['**'],

@@ -1,38 +1,43 @@
 import { access, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { checksOf } from '../../app/definition/checks.ts';
+import { appChecksOf } from '../../app/definition/checks.ts';
 import { engineRequirements, isHonouredKey, NODE_COMPOSE } from '../../app/definition/compose-keys.ts';
-import { appPorts, caddyfilesInV2, type Examined, examine } from '../../app/definition/describe.ts';
-import { replicateEvery, schedulesOf, snapshotEvery } from '../../app/definition/schedules.ts';
+import {
+  appPorts,
+  caddyfilesInV2,
+  type ReleaseValidation,
+  validateRelease,
+} from '../../app/definition/describe.ts';
+import { replicationIntervalMs, schedulesOf, snapshotIntervalMs } from '../../app/definition/schedules.ts';
 import { type Identity, identify, projectOf } from '../../app/identity.ts';
 import { mountedPaths } from '../../app/outside.ts';
-import { examineOwned, refusedSubmodules } from '../../app/tenant/examine.ts';
-import { formatRefusal } from '../../app/tenant/refusal.ts';
-import { excess, takesOf } from '../../app/tenant/takes.ts';
+import { submoduleViolations, validateTenantRelease } from '../../app/tenant/examine.ts';
+import { formatPolicyViolation } from '../../app/tenant/refusal.ts';
+import { quotaExceededError, resourceTotalsOf } from '../../app/tenant/takes.ts';
 import { loadToolEnvironment } from '../../config/caller.ts';
-import { checkTitles, fromServiceJson } from '../../consul/registration.ts';
+import { describeServiceChecks, parseServiceJson } from '../../consul/registration.ts';
 import { assertServiceJson } from '../../consul/service-rules.ts';
 import { openCheckout } from '../../docker/compose/checkout.ts';
-import { makeCompose } from '../../docker/compose/compose.ts';
-import { filesAmong, readServiceJson } from '../../docker/compose/release-files.ts';
+import { createCompose } from '../../docker/compose/compose.ts';
+import { findFilePaths, readServiceJson } from '../../docker/compose/release-files.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning, type WarningFields, warningFields } from '../../lib/warnings.ts';
-import { indented, plain } from '../output.ts';
+import { indentMessage, sanitizeLine } from '../output.ts';
 import { createWarningPrinter } from '../warning-text.ts';
-import { type AsOptions, limitsOf } from './check-as.ts';
+import { type CheckAsOptions, limitsFromCheckOptions } from './check-as.ts';
 import { ignoredComposeInputs, ignoredFilesWarning, withNodeView } from './ignored-files.ts';
 
-export interface CheckOptions extends AsOptions {
+export interface CheckOptions extends CheckAsOptions {
   repo?: string;
   branch?: string;
   driver: string;
 }
 
 /** The result of `covey check`. With `--json`, it is printed unchanged. */
-interface CheckResult extends Omit<Examined, 'warnings'>, WarningFields {
+interface CheckResult extends Omit<ReleaseValidation, 'warnings'>, WarningFields {
   dir: string;
   /** The app's name. Present only if the repository and the branch were specified. */
   name?: string;
@@ -46,7 +51,7 @@ interface CheckResult extends Omit<Examined, 'warnings'>, WarningFields {
 }
 
 /** Validates a checkout, using the model that `docker compose` loads from it. */
-export async function checkFolder(
+export async function checkAppDirectory(
   dir: string,
   { repo, branch, driver, ...options }: CheckOptions,
   signal: AbortSignal,
@@ -66,7 +71,7 @@ export async function checkFolder(
   const warnings = ignored.length > 0 ? [ignoredFilesWarning(ignored)] : [];
   const local = { dir, project, ignored, signal };
   const tenantCheck = options.as && (await checkAsTenant(local, { driver, options, problems }));
-  problems.push(...(tenantCheck?.refusals.map(formatRefusal) ?? []));
+  problems.push(...(tenantCheck?.refusals.map(formatPolicyViolation) ?? []));
   // Skip the model if the tenant check could not read it: it may include any file from outside the
   // repository.
   const onWarning = (warning: Problem) => void warnings.push(warning);
@@ -81,7 +86,10 @@ export async function checkFolder(
         message: `The nodes must meet this requirement: ${message}.`,
       }),
     );
-  const quotaError = tenantCheck && config !== undefined && excess(tenantCheck.tenant, takesOf(config), []);
+  const quotaError =
+    tenantCheck &&
+    config !== undefined &&
+    quotaExceededError(tenantCheck.tenant, resourceTotalsOf(config), []);
   if (quotaError) problems.push(`${quotaError.message} ${quotaError.hint}`);
   const hasUpdateScript = await access(join(dir, 'update.sh')).then(
     () => true,
@@ -91,13 +99,13 @@ export async function checkFolder(
   const examined =
     config === undefined
       ? { problems: [], warnings: [] }
-      : examine(
+      : validateRelease(
           {
             config,
             project,
             commit: '',
             folder: dir,
-            files: await filesAmong(mountedPaths(config)),
+            files: await findFilePaths(mountedPaths(config)),
             driver,
             hasUpdateScript,
             serviceJson: serviceJson?.text ?? '',
@@ -127,17 +135,19 @@ async function loadServiceJson(dir: string): Promise<{ text: string } | undefine
 
 function checkLines({ urls, checkUrls, serviceJson }: NonNullable<CheckResult['release']>): string[] {
   const record = { urls: urls.join(','), check_urls: checkUrls, service_json: serviceJson };
-  const { urls: httpUrls, definition } = checksOf(record);
-  return definition === '' ? httpUrls.map((url) => `GET ${url}`) : checkTitles(fromServiceJson(definition));
+  const { urls: httpUrls, definition } = appChecksOf(record);
+  return definition === ''
+    ? httpUrls.map((url) => `GET ${url}`)
+    : describeServiceChecks(parseServiceJson(definition));
 }
 
 /** Applies the restrictions on a tenant's repository, as a node does. */
 async function checkAsTenant(
   local: LocalProject,
-  { driver, options, problems }: { driver: string; options: AsOptions; problems: string[] },
+  { driver, options, problems }: { driver: string; options: CheckAsOptions; problems: string[] },
 ) {
   const { dir, project } = local;
-  const tenant = { name: 'tenant', limits: limitsOf(options) };
+  const tenant = { name: 'tenant', limits: limitsFromCheckOptions(options) };
   const checkout = openCheckout(dir, () => composeConfig(local, { allProfiles: true }));
   const nodeCheckout = {
     ...checkout,
@@ -150,9 +160,12 @@ async function checkAsTenant(
     },
   };
   const examined = await collectProblem(problems, () =>
-    examineOwned(nodeCheckout, { limits: tenant.limits, project, folder: dir, driver, taken: [] }),
+    validateTenantRelease(nodeCheckout, { limits: tenant.limits, project, folder: dir, driver, taken: [] }),
   );
-  const submoduleRefusals = refusedSubmodules((await nodeCheckout.read('.gitmodules')) ?? '', tenant.limits);
+  const submoduleRefusals = submoduleViolations(
+    (await nodeCheckout.read('.gitmodules')) ?? '',
+    tenant.limits,
+  );
   return {
     tenant,
     isRead: false, // stays false if compose rejects the project
@@ -174,7 +187,7 @@ const DROPPED_BY_OLD_COMPOSE =
   /^[^#\n]*\b(gpus|recursive|(?:post_start|pre_stop)(?=[\s\S]*privileged))["']?\s*:/m;
 
 /** As on a node, the caller's environment variables do not reach compose. */
-const localCompose = () => makeCompose({ env: loadToolEnvironment() });
+const localCompose = () => createCompose({ env: loadToolEnvironment() });
 
 /** @throws CoveyError `unavailable` if the local compose is older than that of the nodes */
 async function assertCurrentCompose(symptom: string, signal: AbortSignal): Promise<void> {
@@ -250,13 +263,13 @@ function isDirectory(dir: string): Promise<boolean> {
  * Returns the problems, or a summary of the release that a deploy would create. Appends the
  * CADDYFILEs if `showCaddyfile` is set.
  */
-export function checkedText(result: CheckResult, showCaddyfile: boolean): string {
+export function checkResultText(result: CheckResult, showCaddyfile: boolean): string {
   const { problems, warningDetails, caddyfiles } = result;
   const lines =
     problems.length > 0
       ? [`${problems.length === 1 ? '1 problem' : `${problems.length} problems`} in ${result.dir}:`]
       : [];
-  lines.push(...problems.map(indented));
+  lines.push(...problems.map(indentMessage));
   if (problems.length === 0 && result.release !== undefined)
     lines.push(...releaseLines(result, result.release));
   lines.push(...createWarningPrinter().list(warningDetails));
@@ -273,8 +286,8 @@ function releaseLines(
   const schedules = schedulesOf(release.volumes);
   const volumes = release.volumes.map(({ full, driver, replicated, ofEach }) => {
     if (!replicated && !ofEach) return `${full}  not replicated (driver ${driver})`;
-    const every = replicateEvery({ slave: 'any', schedules }, full);
-    const snapshots = snapshotEvery({ slave: ofEach ? null : 'any', schedules }, full);
+    const every = replicationIntervalMs({ slave: 'any', schedules }, full);
+    const snapshots = snapshotIntervalMs({ slave: ofEach ? null : 'any', schedules }, full);
     const retention = schedules.find(({ volume }) => volume === full)?.retention;
     const replication = `replicated ${every === 0 ? 'only when the app moves' : `every ${formatDuration(every)}`}`;
     return [
@@ -319,5 +332,5 @@ function balancedLines({ balanced }: NonNullable<CheckResult['release']>): strin
 }
 
 function section(title: string, items: readonly string[]): string[] {
-  return items.length === 0 ? [] : [`${title}:`, ...items.map((item) => `  ${plain(item)}`)];
+  return items.length === 0 ? [] : [`${title}:`, ...items.map((item) => `  ${sanitizeLine(item)}`)];
 }

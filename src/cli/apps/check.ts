@@ -2,11 +2,11 @@ import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { defaultDriver } from '../../config/schema.ts';
 import { asCoveyError } from '../../lib/errors.ts';
-import { problems as problemsFound, unchecked } from '../exit.ts';
+import { EXIT_CHECK_NOT_RUN, EXIT_PROBLEMS } from '../exit.ts';
 import { isJson } from '../options.ts';
 import { print, printError, printJson } from '../output.ts';
 import { interruptible } from '../session.ts';
-import { addAsOptions, limitAlone } from './check-as.ts';
+import { addCheckAsOptions, findLimitWithoutRole } from './check-as.ts';
 import type { CheckOptions } from './check-folder.ts';
 
 interface Options extends CheckOptions {
@@ -32,13 +32,13 @@ export function checkCommand(): Command {
     .option('--branch <name>', 'use this branch or tag for the app name; requires `--repo`')
     .option('--driver <name>', 'treat volumes with this driver as replicated', defaultDriver)
     .option('--show-caddyfile', 'print each CADDYFILE in Caddy 2 syntax');
-  return addAsOptions(command)
+  return addCheckAsOptions(command)
     .addHelpText('after', help)
     .action(async (dir: string, options: Options, command: Command) => {
       if ((options.repo === undefined) !== (options.branch === undefined)) {
         command.error('error: `--repo` and `--branch` must be used together');
       }
-      const limitWithoutRole = limitAlone(options);
+      const limitWithoutRole = findLimitWithoutRole(options);
       if (limitWithoutRole !== undefined)
         command.error(`error: \`--${limitWithoutRole}\` requires \`--as tenant\``);
       const json = isJson(command);
@@ -50,13 +50,13 @@ export function checkCommand(): Command {
           const result = await checkFolder(resolve(dir), options, signal);
           if (json) printJson(result);
           else print(checkedText(result, options.showCaddyfile ?? false));
-          if (result.problems.length > 0) process.exitCode = problemsFound;
+          if (result.problems.length > 0) process.exitCode = EXIT_PROBLEMS;
         });
       } catch (thrown) {
         const error = asCoveyError(thrown);
         if (error.code === 'cancelled') throw error;
         printError(error, json);
-        process.exitCode = unchecked;
+        process.exitCode = EXIT_CHECK_NOT_RUN;
       }
     });
 }

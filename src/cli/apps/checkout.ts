@@ -1,12 +1,12 @@
 import { basename } from 'node:path';
-import { loadWholeEnvironment } from '../../config/caller.ts';
-import { outputOf, type RunOutcome, run } from '../../lib/command.ts';
+import { loadFullEnvironment } from '../../config/caller.ts';
+import { type CommandResult, runCommand, streamCommandOutput } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { withOutput } from '../../lib/output-block.ts';
 import { COMPOSE_FILE, ignoredComposeInputs } from './ignored-files.ts';
 
 /** The user's local git repository, and the branch to push. */
-export interface Checkout {
+export interface LocalCheckout {
   /**
    * The repository's name in the cluster. Defaults to the name of the last push, then to the
    * directory's.
@@ -42,18 +42,18 @@ const NAME_CONFIG_KEY = 'covey.name';
  * Inspects the repository that contains `directory`. It never changes or commits anything: only the
  * user knows which files are data or passwords, and a commit would store them permanently.
  */
-export async function checkoutAt(
+export async function inspectLocalCheckout(
   directory: string,
   options: { name?: string | undefined; branch?: string | undefined },
   signal: AbortSignal,
-): Promise<Checkout> {
+): Promise<LocalCheckout> {
   // LC_ALL=C keeps git's messages in English, because they are matched below.
-  const env = { ...loadWholeEnvironment(), LC_ALL: 'C' };
+  const env = { ...loadFullEnvironment(), LC_ALL: 'C' };
   const git = (
     args: readonly string[],
     accept: readonly number[] = [0],
     cwd = directory,
-  ): Promise<RunOutcome> => run('git', args, { cwd, env, signal, accept });
+  ): Promise<CommandResult> => runCommand('git', args, { cwd, env, signal, accept });
 
   const toplevel = await git(['rev-parse', '--show-toplevel'], [0, 128]);
   const root = toplevel.stdout.trim();
@@ -106,13 +106,17 @@ export async function checkoutAt(
     contains: async (earlier) =>
       (await git(['merge-base', '--is-ancestor', earlier, commit], [0, 1, 128])).exitCode === 0,
     pack: (base) =>
-      outputOf('git', ['pack-objects', '--revs', '--stdout', '--thin', '--delta-base-offset', '--quiet'], {
-        cwd: root,
-        env,
-        signal,
-        label: 'git pack-objects',
-        input: `${commit}\n${base === '' ? '' : `^${base}\n`}`,
-      }),
+      streamCommandOutput(
+        'git',
+        ['pack-objects', '--revs', '--stdout', '--thin', '--delta-base-offset', '--quiet'],
+        {
+          cwd: root,
+          env,
+          signal,
+          label: 'git pack-objects',
+          input: `${commit}\n${base === '' ? '' : `^${base}\n`}`,
+        },
+      ),
     saveName: async () => {
       if (name !== savedName) await git(['config', '--local', NAME_CONFIG_KEY, name]);
     },

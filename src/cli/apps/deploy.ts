@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto';
 import { Command } from 'commander';
 import type { DeployRequest } from '../../generated/covey/v1/DeployRequest.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { type Asked, operateBy } from '../operate.ts';
-import { PLAN, REQUEST_ID, WAIT } from '../options.ts';
+import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
+import { PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP } from '../options.ts';
 
 const help = `
 A failed deploy is undone. If \`--master\` differs from the current master, the
@@ -33,19 +33,26 @@ export function deployCommand(): Command {
     .option('--slave <node>', 'replicate the volumes to this node')
     .option('--same-commit', 'deploy the running commit instead of the newest commit of the branch')
     .option('--update', "run the release's update.sh before starting the app")
-    .option('--wait', WAIT)
-    .option('--plan', PLAN)
-    .option('--request-id <id>', REQUEST_ID)
+    .option('--wait', WAIT_HELP)
+    .option('--plan', PLAN_HELP)
+    .option('--request-id <id>', REQUEST_ID_HELP)
     .option(
       '--from-replica',
       "fail over from a lost master: start the app on `--master` from that node's replicas",
     )
     .option('--yes', 'skip the confirmation prompt of `--from-replica`')
     .addHelpText('after', help)
-    .action(async (repo: string, branch: string, options: DeployRequest & Asked, command: Command) => {
-      const { master, fromReplica, requestId } = options;
-      const request = { ...options, repo, branch, requestId: requestId || randomUUID() };
-      const question = fromReplica ? `Fail over to the replicas on ${master}?` : undefined;
-      await operateBy(command, clusterMethods.Deploy, request, { ...options, question });
-    });
+    .action(
+      async (
+        repo: string,
+        branch: string,
+        options: DeployRequest & ConfirmationOptions,
+        command: Command,
+      ) => {
+        const { master, fromReplica, requestId } = options;
+        const request = { ...options, repo, branch, requestId: requestId || randomUUID() };
+        const question = fromReplica ? `Fail over to the replicas on ${master}?` : undefined;
+        await runOperationCommand(command, clusterMethods.Deploy, request, { ...options, question });
+      },
+    );
 }

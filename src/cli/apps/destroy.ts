@@ -3,9 +3,9 @@ import { Command } from 'commander';
 import type { DestroyRequest } from '../../generated/covey/v1/DestroyRequest.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { findDeployedApp } from '../names/resolve.ts';
-import { type Asked, operateBy } from '../operate.ts';
-import { PLAN, REQUEST_ID, WAIT, YES } from '../options.ts';
-import type { Session } from '../session.ts';
+import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
+import { PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP, YES_HELP } from '../options.ts';
+import type { CliSession } from '../session.ts';
 
 const help = `
 covey retains snapshots of the replicated volumes. The data in all other volumes
@@ -21,19 +21,24 @@ export function destroyCommand(): Command {
     .argument('<app>', 'full or short name of the app, or the repository URL that it was deployed from')
     .argument('[branch]', 'branch or tag; required with a URL')
     .option('--lost', 'remove the app without contacting its master, which is permanently lost')
-    .option('--wait', WAIT)
-    .option('--plan', PLAN)
-    .option('--yes', YES)
-    .option('--request-id <id>', REQUEST_ID)
+    .option('--wait', WAIT_HELP)
+    .option('--plan', PLAN_HELP)
+    .option('--yes', YES_HELP)
+    .option('--request-id <id>', REQUEST_ID_HELP)
     .addHelpText('after', help)
     .action(
-      async (app: string, ref: string | undefined, options: DestroyRequest & Asked, command: Command) => {
-        const request = async (session: Session) => {
+      async (
+        app: string,
+        ref: string | undefined,
+        options: DestroyRequest & ConfirmationOptions,
+        command: Command,
+      ) => {
+        const request = async (session: CliSession) => {
           const { repo, branch } =
             ref === undefined ? await findDeployedApp(app, session, 'none') : { repo: app, branch: ref };
           return { ...options, repo, branch, requestId: options.requestId || randomUUID() };
         };
-        await operateBy(command, clusterMethods.Destroy, request, {
+        await runOperationCommand(command, clusterMethods.Destroy, request, {
           ...options,
           question: 'Destroy the app?',
         });

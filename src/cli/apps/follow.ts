@@ -2,8 +2,8 @@ import { Command } from 'commander';
 import type { FollowReply__Output as FollowReply } from '../../generated/covey/v1/FollowReply.ts';
 import { readWarnings } from '../../lib/warnings.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { ask } from '../ask.ts';
-import { APP, addFormerOption } from '../options.ts';
+import { callAndPrint } from '../ask.ts';
+import { APP_HELP, addFormerOption } from '../options.ts';
 import { createWarningPrinter } from '../warning-text.ts';
 
 const help = `
@@ -35,7 +35,7 @@ interface Options {
 export function followCommand(): Command {
   const definition = new Command('follow')
     .description("deploy new commits of an app's branch automatically")
-    .argument('<app>', APP)
+    .argument('<app>', APP_HELP)
     .option(
       '--not-between <hours>',
       'postpone deploys during these hours, such as 08:00-18:00; `none` removes the restriction',
@@ -62,7 +62,7 @@ export function followCommand(): Command {
       const { preview: trials = '', reportOtherHost = false } = options;
       const zone = options.zone ?? Intl.DateTimeFormat().resolvedOptions().timeZone;
       const request = { app, off, notBetween, zone, webhook, report, reportOtherHost, asDeclared, trials };
-      await ask(command, clusterMethods.Follow, request, off ? disabledText : enabledText, {
+      await callAndPrint(command, clusterMethods.Follow, request, off ? disabledText : enabledText, {
         isMessage: true,
       });
     });

@@ -12,8 +12,8 @@ import {
 } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { loadWholeEnvironment } from '../../config/caller.ts';
-import { run } from '../../lib/command.ts';
+import { loadFullEnvironment } from '../../config/caller.ts';
+import { runCommand } from '../../lib/command.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
@@ -33,8 +33,8 @@ export async function ignoredComposeInputs(dir: string, signal: AbortSignal): Pr
   const inputs = await composeInputs(dir);
   if (inputs.length === 0) return [];
   const args = ['--literal-pathspecs', 'ls-files', '-z', '--others', '--ignored', '--exclude-standard'];
-  const options = { cwd: dir, env: loadWholeEnvironment(), signal, accept: [0, 128] };
-  const result = await run('git', [...args, '--', ...inputs], options).catch((thrown) => {
+  const options = { cwd: dir, env: loadFullEnvironment(), signal, accept: [0, 128] };
+  const result = await runCommand('git', [...args, '--', ...inputs], options).catch((thrown) => {
     if (asCoveyError(thrown).code !== 'unavailable') throw thrown;
   });
   const ignored = (result?.stdout ?? '').split('\0');

@@ -1,7 +1,7 @@
 import { Argument, Command } from 'commander';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { resolveAppName } from '../names/resolve.ts';
-import { APP } from '../options.ts';
+import { APP_HELP } from '../options.ts';
 import { print, printJson } from '../output.ts';
 import { withPeer } from '../session.ts';
 
@@ -22,7 +22,7 @@ export function maintenanceCommand(): Command {
         'off',
       ]),
     )
-    .argument('<app>', APP)
+    .argument('<app>', APP_HELP)
     .addHelpText('after', help)
     .action(async (state: 'on' | 'off', typed: string, _: object, command: Command) => {
       await withPeer(command, async (session) => {

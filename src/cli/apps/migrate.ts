@@ -3,9 +3,9 @@ import type { AppRef } from '../../generated/covey/v1/AppRef.ts';
 import type { MigrateRequest } from '../../generated/covey/v1/MigrateRequest.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { resolveAppName } from '../names/resolve.ts';
-import { type Asked, operateBy } from '../operate.ts';
-import { PLAN, REQUEST_ID, YES } from '../options.ts';
-import type { Session } from '../session.ts';
+import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
+import { PLAN_HELP, REQUEST_ID_HELP, YES_HELP } from '../options.ts';
+import type { CliSession } from '../session.ts';
 
 const help = `
 Copies each replicated volume that both apps declare under the same name. The
@@ -26,24 +26,24 @@ export function migrateCommand(): Command {
     .argument('<target>', 'app whose data is replaced: its full or short name, or REPO#BRANCH')
     .option('--no-update', "skip the target's update.sh")
     .option('--wait', 'wait if another operation has locked either app, instead of failing')
-    .option('--plan', PLAN)
-    .option('--yes', YES)
-    .option('--request-id <id>', REQUEST_ID)
+    .option('--plan', PLAN_HELP)
+    .option('--yes', YES_HELP)
+    .option('--request-id <id>', REQUEST_ID_HELP)
     .addHelpText('after', help)
     .action(
       async (
         source: string,
         target: string,
-        options: MigrateRequest & Asked & { update: boolean },
+        options: MigrateRequest & ConfirmationOptions & { update: boolean },
         command: Command,
       ) => {
-        const request = async (session: Session) => ({
+        const request = async (session: CliSession) => ({
           ...options,
           source: await parseAppRef(source, session),
           target: await parseAppRef(target, session),
           noUpdate: !options.update,
         });
-        await operateBy(command, clusterMethods.Migrate, request, {
+        await runOperationCommand(command, clusterMethods.Migrate, request, {
           ...options,
           question: "Replace the target app's data?",
         });
@@ -52,7 +52,7 @@ export function migrateCommand(): Command {
 }
 
 /** Parses an app name or REPO#BRANCH. App names are slugs, so they never contain a "#". */
-async function parseAppRef(text: string, session: Session): Promise<AppRef> {
+async function parseAppRef(text: string, session: CliSession): Promise<AppRef> {
   const hashIndex = text.indexOf('#');
   if (hashIndex < 0) return { name: await resolveAppName(text, session) };
   return { repo: text.slice(0, hashIndex), branch: text.slice(hashIndex + 1) };

@@ -5,11 +5,11 @@ import type { DeployRequest } from '../../generated/covey/v1/DeployRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { findDeployedApp } from '../names/resolve.ts';
-import { type Asked, operateBy } from '../operate.ts';
-import { APP, PLAN, REQUEST_ID, WAIT } from '../options.ts';
-import type { Session } from '../session.ts';
+import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
+import { APP_HELP, PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP } from '../options.ts';
+import type { CliSession } from '../session.ts';
 
-interface Options extends Omit<DeployRequest, 'slave'>, Asked {
+interface Options extends Omit<DeployRequest, 'slave'>, ConfirmationOptions {
   to: string;
   /** False with --no-slave. */
   slave?: string | boolean;
@@ -32,26 +32,26 @@ Examples:
 export function moveCommand(): Command {
   return new Command('move')
     .description('move an app and its data to another node')
-    .argument('<app>', APP)
+    .argument('<app>', APP_HELP)
     .requiredOption('--to <node>', 'move the app to this node')
     .option('--slave <node>', 'replicate the volumes to this node after the move')
     .option('--no-slave', 'leave the app without a slave')
     .option('--same-commit', 'deploy the running commit instead of the newest commit of the branch')
     .option('--update', "run the release's update.sh before starting the app")
-    .option('--wait', WAIT)
-    .option('--plan', PLAN)
-    .option('--request-id <id>', REQUEST_ID)
+    .option('--wait', WAIT_HELP)
+    .option('--plan', PLAN_HELP)
+    .option('--request-id <id>', REQUEST_ID_HELP)
     .addHelpText('after', help)
     .action(async (name: string, options: Options, command: Command) => {
       const { to, requestId = '' } = options;
-      const request = async (session: Session) => {
+      const request = async (session: CliSession) => {
         const app = await findDeployedApp(name, session);
         assertMovable(app, to, requestId);
         const placement = { master: to, slave: slaveAfterMove(app, to, options.slave) };
         const { repo, branch } = app;
         return { ...options, repo, branch, ...placement, requestId: requestId || randomUUID() };
       };
-      await operateBy(command, clusterMethods.Deploy, request, options);
+      await runOperationCommand(command, clusterMethods.Deploy, request, options);
     });
 }
 

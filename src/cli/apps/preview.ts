@@ -2,12 +2,12 @@ import { Command } from 'commander';
 import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import { parseInterval } from '../../lib/durations.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { makeTryOut, type TryOut } from '../../workflows/preview.ts';
+import { deployPreview, type PreviewSpec } from '../../workflows/preview.ts';
 import { findDeployedApp } from '../names/resolve.ts';
-import { operate } from '../operate.ts';
-import { APP } from '../options.ts';
-import { plain, print, printJson, time } from '../output.ts';
-import { type Session, withPeer } from '../session.ts';
+import { runOperationOnPeer } from '../operate.ts';
+import { APP_HELP } from '../options.ts';
+import { formatUtcTime, print, printJson, sanitizeLine } from '../output.ts';
+import { type CliSession, withPeer } from '../session.ts';
 
 const help = `
 A preview runs the branch on a copy of the app's replicated volumes, under its
@@ -34,7 +34,7 @@ interface Options {
 export function preview(): Command {
   return new Command('preview')
     .description('deploy a branch as a temporary copy of an app')
-    .argument('<app>', APP)
+    .argument('<app>', APP_HELP)
     .argument('<branch>', "another branch of the app's repository")
     .option('--name <name>', 'set the host name prefix (default: derived from the branch name)')
     .option(
@@ -58,7 +58,7 @@ export function preview(): Command {
         );
         if ((options.master ?? existing?.master ?? (app.slave || app.master)) === app.master)
           await warnAboutSharedNode(app, session);
-        const spec: TryOut = {
+        const spec: PreviewSpec = {
           source: app,
           branch,
           label: options.name ?? '',
@@ -69,12 +69,12 @@ export function preview(): Command {
           wait: options.wait ?? false,
         };
         const { connection, signal } = session;
-        const previewName = await makeTryOut(
+        const previewName = await deployPreview(
           {
             deploy: async (request) =>
-              (await operate(session, clusterMethods.Deploy, request)).outcome?.app ?? '',
+              (await runOperationOnPeer(session, clusterMethods.Deploy, request)).outcome?.app ?? '',
             follow: (name) => connection.call(clusterMethods.Follow, { app: name }, { signal }),
-            migrate: (request) => operate(session, clusterMethods.Migrate, request),
+            migrate: (request) => runOperationOnPeer(session, clusterMethods.Migrate, request),
           },
           spec,
         );
@@ -83,24 +83,24 @@ export function preview(): Command {
     });
 }
 
-async function warnAboutSharedNode({ name, master }: App, { json, shorten }: Session): Promise<void> {
+async function warnAboutSharedNode({ name, master }: App, { json, shorten }: CliSession): Promise<void> {
   const warning = `The preview runs on ${master}, the master of ${name}, and shares its CPUs, memory and disk. Use \`--master\` to choose another node.`;
   if (json) printJson({ warning });
-  else print(plain(`warning: ${await shorten(warning)}`));
+  else print(sanitizeLine(`warning: ${await shorten(warning)}`));
 }
 
-const listApps = async ({ connection, signal }: Session): Promise<App[]> =>
+const listApps = async ({ connection, signal }: CliSession): Promise<App[]> =>
   (await connection.call(clusterMethods.Apps, {}, { signal })).apps;
 
 /** Prints the preview's URLs and its expiry. */
-async function printPreview(name: string, session: Session): Promise<void> {
+async function printPreview(name: string, session: CliSession): Promise<void> {
   const app = (await listApps(session)).find((each) => each.name === name);
   if (session.json || !app) return;
-  for (const url of app.urls) print(plain(url));
+  for (const url of app.urls) print(sanitizeLine(url));
   const until = app.trial?.until;
   print(
     until
-      ? `The preview and its data will be removed at ${time(until)}.`
+      ? `The preview and its data will be removed at ${formatUtcTime(until)}.`
       : `The preview does not expire. Run \`covey destroy ${name}\` to remove it and its data.`,
   );
 }

@@ -7,11 +7,11 @@ import type { PushThere__Output as PushThere } from '../../generated/covey/v1/Pu
 import { CoveyError } from '../../lib/errors.ts';
 import { problemText } from '../../lib/problem.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { operateBy } from '../operate.ts';
-import { WAIT } from '../options.ts';
-import { plain, print, printJson } from '../output.ts';
-import type { Session } from '../session.ts';
-import { type Checkout, checkoutAt } from './checkout.ts';
+import { runOperationCommand } from '../operate.ts';
+import { WAIT_HELP } from '../options.ts';
+import { print, printJson, sanitizeLine } from '../output.ts';
+import type { CliSession } from '../session.ts';
+import { inspectLocalCheckout, type LocalCheckout } from './checkout.ts';
 import { ignoredFilesWarning } from './ignored-files.ts';
 
 interface Options {
@@ -50,14 +50,14 @@ export function pushCommand(): Command {
     )
     .option('--branch <name>', 'push this branch (default: the current branch)')
     .option('--force', 'overwrite previously pushed commits that the branch does not contain')
-    .option('--wait', WAIT)
+    .option('--wait', WAIT_HELP)
     .addHelpText('after', help)
     .action(async ({ name, branch, force = false, ...options }: Options, command: Command) => {
-      await operateBy(
+      await runOperationCommand(
         command,
         clusterMethods.Deploy,
         async (session) => {
-          const checkout = await checkoutAt(process.cwd(), { name, branch }, session.signal);
+          const checkout = await inspectLocalCheckout(process.cwd(), { name, branch }, session.signal);
           if (checkout.subdirectory !== '') warn(subdirectoryWarning(checkout), session);
           if (checkout.ignored.length > 0) warn(problemText(ignoredFilesWarning(checkout.ignored)), session);
           warnAboutUncommitted(checkout, session);
@@ -75,9 +75,9 @@ export function pushCommand(): Command {
 
 /** Sends the commits of the branch that the cluster does not have yet. */
 async function sendCommits(
-  checkout: Checkout,
+  checkout: LocalCheckout,
   start: PushStart,
-  { connection, signal }: Session,
+  { connection, signal }: CliSession,
 ): Promise<PushEnd & { bytes: number }> {
   const remoteState = Promise.withResolvers<PushThere | undefined>();
   let bytes = 0;
@@ -106,7 +106,7 @@ async function sendCommits(
   });
 }
 
-const divergedError = (commit: string, { name, branch }: Checkout) =>
+const divergedError = (commit: string, { name, branch }: LocalCheckout) =>
   new CoveyError(
     'refused',
     `Cannot push ${name}: the cluster has commit ${commit}, which the local branch ${branch} does not contain.`,
@@ -115,12 +115,12 @@ const divergedError = (commit: string, { name, branch }: Checkout) =>
     },
   );
 
-function subdirectoryWarning({ root: top, subdirectory, composeFiles }: Checkout): string {
+function subdirectoryWarning({ root: top, subdirectory, composeFiles }: LocalCheckout): string {
   const source = composeFiles.length > 0 ? `with ${composeFiles.join(' and ')}` : 'which has no compose file';
   return `covey deploys the root of the repository, ${top}, ${source}, not the subdirectory ${subdirectory}. To deploy a compose file from the subdirectory, list it under \`include\` in a compose.yaml in the root.`;
 }
 
-function warnAboutUncommitted({ uncommitted }: Checkout, session: Session): void {
+function warnAboutUncommitted({ uncommitted }: LocalCheckout, session: CliSession): void {
   if (uncommitted.length === 0) return;
   const more =
     uncommitted.length > MAX_LISTED_FILES ? ` and ${uncommitted.length - MAX_LISTED_FILES} more` : '';
@@ -132,14 +132,14 @@ function warnAboutUncommitted({ uncommitted }: Checkout, session: Session): void
 
 function printPushResult(
   { app, nodes, lacking, bytes }: PushEnd & { bytes: number },
-  session: Session,
+  session: CliSession,
 ): void {
   if (session.json) printJson({ pushed: { app, nodes, lacking, bytes } });
   else print(`Pushed ${(bytes / 1_000).toFixed(0)} kB. The commits are stored on ${nodes.join(', ')}.`);
   if (lacking.length > 0) warn(`${lacking.join(', ')} will fetch the commits later.`, session);
 }
 
-function warn(warning: string, { json }: Session): void {
+function warn(warning: string, { json }: CliSession): void {
   if (json) printJson({ warning });
-  else print(`warning: ${plain(warning)}`);
+  else print(`warning: ${sanitizeLine(warning)}`);
 }

@@ -1,9 +1,9 @@
 import { Command } from 'commander';
 import type { PastRelease__Output as PastRelease } from '../../generated/covey/v1/PastRelease.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { ask } from '../ask.ts';
-import { APP } from '../options.ts';
-import { plain, table, time } from '../output.ts';
+import { callAndPrint } from '../ask.ts';
+import { APP_HELP } from '../options.ts';
+import { formatTable, formatUtcTime, sanitizeLine } from '../output.ts';
 
 const help = `
 The oldest release is listed first. Times are in UTC.
@@ -14,10 +14,10 @@ Example:
 export function releasesCommand(): Command {
   return new Command('releases')
     .description('list the releases that an app can roll back to')
-    .argument('<app>', APP)
+    .argument('<app>', APP_HELP)
     .addHelpText('after', help)
     .action(async (app: string, _options: object, command: Command) => {
-      await ask(command, clusterMethods.Releases, { app }, ({ releases, problem }) =>
+      await callAndPrint(command, clusterMethods.Releases, { app }, ({ releases, problem }) =>
         releasesText(releases, problem),
       );
     });
@@ -26,7 +26,7 @@ export function releasesCommand(): Command {
 /** Returns the table, followed by the reason if the images and data could not be checked. */
 export function releasesText(rows: readonly PastRelease[], problem: string): string {
   const text = releasesTable(rows, problem === '');
-  return problem === '' ? text : `${text}\nCannot check the images and data: ${plain(problem)}`;
+  return problem === '' ? text : `${text}\nCannot check the images and data: ${sanitizeLine(problem)}`;
 }
 
 /**
@@ -35,24 +35,24 @@ export function releasesText(rows: readonly PastRelease[], problem: string): str
 export function releasesTable(rows: readonly PastRelease[], isChecked: boolean): string {
   const cells = rows.map((row) => [
     row.deployId,
-    time(row.deployedAt),
+    formatUtcTime(row.deployedAt),
     row.commit.slice(0, 10),
     endedCell(row),
     isChecked ? imagesCell(row) : '?',
     isChecked ? dataCell(row) : '?',
   ]);
-  return table(['DEPLOY', 'DEPLOYED', 'COMMIT', 'ENDED', 'IMAGES', 'DATA'], cells, 'No releases yet.');
+  return formatTable(['DEPLOY', 'DEPLOYED', 'COMMIT', 'ENDED', 'IMAGES', 'DATA'], cells, 'No releases yet.');
 }
 
 /** A release that was moved has not ended, so `covey rollback` skips it. */
 function endedCell({ endedAt, movedTo }: PastRelease): string {
   if (endedAt === 0) return 'runs';
-  return movedTo ? `${time(endedAt)}, moved to ${plain(movedTo)}` : time(endedAt);
+  return movedTo ? `${formatUtcTime(endedAt)}, moved to ${sanitizeLine(movedTo)}` : formatUtcTime(endedAt);
 }
 
 function imagesCell({ hasImages, imagesFrom }: PastRelease): string {
   if (hasImages) return 'there';
-  return imagesFrom ? `on ${plain(imagesFrom)}` : 'needs build';
+  return imagesFrom ? `on ${sanitizeLine(imagesFrom)}` : 'needs build';
 }
 
 function dataCell({ snapshots, missing, endedAt }: PastRelease): string {

@@ -2,9 +2,9 @@ import { Command } from 'commander';
 import type { RollbackRequest } from '../../generated/covey/v1/RollbackRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { withApp } from '../ask.ts';
-import { type Asked, operateBy } from '../operate.ts';
-import { APP, PLAN, REQUEST_ID, WAIT, YES } from '../options.ts';
+import { withFullAppName } from '../ask.ts';
+import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
+import { APP_HELP, PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP, YES_HELP } from '../options.ts';
 
 const help = `
 Stops the app, restores its replicated volumes to their state when the earlier
@@ -22,27 +22,32 @@ Examples:
 export function rollbackCommand(): Command {
   return new Command('rollback')
     .description("roll back an app's code and data to an earlier release")
-    .argument('<app>', APP)
+    .argument('<app>', APP_HELP)
     .option(
       '--to <deploy>',
       'return to the release with this deploy ID or ID prefix (default: the previous release)',
     )
     .option('--code-only', 'roll back the code and keep the current data')
     .option('--data-only', 'roll back the data and keep the current code')
-    .option('--wait', WAIT)
-    .option('--plan', PLAN)
-    .option('--yes', YES)
-    .option('--request-id <id>', `${REQUEST_ID}; has no effect with \`--data-only\``)
+    .option('--wait', WAIT_HELP)
+    .option('--plan', PLAN_HELP)
+    .option('--yes', YES_HELP)
+    .option('--request-id <id>', `${REQUEST_ID_HELP}; has no effect with \`--data-only\``)
     .addHelpText('after', help)
-    .action(async (app: string, options: RollbackRequest & Asked, command: Command) => {
+    .action(async (app: string, options: RollbackRequest & ConfirmationOptions, command: Command) => {
       if (options.codeOnly && options.dataOnly)
         throw new CoveyError('invalid', '`--code-only` and `--data-only` cannot be used together.', {
           hint: 'Pass only one of them, or omit both to roll back the code and the data.',
         });
-      await operateBy(command, clusterMethods.Rollback, (session) => withApp({ ...options, app }, session), {
-        ...options,
-        question: 'Roll back the app?',
-        pinToPlan: ({ target, from }) => ({ to: target, from }),
-      });
+      await runOperationCommand(
+        command,
+        clusterMethods.Rollback,
+        (session) => withFullAppName({ ...options, app }, session),
+        {
+          ...options,
+          question: 'Roll back the app?',
+          pinToPlan: ({ target, from }) => ({ to: target, from }),
+        },
+      );
     });
 }

@@ -3,9 +3,9 @@ import { Command } from 'commander';
 import type { DeployRequest } from '../../generated/covey/v1/DeployRequest.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { findDeployedApp } from '../names/resolve.ts';
-import { type Asked, operateBy } from '../operate.ts';
-import { APP, PLAN, REQUEST_ID, WAIT } from '../options.ts';
-import type { Session } from '../session.ts';
+import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
+import { APP_HELP, PLAN_HELP, REQUEST_ID_HELP, WAIT_HELP } from '../options.ts';
+import type { CliSession } from '../session.ts';
 
 const help = `
 Deploys the running commit again. covey pulls the newest images and rebuilds the
@@ -19,17 +19,17 @@ Examples:
 export function updateCommand(): Command {
   return new Command('update')
     .description('redeploy an app with the newest images')
-    .argument('<app>', APP)
-    .option('--wait', WAIT)
-    .option('--plan', PLAN)
-    .option('--request-id <id>', REQUEST_ID)
+    .argument('<app>', APP_HELP)
+    .option('--wait', WAIT_HELP)
+    .option('--plan', PLAN_HELP)
+    .option('--request-id <id>', REQUEST_ID_HELP)
     .addHelpText('after', help)
-    .action(async (name: string, options: DeployRequest & Asked, command: Command) => {
-      const request = async (session: Session) => {
+    .action(async (name: string, options: DeployRequest & ConfirmationOptions, command: Command) => {
+      const request = async (session: CliSession) => {
         const { repo, branch } = await findDeployedApp(name, session);
         const source = { repo, branch, sameCommit: true, newestImages: true };
         return { ...options, ...source, requestId: options.requestId || randomUUID() };
       };
-      await operateBy(command, clusterMethods.Deploy, request, options);
+      await runOperationCommand(command, clusterMethods.Deploy, request, options);
     });
 }

@@ -1,10 +1,10 @@
 import { Command } from 'commander';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { withApp } from '../ask.ts';
-import { follow } from '../operate.ts';
-import { APP, WAIT } from '../options.ts';
+import { withFullAppName } from '../ask.ts';
+import { showOperationProgress } from '../operate.ts';
+import { APP_HELP, WAIT_HELP } from '../options.ts';
 import { withPeer } from '../session.ts';
-import { backupCluster } from './cluster.ts';
+import { runClusterBackup } from './cluster.ts';
 
 const help = `
 A backup contains the app's replicated volumes, record, release, secrets and
@@ -23,20 +23,20 @@ interface Options {
 export function backupCommand(): Command {
   return new Command('backup')
     .description('back up an app to the backup store now')
-    .argument('[app]', APP)
+    .argument('[app]', APP_HELP)
     .option('--consul', 'back up the cluster data in Consul instead: users, tokens, secrets and records')
-    .option('--wait', WAIT)
+    .option('--wait', WAIT_HELP)
     .addHelpText('after', help)
     .action(async (app: string | undefined, options: Options, command: Command) => {
       const { wait = false, consul = false } = options;
       if (app === undefined || consul) {
-        if (consul && app === undefined) return await backupCluster(command);
+        if (consul && app === undefined) return await runClusterBackup(command);
         return command.error('error: specify either an app or `--consul`');
       }
       await withPeer(command, async (session) => {
         const { connection, signal } = session;
-        const request = await withApp({ app, wait }, session);
-        await follow(connection.stream(clusterMethods.Backup, request, { signal }), session);
+        const request = await withFullAppName({ app, wait }, session);
+        await showOperationProgress(connection.stream(clusterMethods.Backup, request, { signal }), session);
       });
     });
 }

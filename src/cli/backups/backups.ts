@@ -2,11 +2,11 @@ import { Command } from 'commander';
 import { formatSize } from '../../access/sizes.ts';
 import type { BackupsReply__Output as BackupsReply } from '../../generated/covey/v1/BackupsReply.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { ask } from '../ask.ts';
+import { callAndPrint } from '../ask.ts';
 import { appsInBackups } from '../names/resolve.ts';
-import { APP } from '../options.ts';
-import { table, time } from '../output.ts';
-import { proofsText } from './prove.ts';
+import { APP_HELP } from '../options.ts';
+import { formatTable, formatUtcTime } from '../output.ts';
+import { verificationsText } from './prove.ts';
 import { BACKUP_STORE_TIMEOUT_MS } from './timeout.ts';
 
 const help = `
@@ -20,10 +20,10 @@ Examples:
 export function backupsCommand(): Command {
   return new Command('backups')
     .description('list backups')
-    .argument('[app]', `${APP}; it may be a removed app`)
+    .argument('[app]', `${APP_HELP}; it may be a removed app`)
     .addHelpText('after', help)
     .action(async (app: string | undefined, _: object, command: Command) => {
-      await ask(command, clusterMethods.Backups, { app: app ?? '', at: '' }, backupsText, {
+      await callAndPrint(command, clusterMethods.Backups, { app: app ?? '', at: '' }, backupsText, {
         deadline: BACKUP_STORE_TIMEOUT_MS,
         lookup: { fallback: appsInBackups },
       });
@@ -32,9 +32,9 @@ export function backupsCommand(): Command {
 
 function backupsText({ backups: all, proofs }: BackupsReply): string {
   const rows = all.map(({ app, at, bytes, node, id }) => [
-    ...[app, time(at), bytes === 0 ? '-' : formatSize(bytes), node, id.slice(0, 8)],
+    ...[app, formatUtcTime(at), bytes === 0 ? '-' : formatSize(bytes), node, id.slice(0, 8)],
   ]);
-  const backupTable = table(['APP', 'TIME', 'SIZE', 'NODE', 'ID'], rows, 'No backups.');
+  const backupTable = formatTable(['APP', 'TIME', 'SIZE', 'NODE', 'ID'], rows, 'No backups.');
   if (proofs.length === 0) return backupTable;
-  return `${backupTable}\n\n${proofsText(proofs)}`;
+  return `${backupTable}\n\n${verificationsText(proofs)}`;
 }

@@ -1,21 +1,22 @@
 import type { Command } from 'commander';
 import type { RestoreClusterReply__Output as RestoreClusterReply } from '../../generated/covey/v1/RestoreClusterReply.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { ask } from '../ask.ts';
-import { assertAnswerable, confirmed } from '../operate.ts';
-import { listed, print, printJson, table, time } from '../output.ts';
+import { callAndPrint } from '../ask.ts';
+import { askForConfirmation, assertCanConfirm } from '../operate.ts';
+import { formatTable, formatTitledList, formatUtcTime, print, printJson } from '../output.ts';
 import { withPeer } from '../session.ts';
 import { BACKUP_STORE_TIMEOUT_MS } from './timeout.ts';
 
-export async function backupCluster(command: Command): Promise<void> {
-  await ask(
+export async function runClusterBackup(command: Command): Promise<void> {
+  await callAndPrint(
     command,
     clusterMethods.BackupCluster,
     {},
     ({ id, at, warnings }) =>
-      [`Saved the cluster data in Consul as of ${time(at)} to backup ${id.slice(0, 8)}.`, ...warnings].join(
-        '\n',
-      ),
+      [
+        `Saved the cluster data in Consul as of ${formatUtcTime(at)} to backup ${id.slice(0, 8)}.`,
+        ...warnings,
+      ].join('\n'),
     { deadline: BACKUP_STORE_TIMEOUT_MS },
   );
 }
@@ -28,9 +29,9 @@ interface Options {
 }
 
 /** Shows the plan, asks for confirmation, and restores exactly the backup that was shown. */
-export async function restoreCluster(command: Command, options: Options): Promise<void> {
+export async function runClusterRestore(command: Command, options: Options): Promise<void> {
   const { at = '', overwrite = false, plan = false, yes = false } = options;
-  assertAnswerable({ plan, yes });
+  assertCanConfirm({ plan, yes });
   await withPeer(command, async (session) => {
     const { connection, signal, json } = session;
     const call = (request: { at: string; id: string; planOnly: boolean }) =>
@@ -46,7 +47,7 @@ export async function restoreCluster(command: Command, options: Options): Promis
     if (
       plan ||
       (!json && hasNothingToRestore) ||
-      (!yes && !(await confirmed('Restore the cluster data?', session)))
+      (!yes && !(await askForConfirmation('Restore the cluster data?', session)))
     )
       return;
     const result = await call({ at: '', id: planned.id, planOnly: false });
@@ -75,13 +76,18 @@ function planText({ at, node, parts }: RestoreClusterReply, overwrite: boolean):
     });
   const apps = parts.filter(({ kind }) => kind === 'app').map(({ name }) => name);
   return [
-    `Backup from ${time(at)}, uploaded by ${node}`,
-    table(['WHAT', 'NAME', '', ''], rows, 'Nothing to restore: the cluster already has this data.'),
+    `Backup from ${formatUtcTime(at)}, uploaded by ${node}`,
+    formatTable(['WHAT', 'NAME', '', ''], rows, 'Nothing to restore: the cluster already has this data.'),
     ...(parts.some(isSkipped)
       ? ['Entries that differ from the backup are not changed. Pass `--overwrite` to replace them.']
       : []),
     ...(apps.length > 0
-      ? [listed('These apps are missing. Restore them with `covey restore --all --from-backup`:', apps)]
+      ? [
+          formatTitledList(
+            'These apps are missing. Restore them with `covey restore --all --from-backup`:',
+            apps,
+          ),
+        ]
       : []),
   ].join('\n');
 }

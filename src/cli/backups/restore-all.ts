@@ -6,10 +6,10 @@ import type { Backup__Output as Backup } from '../../generated/covey/v1/Backup.t
 import type { Node__Output as Node } from '../../generated/covey/v1/Node.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { problems } from '../exit.ts';
-import { assertAnswerable, confirmed, operate } from '../operate.ts';
-import { harmless, plain, print, printJson, table, time } from '../output.ts';
-import { type Session, withPeer } from '../session.ts';
+import { EXIT_PROBLEMS } from '../exit.ts';
+import { askForConfirmation, assertCanConfirm, runOperationOnPeer } from '../operate.ts';
+import { formatTable, formatUtcTime, print, printJson, sanitizeLine, sanitizeText } from '../output.ts';
+import { type CliSession, withPeer } from '../session.ts';
 import { BACKUP_STORE_TIMEOUT_MS } from './timeout.ts';
 
 interface Options {
@@ -58,9 +58,9 @@ function planRestores(
 }
 
 /** Restores the missing apps one at a time. If one fails, the others are still restored. */
-export async function restoreAll(command: Command, options: Options): Promise<void> {
+export async function restoreAllApps(command: Command, options: Options): Promise<void> {
   const { at = '', master, wait = false, plan = false, yes = false } = options;
-  assertAnswerable({ plan, yes });
+  assertCanConfirm({ plan, yes });
   await withPeer(command, async (session) => {
     const { connection, signal, json } = session;
     const [{ backups }, { apps }, { nodes }] = await Promise.all([
@@ -74,14 +74,19 @@ export async function restoreAll(command: Command, options: Options): Promise<vo
       print(
         `${restoresText(restores)}\nTo restore users, tokens and secrets, run \`covey restore --consul --from-backup\`.`,
       );
-    if (plan || restores.length === 0 || (!yes && !(await confirmed('Restore these apps?', session)))) return;
+    if (
+      plan ||
+      restores.length === 0 ||
+      (!yes && !(await askForConfirmation('Restore these apps?', session)))
+    )
+      return;
     const failed: { app: string; code: string; message: string }[] = [];
     for (const { app, node } of restores) {
       const request = { app, at, master: node, wait, fromBackup: true, requestId: randomUUID() };
       const failure = await restoreApp(request, session);
       if (failure) failed.push({ app, ...failure });
     }
-    if (failed.length > 0) process.exitCode = problems;
+    if (failed.length > 0) process.exitCode = EXIT_PROBLEMS;
     if (json) printJson({ failed });
     else print(`\nRestored ${restores.length - failed.length} of ${restores.length} apps.`);
   });
@@ -89,28 +94,28 @@ export async function restoreAll(command: Command, options: Options): Promise<vo
 
 async function restoreApp(
   request: { app: string; requestId: string },
-  session: Session,
+  session: CliSession,
 ): Promise<{ code: string; message: string } | undefined> {
   const { signal, json, shorten } = session;
   if (!json) print(`\n${await shorten(request.app)}`);
   try {
-    await operate(session, clusterMethods.Restore, request);
+    await runOperationOnPeer(session, clusterMethods.Restore, request);
     return undefined;
   } catch (thrown) {
     // After Ctrl-C, the error reports the outcome of the restore that was in progress.
     if (signal.aborted) throw thrown;
     const { code, message, hint } = asCoveyError(thrown);
-    if (!json) print(harmless(await shorten(`${request.app}: ${message}`)));
-    if (!json && hint) print(plain(await shorten(hint)));
+    if (!json) print(sanitizeText(await shorten(`${request.app}: ${message}`)));
+    if (!json && hint) print(sanitizeLine(await shorten(hint)));
     return { code, message };
   }
 }
 
 function restoresText(restores: readonly PlannedRestore[]): string {
   const rows = restores.map(({ app, at, bytes, node }) => [
-    ...[app, time(at), bytes === 0 ? '-' : formatSize(bytes), node],
+    ...[app, formatUtcTime(at), bytes === 0 ? '-' : formatSize(bytes), node],
   ]);
-  return table(
+  return formatTable(
     ['APP', 'BACKUP OF', 'SIZE', 'TO'],
     rows,
     'Nothing to restore: no backed-up app is missing from the cluster.',

@@ -2,12 +2,12 @@ import { Command } from 'commander';
 import type { BackupStoreReply__Output as BackupStoreReply } from '../../generated/covey/v1/BackupStoreReply.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { ask } from '../ask.ts';
-import { addFormerOption, count } from '../options.ts';
-import { time } from '../output.ts';
-import { readValue } from '../secrets/value.ts';
+import { callAndPrint } from '../ask.ts';
+import { addFormerOption, parsePositiveIntegerOption } from '../options.ts';
+import { formatUtcTime } from '../output.ts';
+import { readSecretValue } from '../secrets/value.ts';
 import { interruptible } from '../session.ts';
-import { readUnseen } from '../unseen.ts';
+import { readHiddenInput } from '../unseen.ts';
 
 /** The peer tests the store before it responds. */
 const STORE_TEST_TIMEOUT_MS = 5 * 60_000;
@@ -78,18 +78,18 @@ export function backupStoreCommand(): Command {
       const { every = '', verify: prove = '', keep = '', limitUpload, between = '', adopt = false } = options;
       const zone = options.zone ?? Intl.DateTimeFormat().resolvedOptions().timeZone;
       if (url === undefined && Object.keys(options).length === 0)
-        return ask(command, clusterMethods.BackupStore, {}, storeText);
+        return callAndPrint(command, clusterMethods.BackupStore, {}, storeText);
       const limit = limitUpload === undefined ? {} : { limit: limitUpload };
       const secrets = url === undefined ? {} : await interruptible((signal) => readSecrets(url, signal));
       const request = { url: url ?? '', ...secrets, every, prove, keep, ...limit, between, zone, adopt };
-      await ask(command, clusterMethods.SetBackupStore, request, storeText, {
+      await callAndPrint(command, clusterMethods.SetBackupStore, request, storeText, {
         deadline: STORE_TEST_TIMEOUT_MS,
       });
     });
   return addFormerOption(store, '--prove', '--verify');
 }
 
-const parseUploadLimit = (text: string): number => (text === '0' ? 0 : count(text));
+const parseUploadLimit = (text: string): number => (text === '0' ? 0 : parsePositiveIntegerOption(text));
 
 type Secrets = { password: string; credentials: Record<string, string> };
 
@@ -106,12 +106,12 @@ const CREDENTIAL_PROMPTS: Record<string, readonly [name: string, question: strin
 };
 
 async function readSecrets(url: string, signal: AbortSignal): Promise<Secrets> {
-  if (!process.stdin.isTTY) return secretsIn((await readValue('', false, signal)).toString());
-  const password = await readUnseen('Backup encryption password: ', signal);
+  if (!process.stdin.isTTY) return parseStoreSecrets((await readSecretValue('', false, signal)).toString());
+  const password = await readHiddenInput('Backup encryption password: ', signal);
   const credentials: Record<string, string> = {};
   const [, prompts = []] = Object.entries(CREDENTIAL_PROMPTS).find(([kind]) => url.startsWith(kind)) ?? [];
   for (const [name, prompt] of prompts) {
-    const value = await readUnseen(prompt, signal);
+    const value = await readHiddenInput(prompt, signal);
     if (value !== '') credentials[name] = value;
   }
   return { password, credentials };
@@ -121,7 +121,7 @@ async function readSecrets(url: string, signal: AbortSignal): Promise<Secrets> {
  * Parses NAME=VALUE lines in env file syntax. Exported for its test.
  * @throws CoveyError `invalid`, with a message that does not quote the input
  */
-export function secretsIn(text: string): Secrets {
+export function parseStoreSecrets(text: string): Secrets {
   const lines = text.split(/\r?\n/).filter((line) => line !== '' && !line.startsWith('#'));
   const pairs = lines.map((line): [string, string] => {
     const [, name, value] = /^(?:export )?([A-Z_]+)=(.*)$/.exec(line) ?? [];
@@ -147,5 +147,5 @@ function settingsText({ url, every, prove, keep, limit, between, changed, by }: 
   const speed = limit === 0 ? '' : `, at up to ${limit} KiB/s per node`;
   const verification =
     prove === 'off' || prove === '' ? '' : ` Each app's newest backup is verified every ${prove}.`;
-  return `Apps are backed up to ${url} ${schedule}${speed}.${verification} Retention: ${keep}.\nSet by ${by} at ${time(changed)}.`;
+  return `Apps are backed up to ${url} ${schedule}${speed}.${verification} Retention: ${keep}.\nSet by ${by} at ${formatUtcTime(changed)}.`;
 }

@@ -1,8 +1,8 @@
 import { Command } from 'commander';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { withApp } from '../ask.ts';
-import { follow } from '../operate.ts';
-import { APP } from '../options.ts';
+import { withFullAppName } from '../ask.ts';
+import { showOperationProgress } from '../operate.ts';
+import { APP_HELP } from '../options.ts';
 import { withPeer } from '../session.ts';
 
 const help = `
@@ -16,14 +16,17 @@ Example:
 export function verifyCommand(): Command {
   return new Command('verify')
     .description("verify an app's newest backup with a test restore")
-    .argument('<app>', APP)
+    .argument('<app>', APP_HELP)
     .option('--wait', 'wait if another verification is running, instead of failing')
     .addHelpText('after', help)
     .action(async (app: string, { wait = false }: { wait?: boolean }, command: Command) => {
       await withPeer(command, async (session) => {
         const { connection, signal } = session;
-        const request = await withApp({ app, wait }, session);
-        await follow(connection.stream(clusterMethods.ProveBackup, request, { signal }), session);
+        const request = await withFullAppName({ app, wait }, session);
+        await showOperationProgress(
+          connection.stream(clusterMethods.ProveBackup, request, { signal }),
+          session,
+        );
       });
     });
 }

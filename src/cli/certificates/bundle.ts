@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
-import { readIfThere, writeNew } from '../../lib/files.ts';
+import { readIfExists, writeNewFile } from '../../lib/files.ts';
 
-export interface BundleOptions {
+export interface JoinBundleOptions {
   name: string;
   address: string;
   /** Additional addresses for which the node's certificate is valid. */
@@ -46,7 +46,7 @@ const TLS_FILES = ['ca.pem', 'node.pem', 'node.key'];
  * Returns its path.
  * @throws CoveyError `invalid`, `not-found`, `conflict`, and the errors of `issue`
  */
-export async function makeBundle(options: BundleOptions): Promise<string> {
+export async function writeJoinBundle(options: JoinBundleOptions): Promise<string> {
   const { name, dir, out = `${name}.join`, san = [], force = false } = options;
   if (!address.safeParse(options.address).success)
     throw new CoveyError('invalid', `"${options.address}" is not a valid IPv4 address.`, {
@@ -57,12 +57,12 @@ export async function makeBundle(options: BundleOptions): Promise<string> {
   const tempDir = await mkdtemp(join(tmpdir(), 'covey-bundle-'));
   try {
     await issue({ name, dir, out: tempDir, san: [options.address, ...san], role: 'peer' });
-    const texts = TLS_FILES.map(async (file) => `== ${file}\n${await readIfThere(join(tempDir, file))}`);
+    const texts = TLS_FILES.map(async (file) => `== ${file}\n${await readIfExists(join(tempDir, file))}`);
     const text = [
       `# Join bundle for ${name}. It contains the node's private key, so keep it secret.`,
       ...settings,
     ];
-    await writeNew(out, [...text, ...(await Promise.all(texts))].join('\n'), {
+    await writeNewFile(out, [...text, ...(await Promise.all(texts))].join('\n'), {
       mode: 0o600,
       overwrite: force,
     });
@@ -74,7 +74,7 @@ export async function makeBundle(options: BundleOptions): Promise<string> {
 
 type NodeEnv = z.output<typeof nodeEnv>;
 
-function settingsOf({ name, address: ownAddress }: BundleOptions, template: NodeEnv): string[] {
+function settingsOf({ name, address: ownAddress }: JoinBundleOptions, template: NodeEnv): string[] {
   const others = [template.ADDRESS, ...template.JOIN].filter((each) => each !== ownAddress);
   return [
     `NAME=${name}`,
@@ -89,7 +89,7 @@ function settingsOf({ name, address: ownAddress }: BundleOptions, template: Node
 }
 
 async function readSettings(file: string): Promise<NodeEnv> {
-  const text = await readIfThere(file);
+  const text = await readIfExists(file);
   if (text === undefined)
     throw new CoveyError('not-found', `The file ${file} does not exist.`, {
       hint: 'Copy /etc/covey/node.env from any node of the cluster, and pass the copy with `--like`.',

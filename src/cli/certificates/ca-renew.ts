@@ -2,7 +2,7 @@ import { text } from 'node:stream/consumers';
 import { Command } from 'commander';
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
-import { plain, printJson } from '../output.ts';
+import { printJson, sanitizeLine } from '../output.ts';
 
 /** The format of `consul kv export` and `consul kv import`. Values are in base64. */
 const kvExportSchema = z.array(
@@ -26,7 +26,7 @@ Examples:
  * `covey ca renew`: a filter between `consul kv export` and `consul kv import`. This way the CA key
  * never leaves the machine, and renewal works even after all certificates have expired.
  */
-export function caRenew(): Command {
+export function caRenewCommand(): Command {
   return new Command('renew')
     .description('renew the certificates of all nodes')
     .option('--dir <dir>', 'read the CA from this directory', '.')
@@ -54,7 +54,7 @@ export function caRenew(): Command {
     });
 }
 
-const printNotice = (line: string) => process.stderr.write(`${plain(line)}\n`);
+const printNotice = (line: string) => process.stderr.write(`${sanitizeLine(line)}\n`);
 
 function parseKvExport(input: string): z.output<typeof kvExportSchema> {
   let json: unknown;

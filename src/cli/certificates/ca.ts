@@ -1,11 +1,11 @@
 import { Command, Option } from 'commander';
-import type { IssueOptions } from '../../rpc/ca.ts';
+import type { IssueCertificateOptions } from '../../rpc/ca.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { ask } from '../ask.ts';
-import { collect, isJson } from '../options.ts';
+import { callAndPrint } from '../ask.ts';
+import { collectRepeatedOption, isJson } from '../options.ts';
 import { print, printJson } from '../output.ts';
-import type { BundleOptions } from './bundle.ts';
-import { caRenew } from './ca-renew.ts';
+import type { JoinBundleOptions } from './bundle.ts';
+import { caRenewCommand } from './ca-renew.ts';
 
 // Imported on demand: the X.509 library takes as long to load as the rest of the CLI.
 const importCaModule = () => import('../../rpc/ca.ts');
@@ -39,7 +39,11 @@ export function caCommand(): Command {
     .argument('<name>', 'Consul name of the node, or name of the operator')
     .option('--dir <dir>', 'read the CA from this directory', '.')
     .option('--out <dir>', 'write the files to this directory', '.')
-    .option('--san <name|ip>', 'add a host name or IP address to the certificate (repeatable)', collect)
+    .option(
+      '--san <name|ip>',
+      'add a host name or IP address to the certificate (repeatable)',
+      collectRepeatedOption,
+    )
     .addOption(
       new Option('--role <role>', 'issue the certificate for a node (peer) or a person (operator)')
         .choices(['peer', 'operator'])
@@ -51,13 +55,15 @@ export function caCommand(): Command {
       '\nExamples:\n  covey ca issue node1 --dir ~/covey-ca --out node1-tls --san 10.0.0.1' +
         '\n  covey ca issue alice --role operator --dir ~/covey-ca --out ~/.covey',
     )
-    .action(async (name: string, options: Omit<IssueOptions, 'name' | 'now'>, subcommand: Command) => {
-      const json = isJson(subcommand);
-      const { issue } = await importCaModule();
-      const { cert, key } = await issue({ name, ...options });
-      if (json) printJson({ cert, key });
-      else print(`Wrote ${cert} and ${key}.`);
-    });
+    .action(
+      async (name: string, options: Omit<IssueCertificateOptions, 'name' | 'now'>, subcommand: Command) => {
+        const json = isJson(subcommand);
+        const { issue } = await importCaModule();
+        const { cert, key } = await issue({ name, ...options });
+        if (json) printJson({ cert, key });
+        else print(`Wrote ${cert} and ${key}.`);
+      },
+    );
   command
     .command('bundle')
     .description("create a join bundle with a new node's certificate, keys and settings")
@@ -74,7 +80,7 @@ export function caCommand(): Command {
       'after',
       '\nExample:\n  covey ca bundle node4 --address 10.0.0.4 --like node1.env --dir ~/covey-ca',
     )
-    .action(async (name: string, options: Omit<BundleOptions, 'name'>, subcommand: Command) => {
+    .action(async (name: string, options: Omit<JoinBundleOptions, 'name'>, subcommand: Command) => {
       const json = isJson(subcommand);
       const { makeBundle } = await import('./bundle.ts');
       const bundle = await makeBundle({ ...options, name });
@@ -84,7 +90,7 @@ export function caCommand(): Command {
           `Wrote ${bundle}. Anyone who has this file can join the cluster. Copy it to ${name} and run \`node/install.sh --bundle FILE --start\` there.`,
         );
     });
-  return command.addCommand(caRenew()).addCommand(rootCommand());
+  return command.addCommand(caRenewCommand()).addCommand(rootCommand());
 }
 
 function rootCommand(): Command {
@@ -92,6 +98,6 @@ function rootCommand(): Command {
     .description("print the root certificate of the sites' internal certificates")
     .addHelpText('after', '\nExample:\n  covey ca root > cluster-root.pem')
     .action(async (_: object, command: Command) => {
-      await ask(command, clusterMethods.RootCertificate, {}, (root) => root.certificate.trimEnd());
+      await callAndPrint(command, clusterMethods.RootCertificate, {}, (root) => root.certificate.trimEnd());
     });
 }

@@ -3,13 +3,13 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { CoveyError } from '../../lib/errors.ts';
-import { readIfThere, writeNew } from '../../lib/files.ts';
+import { readIfExists, writeNewFile } from '../../lib/files.ts';
 import { loadTls, type TlsMaterial } from '../../rpc/tls.ts';
-import { makeBundle } from '../certificates/bundle.ts';
-import { folderOf } from '../clusters.ts';
+import { writeJoinBundle } from '../certificates/bundle.ts';
+import { localClusterDir } from '../clusters.ts';
 
 /** A cluster's CA and the settings that new nodes receive. The CA key never leaves this machine. */
-export interface Authority {
+export interface ClusterCa {
   /** The directory with `ca.pem`, `ca.key`, an operator certificate and `node.env`. */
   readonly dir: string;
   /** The SHA-256 of `ca.pem` without its newlines, in hex. */
@@ -30,37 +30,37 @@ export interface Authority {
   saveSettings(settings: Record<string, string>): Promise<void>;
 }
 
-export const authorityDir = (cluster: string): string => folderOf('authorities', cluster);
+export const clusterCaDir = (cluster: string): string => localClusterDir('authorities', cluster);
 
 /**
  * Opens the CA in a directory. Returns undefined if it is missing or its creation did not finish.
  */
-export async function openAuthority(dir: string): Promise<Authority | undefined> {
+export async function openClusterCa(dir: string): Promise<ClusterCa | undefined> {
   const [ca, settings] = await Promise.all([
-    readIfThere(join(dir, 'ca.pem')),
-    readIfThere(join(dir, 'node.env')),
+    readIfExists(join(dir, 'ca.pem')),
+    readIfExists(join(dir, 'node.env')),
   ]);
   return ca === undefined || settings === undefined ? undefined : toClusterCa(dir, ca, settings);
 }
 
 /** Creates the CA and the settings of a new cluster. */
-export async function makeAuthority(
+export async function createClusterCa(
   dir: string,
   firstNodeAddress: string,
   certificates: '' | 'acme' | 'internal',
-): Promise<Authority> {
+): Promise<ClusterCa> {
   const { initCa } = await import('../../rpc/ca.ts');
   const cert = join(dir, 'ca.pem');
   // The key is written first, so a key without a certificate is left from an interrupted run and
   // can be replaced. A complete CA is never replaced, because it may be the only copy.
-  if ((await readIfThere(cert)) === undefined) await initCa({ dir, force: true });
+  if ((await readIfExists(cert)) === undefined) await initCa({ dir, force: true });
   const key = randomBytes(32).toString('base64');
   const settings = `ADDRESS=${firstNodeAddress}\nENCRYPT=${key}\nCONSUL=closed\nCERTIFICATES=${certificates}\n`;
-  await writeNew(join(dir, 'node.env'), settings, { mode: 0o600, overwrite: false });
+  await writeNewFile(join(dir, 'node.env'), settings, { mode: 0o600, overwrite: false });
   return toClusterCa(dir, await readFile(cert, 'utf8'), settings);
 }
 
-function toClusterCa(dir: string, ca: string, settings: string): Authority {
+function toClusterCa(dir: string, ca: string, settings: string): ClusterCa {
   const setting = (key: string) => new RegExp(`^${key}=(.*)$`, 'm').exec(settings)?.[1] ?? '';
   return {
     dir,
@@ -72,7 +72,7 @@ function toClusterCa(dir: string, ca: string, settings: string): Authority {
       const unchanged = settings.split('\n').filter((line) => !((line.split('=')[0] ?? '') in changed));
       const lines = Object.entries(changed).map(([key, value]) => `${key}=${value}`);
       const text = [...lines, ...unchanged].join('\n');
-      await writeNew(join(dir, 'node.env'), text, { mode: 0o600, overwrite: true });
+      await writeNewFile(join(dir, 'node.env'), text, { mode: 0o600, overwrite: true });
     },
     bundle: async ({ cliAddress, ...node }, otherAddresses) => {
       const tempDir = await mkdtemp(join(tmpdir(), 'covey-join-'));
@@ -81,9 +81,9 @@ function toClusterCa(dir: string, ca: string, settings: string): Authority {
         const [address = node.address, ...more] = otherAddresses;
         const sharedSettings = ['ENCRYPT', 'CONSUL', 'CERTIFICATES'].map((key) => `${key}=${setting(key)}`);
         const text = [`ADDRESS=${address}`, `JOIN=${more.join(',')}`, ...sharedSettings, ''].join('\n');
-        await writeNew(like, text, { mode: 0o600, overwrite: false });
+        await writeNewFile(like, text, { mode: 0o600, overwrite: false });
         const out = join(tempDir, 'join');
-        await makeBundle({ ...node, san: [cliAddress], like, dir, out, force: false });
+        await writeJoinBundle({ ...node, san: [cliAddress], like, dir, out, force: false });
         return await readFile(out, 'utf8');
       } finally {
         await rm(tempDir, { recursive: true });

@@ -1,9 +1,9 @@
 import { Command, Option } from 'commander';
-import { chosenCluster, listClusters, useCluster } from '../clusters.ts';
+import { listSavedClusters, selectedClusterName, setDefaultCluster } from '../clusters.ts';
 import { isJson } from '../options.ts';
-import { print, printJson, table } from '../output.ts';
+import { formatTable, print, printJson } from '../output.ts';
 import { interruptible } from '../session.ts';
-import type { NodeOptions, Verb } from './set-up.ts';
+import type { NodeSetupAction, NodeSetupOptions } from './set-up.ts';
 
 /** `covey cluster`: sets up machines as nodes over SSH, and switches between saved clusters. */
 export function clusterCommand(): Command {
@@ -78,13 +78,13 @@ function addNewNodeOptions(command: Command): Command {
     );
 }
 
-function machineCommand(action: Verb, description: string): Command {
+function machineCommand(action: NodeSetupAction, description: string): Command {
   return new Command(action)
     .description(description)
     .argument('<machine>', 'SSH destination, such as root@server1 or ssh://root@server1:2222')
     .option('--dry-run', 'inspect the machine and print the steps without changing anything')
     .action(async (target: string, _: object, command: Command) => {
-      const options = command.optsWithGlobals<NodeOptions>();
+      const options = command.optsWithGlobals<NodeSetupOptions>();
       const { setUp } = await import('./set-up.ts');
       await interruptible((signal) => setUp(action, target, { ...options, json: isJson(command) }, signal));
     });
@@ -99,10 +99,10 @@ function useCommand(): Command {
       '\nThe `--cluster` option and `COVEY_CLUSTER` take precedence.\n\nExample:\n  covey cluster use office',
     )
     .action(async (name: string, _: object, command: Command) => {
-      await useCluster(name);
+      await setDefaultCluster(name);
       if (isJson(command)) printJson({ cluster: name });
       else {
-        const selected = await chosenCluster();
+        const selected = await selectedClusterName();
         const overrideNote =
           selected === name ? '' : ` However, \`COVEY_CLUSTER\` is set to ${selected} and takes precedence.`;
         print(`The default cluster is now ${name}.${overrideNote}`);
@@ -118,8 +118,8 @@ function listCommand(): Command {
       '\nEach cluster is a directory in `~/.covey/clusters`. To forget a cluster, delete\nits directory.\n\nExample:\n  covey cluster list',
     )
     .action(async (_: object, command: Command) => {
-      const selected = await chosenCluster(command.optsWithGlobals<{ cluster?: string }>().cluster);
-      const clusters = (await listClusters()).map(({ name, peers, by }) => ({
+      const selected = await selectedClusterName(command.optsWithGlobals<{ cluster?: string }>().cluster);
+      const clusters = (await listSavedClusters()).map(({ name, peers, by }) => ({
         name,
         peers,
         current: name === selected,
@@ -129,6 +129,6 @@ function listCommand(): Command {
       const rows = clusters.map((each) => [
         ...[each.name, each.current ? 'yes' : '', each.by, each.peers.join(' ')],
       ]);
-      print(table(['CLUSTER', 'IN USE', 'BY', 'PEERS'], rows, 'No saved clusters.'));
+      print(formatTable(['CLUSTER', 'IN USE', 'BY', 'PEERS'], rows, 'No saved clusters.'));
     });
 }

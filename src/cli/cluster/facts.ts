@@ -9,7 +9,7 @@ export const CONSUL_STATES = ['open', 'ready', 'eager', 'closed'] as const;
 export type ConsulState = (typeof CONSUL_STATES)[number];
 
 /** The state of a machine before any change, as `node/look.sh` reports it. */
-export interface Facts {
+export interface MachineFacts {
   /** The machine's time, in Unix seconds. */
   clock: number;
   isRoot: boolean;
@@ -77,7 +77,7 @@ const SINGLE_VALUE_KEYS = [
 const nonNegativeInteger = z.coerce.number().int().min(0);
 
 /** Parses the output of `look.sh`. Errors: `failed` if the text is not such output. */
-export function parseFacts(target: string, text: string): Facts {
+export function parseMachineFacts(target: string, text: string): MachineFacts {
   const pairs = text.split('\n').flatMap((line) => {
     const [, key = '', value = ''] = /^(\w+)=(.*)$/.exec(line) ?? [];
     return key === '' ? [] : [[key, value.trim()] as const];

@@ -18,7 +18,7 @@ export interface NodeFiles {
 }
 
 /** Archives the package. Errors: `refused` in a checkout in which no package was built. */
-export async function nodeFiles(root = packageRoot): Promise<NodeFiles> {
+export async function archiveNodeFiles(root = packageRoot): Promise<NodeFiles> {
   const hasPackage = await stat(join(root, 'dist/peer.js')).then(
     () => true,
     () => false, // a file that cannot be read cannot be sent, whatever the reason

@@ -2,9 +2,9 @@ import type { Finding__Output as Finding } from '../../generated/covey/v1/Findin
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences, singleLine } from '../../lib/output-block.ts';
 import { sleep } from '../../lib/sleep.ts';
-import { answers } from '../../rpc/answers.ts';
-import { connect } from '../../rpc/connection.ts';
-import { defaultPort, parseTarget } from '../../rpc/dial.ts';
+import { isMachineReachable } from '../../rpc/answers.ts';
+import { connectToPeer } from '../../rpc/connection.ts';
+import { DEFAULT_PEER_PORT, parsePeerTarget } from '../../rpc/dial.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import type { TlsMaterial } from '../../rpc/tls.ts';
 
@@ -13,7 +13,7 @@ const POLL_INTERVAL_MS = 2_000;
 const CONNECT_TIMEOUT_MS = 5_000;
 
 /** A node, or a machine that is becoming one. */
-export interface Member {
+export interface NamedNodeAddress {
   name: string;
   address: string;
 }
@@ -22,14 +22,14 @@ export interface Member {
  * Returns the nodes that have not left the cluster, according to the first peer that responds.
  * @throws CoveyError `unavailable` if none responds
  */
-export async function membersOf(
+export async function fetchClusterNodes(
   peers: readonly string[],
   tls: TlsMaterial,
   signal: AbortSignal,
-): Promise<(Member & { isAlive: boolean })[]> {
+): Promise<(NamedNodeAddress & { isAlive: boolean })[]> {
   const failures: string[] = [];
   for (const peer of peers) {
-    const connection = connect(parseTarget(peer), { tls });
+    const connection = connectToPeer(parsePeerTarget(peer), { tls });
     try {
       const { nodes } = await connection.call(clusterMethods.Nodes, {}, { signal });
       return nodes
@@ -51,11 +51,11 @@ export async function membersOf(
  * Returns the first of a machine's addresses at which the CLI can reach the API port, or undefined
  * if there is none. The peer does not have to be running yet.
  */
-export async function reachedBy(
+export async function findReachableAddress(
   addresses: readonly string[],
-  { port = defaultPort, timeoutMs = CONNECT_TIMEOUT_MS }: { port?: number; timeoutMs?: number } = {},
+  { port = DEFAULT_PEER_PORT, timeoutMs = CONNECT_TIMEOUT_MS }: { port?: number; timeoutMs?: number } = {},
 ): Promise<string | undefined> {
-  for (const address of addresses) if (await answers(address, port, timeoutMs)) return address;
+  for (const address of addresses) if (await isMachineReachable(address, port, timeoutMs)) return address;
   return undefined;
 }
 
@@ -66,15 +66,15 @@ export async function reachedBy(
  * @throws CoveyError `timeout` with the last findings, or with the reason why the node is
  * unreachable
  */
-export async function untilWell(
-  node: Member,
+export async function waitUntilNodeHealthy(
+  node: NamedNodeAddress,
   tls: TlsMaterial,
   signal: AbortSignal,
-  { port = defaultPort, timeoutMs = 180_000 }: { port?: number; timeoutMs?: number } = {},
+  { port = DEFAULT_PEER_PORT, timeoutMs = 180_000 }: { port?: number; timeoutMs?: number } = {},
 ): Promise<void> {
   const deadline = performance.now() + timeoutMs;
   const passed = new Set<string>();
-  const connection = connect({ host: node.address, port }, { tls });
+  const connection = connectToPeer({ host: node.address, port }, { tls });
   try {
     for (;;) {
       const result = await pendingFindings();
@@ -105,7 +105,7 @@ export async function untilWell(
 }
 
 function unhealthyError(
-  { name, address }: Member,
+  { name, address }: NamedNodeAddress,
   port: number,
   result: readonly Finding[] | string,
 ): CoveyError {

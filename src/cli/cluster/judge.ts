@@ -1,8 +1,8 @@
 import { nodePorts } from '../../lib/node-ports.ts';
-import type { Facts } from './facts.ts';
+import type { MachineFacts } from './facts.ts';
 
 /** The requested settings for a machine, and the state of the cluster. */
-export interface Wanted {
+export interface PreflightOptions {
   /** The name and address from the command line. Undefined selects the machine's default. */
   name: string | undefined;
   address: string | undefined;
@@ -21,7 +21,7 @@ export interface Wanted {
 }
 
 /** The name and address that the machine will have, and the problems that prevent its setup. */
-export interface Judgement {
+export interface PreflightResult {
   name: string;
   address: string;
   /** True if the machine was already set up for this cluster, completely or in part. */
@@ -40,7 +40,7 @@ const MAX_CLOCK_SKEW_SECONDS = 30;
 const NODE_NAME = /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/;
 
 /** Checks whether a machine can become a node with the requested settings. */
-export function judge(facts: Facts, options: Wanted): Judgement {
+export function runPreflightChecks(facts: MachineFacts, options: PreflightOptions): PreflightResult {
   const isNode = facts.caDigest !== '' && facts.caDigest === options.caDigest;
   const name = options.name ?? (isNode ? facts.node.name : facts.host);
   const address = options.address ?? (isNode ? facts.node.address : facts.sshAddress);
@@ -72,7 +72,7 @@ export function judge(facts: Facts, options: Wanted): Judgement {
 
 type Problem = string | undefined;
 
-function systemProblem({ isRoot, systems, title }: Facts): Problem {
+function systemProblem({ isRoot, systems, title }: MachineFacts): Problem {
   if (!systems.some((system) => system === 'debian' || system === 'ubuntu'))
     return `The machine runs ${title}, but this command supports only Debian and Ubuntu. Install the node manually (docs/getting-started/manual-install.md).`;
   return isRoot
@@ -80,7 +80,7 @@ function systemProblem({ isRoot, systems, title }: Facts): Problem {
     : 'The SSH user is not root. Connect as root@HOST, and add your key to /root/.ssh/authorized_keys on the machine.';
 }
 
-function dockerProblem({ dockerVariant }: Facts): Problem {
+function dockerProblem({ dockerVariant }: MachineFacts): Problem {
   if (dockerVariant === 'snap')
     return "Docker is installed as a snap, which cannot read covey's files. Install Docker with apt and move the containers to it first.";
   if (dockerVariant === 'userns-remap')
@@ -89,7 +89,7 @@ function dockerProblem({ dockerVariant }: Facts): Problem {
 }
 
 function membershipProblem(
-  { caDigest, node, files }: Facts,
+  { caDigest, node, files }: MachineFacts,
   { isNode, name, address }: { isNode: boolean; name: string; address: string },
 ): Problem {
   if (isNode) {
@@ -110,7 +110,7 @@ function membershipProblem(
   return undefined;
 }
 
-function nameProblem(name: string, address: string, { nodes }: Wanted): Problem {
+function nameProblem(name: string, address: string, { nodes }: PreflightOptions): Problem {
   if (!NODE_NAME.test(name))
     return `"${name}" is not a valid node name. Set \`--name\` to a name of letters, digits, ".", "_" and "-".`;
   const other = nodes.find((node) => node.name === name && node.address !== address);
@@ -119,7 +119,12 @@ function nameProblem(name: string, address: string, { nodes }: Wanted): Problem 
   );
 }
 
-function addressProblem(name: string, address: string, { addresses }: Facts, { nodes }: Wanted): Problem {
+function addressProblem(
+  name: string,
+  address: string,
+  { addresses }: MachineFacts,
+  { nodes }: PreflightOptions,
+): Problem {
   const addressList = `The machine's addresses: ${addresses.join(', ') || 'none'}.`;
   if (address === '' || address.includes(':') || address.startsWith('127.'))
     return `Cannot determine the IPv4 address at which the other nodes reach the machine. Set it with \`--address\`. ${addressList}`;
@@ -130,8 +135,8 @@ function addressProblem(name: string, address: string, { addresses }: Facts, { n
 }
 
 function clockProblem(
-  { clock }: Facts,
-  { inspectionStartedAt, inspectionFinishedAt }: Wanted,
+  { clock }: MachineFacts,
+  { inspectionStartedAt, inspectionFinishedAt }: PreflightOptions,
 ): Problem {
   // The machine read its clock between the two local times, and rounded down to a second.
   const ahead = Math.max(0, clock - inspectionFinishedAt) - Math.max(0, inspectionStartedAt - clock - 1);
@@ -140,7 +145,7 @@ function clockProblem(
   return `The machine's clock is ${Math.round(Math.abs(ahead))} s ${direction} the local clock. Run \`timedatectl set-ntp true\` on the machine whose clock is wrong.`;
 }
 
-function diskProblem({ free, hasStore }: Facts, { storeSize }: Wanted): Problem {
+function diskProblem({ free, hasStore }: MachineFacts, { storeSize }: PreflightOptions): Problem {
   const needed = hasStore
     ? DOCKER_SPACE_BYTES
     : storeSize === undefined
@@ -151,7 +156,7 @@ function diskProblem({ free, hasStore }: Facts, { storeSize }: Wanted): Problem 
   return `/var/lib has ${freeGib} GiB free, but the node needs ${neededGib} GiB. Free up disk space, or set a smaller \`--store-size\`.`;
 }
 
-function portProblems({ listening }: Facts): string[] {
+function portProblems({ listening }: MachineFacts): string[] {
   const portsInUse = new Map(
     listening.flatMap(({ port, program }) => (nodePorts.has(port) ? [[port, program]] : [])),
   );

@@ -4,16 +4,16 @@ import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { singleLine } from '../../lib/output-block.ts';
 import { sleep } from '../../lib/sleep.ts';
-import { listClusters } from '../clusters.ts';
-import { authorityDir, openAuthority } from './authority.ts';
-import { CONSUL_STATES, type ConsulState, type Facts, parseFacts } from './facts.ts';
-import { type Machine, machineAt } from './ssh.ts';
-import { FOLDER } from './steps.ts';
-import { reportTo } from './told.ts';
+import { listSavedClusters } from '../clusters.ts';
+import { clusterCaDir, openClusterCa } from './authority.ts';
+import { CONSUL_STATES, type ConsulState, type MachineFacts, parseMachineFacts } from './facts.ts';
+import { createSshMachine, type SshMachine } from './ssh.ts';
+import { NODE_INSTALL_DIR } from './steps.ts';
+import { createSetupReporter } from './told.ts';
 
 interface Node {
-  machine: Machine;
-  facts: Facts;
+  machine: SshMachine;
+  facts: MachineFacts;
 }
 
 const COVEY_PATH = '/usr/local/bin/covey';
@@ -32,18 +32,18 @@ const doctorSchema = z.object({
  * state before any node moves to the next. They change one at a time, because each change restarts
  * the node's Consul. Apps keep running. An interrupted run resumes when it is repeated.
  */
-export async function secure(
+export async function secureCluster(
   targets: readonly string[],
   { json, timeoutMs = RESTART_TIMEOUT_MS }: { json: boolean; timeoutMs?: number },
   signal: AbortSignal,
 ): Promise<void> {
-  const reporter = reportTo(json);
+  const reporter = createSetupReporter(json);
   const input = await readFile(new URL('../../../node/look.sh', import.meta.url));
   const nodes = await Promise.all(
     targets.map(async (target): Promise<Node> => {
-      const machine = machineAt(target);
+      const machine = createSshMachine(target);
       const output = await machine.run(['sh', '-s'], { label: 'The inspection script', signal, input });
-      return { machine, facts: parseFacts(target, output) };
+      return { machine, facts: parseMachineFacts(target, output) };
     }),
   );
   const problems = await findProblems(nodes, signal);
@@ -70,7 +70,7 @@ export async function secure(
         continue;
       }
       leader = await reporter.step(step, async () => {
-        const argv = ['sh', '-c', CHANGE_STATE_SCRIPT, 'sh', `${FOLDER}/node/join.sh`, state];
+        const argv = ['sh', '-c', CHANGE_STATE_SCRIPT, 'sh', `${NODE_INSTALL_DIR}/node/join.sh`, state];
         await machine.run(argv, { label: '`node/install.sh`', signal, input: key });
         return await waitUntilConsulHealthy(machine, state, { signal, timeoutMs });
       });
@@ -95,7 +95,7 @@ async function findProblems(nodes: readonly Node[], signal: AbortSignal): Promis
   if (notRunning.length > 0)
     return notRunning.map(
       ({ machine }) =>
-        `${machine.target} is not a running node. Run \`docker compose up -d\` in ${FOLDER} on it.`,
+        `${machine.target} is not a running node. Run \`docker compose up -d\` in ${NODE_INSTALL_DIR} on it.`,
     );
   const outdated = nodes.filter(({ facts }) => !facts.canSecureConsul);
   if (outdated.length > 0)
@@ -131,13 +131,13 @@ async function findProblems(nodes: readonly Node[], signal: AbortSignal): Promis
     const findings = findingsByNode[index] ?? [];
     if (!findings.some(({ check }) => check === 'consul doors'))
       return [
-        `The peer on ${name} is older than the installed files. Run \`docker compose build && docker compose up -d\` in ${FOLDER} on that node.`,
+        `The peer on ${name} is older than the installed files. Run \`docker compose build && docker compose up -d\` in ${NODE_INSTALL_DIR} on that node.`,
       ];
     return consulErrors(findings, facts.consul).map((each) => `${name}: ${each}`);
   });
 }
 
-async function runDoctor(machine: Machine, signal: AbortSignal) {
+async function runDoctor(machine: SshMachine, signal: AbortSignal) {
   // `covey doctor` exits with 1 if it finds an error.
   const argv = ['sh', '-c', `${COVEY_PATH} doctor --json || [ $? = 1 ]`];
   const output = await machine.run(argv, { label: '`covey doctor`', signal });
@@ -159,7 +159,7 @@ const consulErrors = (findings: Awaited<ReturnType<typeof runDoctor>>, consulSta
  * next node's Consul restart, because a majority has to keep running.
  */
 async function waitUntilConsulHealthy(
-  machine: Machine,
+  machine: SshMachine,
   state: ConsulState,
   { signal, timeoutMs }: { signal: AbortSignal; timeoutMs: number },
 ): Promise<string | undefined> {
@@ -207,8 +207,9 @@ async function loadGossipKey(nodes: readonly Node[], signal: AbortSignal): Promi
 
 /** If the cluster was created on this machine, updates the settings that new nodes receive. */
 async function saveSecuredSettings(nodes: readonly Node[], key: string): Promise<void> {
-  for (const { name } of await listClusters()) {
-    const ca = await openAuthority(authorityDir(name));
-    if (ca && ca.digest === nodes[0]?.facts.caDigest) await ca.saveSettings({ ENCRYPT: key, CONSUL: 'closed' });
+  for (const { name } of await listSavedClusters()) {
+    const ca = await openClusterCa(clusterCaDir(name));
+    if (ca && ca.digest === nodes[0]?.facts.caDigest)
+      await ca.saveSettings({ ENCRYPT: key, CONSUL: 'closed' });
   }
 }

@@ -2,20 +2,20 @@ import { lookup } from 'node:dns/promises';
 import { readFile } from 'node:fs/promises';
 import { parseSize } from '../../access/sizes.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { defaultPort } from '../../rpc/dial.ts';
-import { chosenCluster, listClusters } from '../clusters.ts';
-import { problems as hasProblems } from '../exit.ts';
-import { type Authority, authorityDir, makeAuthority, openAuthority } from './authority.ts';
-import { type Facts, parseFacts } from './facts.ts';
-import { nodeFiles } from './files.ts';
-import { membersOf, reachedBy } from './join.ts';
-import { type Judgement, judge } from './judge.ts';
-import { destinationOf, hostOf, machineAt } from './ssh.ts';
-import { isUp, stepsOf } from './steps.ts';
-import { reportTo } from './told.ts';
+import { DEFAULT_PEER_PORT } from '../../rpc/dial.ts';
+import { listSavedClusters, selectedClusterName } from '../clusters.ts';
+import { EXIT_PROBLEMS } from '../exit.ts';
+import { type ClusterCa, clusterCaDir, createClusterCa, openClusterCa } from './authority.ts';
+import { type MachineFacts, parseMachineFacts } from './facts.ts';
+import { archiveNodeFiles } from './files.ts';
+import { fetchClusterNodes, findReachableAddress } from './join.ts';
+import { type PreflightResult, runPreflightChecks } from './judge.ts';
+import { createSshMachine, resolveSshHost, sshHostOf } from './ssh.ts';
+import { isRunningNode, planNodeSetup } from './steps.ts';
+import { createSetupReporter } from './told.ts';
 
 /** Options of `covey cluster init` and `add`. */
-export interface NodeOptions {
+export interface NodeSetupOptions {
   name?: string;
   address?: string;
   storeSize?: string;
@@ -28,34 +28,37 @@ export interface NodeOptions {
 const nowSeconds = () => Date.now() / 1000;
 
 /** `init` creates a cluster, `add` adds a node, and `upgrade` installs this version on a node. */
-export type Verb = 'init' | 'add' | 'upgrade';
+export type NodeSetupAction = 'init' | 'add' | 'upgrade';
 
 /**
  * Sets up a machine as a node, or upgrades a node. All checks run before anything changes. An
  * interrupted run resumes when it is repeated.
  */
-export async function setUp(
-  action: Verb,
+export async function setUpNode(
+  action: NodeSetupAction,
   target: string,
-  options: NodeOptions,
+  options: NodeSetupOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const machine = machineAt(target);
-  const reporter = reportTo(options.json);
+  const machine = createSshMachine(target);
+  const reporter = createSetupReporter(options.json);
   const storeSize = options.storeSize === undefined ? undefined : parseStoreSize(options.storeSize);
-  const cluster = (await chosenCluster(options.cluster)) ?? 'default';
-  const dir = authorityDir(cluster);
-  const existingCa = await openAuthority(dir);
-  const peers = (await listClusters()).find(({ name }) => name === cluster)?.peers ?? [];
+  const cluster = (await selectedClusterName(options.cluster)) ?? 'default';
+  const dir = clusterCaDir(cluster);
+  const existingCa = await openClusterCa(dir);
+  const peers = (await listSavedClusters()).find(({ name }) => name === cluster)?.peers ?? [];
   const nodes = action === 'init' ? [] : await existingNodes(action, cluster, peers, existingCa, signal);
-  const files = await nodeFiles();
+  const files = await archiveNodeFiles();
 
   const inspectionStartedAt = nowSeconds();
   const input = await readFile(new URL('../../../node/look.sh', import.meta.url));
   const alive = nodes.flatMap(({ isAlive, address }) => (isAlive ? [address] : []));
   const argv = ['sh', '-s', '--', ...alive];
-  const facts = parseFacts(target, await machine.run(argv, { label: 'The inspection script', signal, input }));
-  const preflight = judge(facts, {
+  const facts = parseMachineFacts(
+    target,
+    await machine.run(argv, { label: 'The inspection script', signal, input }),
+  );
+  const preflight = runPreflightChecks(facts, {
     name: options.name,
     address: options.address,
     storeSize,
@@ -65,18 +68,18 @@ export async function setUp(
     inspectionFinishedAt: nowSeconds(),
   });
   const node = { name: preflight.name, address: preflight.address };
-  const addresses = action === 'add' ? nodes.map(({ address }) => address) : peers.map(hostOf);
-  const candidateAddresses = await waysTo(node.address, await destinationOf(target, signal));
+  const addresses = action === 'add' ? nodes.map(({ address }) => address) : peers.map(sshHostOf);
+  const candidateAddresses = await listCandidateAddresses(node.address, await resolveSshHost(target, signal));
   // The preflight checks already report an address that does not belong to the machine.
   const isMachineAddress = facts.addresses.includes(node.address);
-  const reachable = isMachineAddress ? await reachedBy(candidateAddresses) : node.address;
+  const reachable = isMachineAddress ? await findReachableAddress(candidateAddresses) : node.address;
   const cliAddress = reachable ?? node.address;
   const otherAddresses = addresses.filter((address) => address !== node.address && address !== cliAddress);
   const problems = [
     ...preflight.problems,
-    ...clashes(action, facts, { ...preflight, cliAddress }, { cluster, existingCa, peers }),
+    ...findClusterConflicts(action, facts, { ...preflight, cliAddress }, { cluster, existingCa, peers }),
     // An upgrade can do its work without reaching the API port.
-    ...(reachable === undefined && action !== 'upgrade' ? [unreachedProblem(candidateAddresses)] : []),
+    ...(reachable === undefined && action !== 'upgrade' ? [unreachableApiProblem(candidateAddresses)] : []),
   ];
   reporter.machine(facts, preflight);
 
@@ -89,9 +92,9 @@ export async function setUp(
   // the existing nodes, and keep their saved addresses.
   const usesNodeAddresses = action === 'add' && cliAddress === node.address;
   const existingPeers = usesNodeAddresses
-    ? otherAddresses.map((address) => `${address}:${defaultPort}`)
+    ? otherAddresses.map((address) => `${address}:${DEFAULT_PEER_PORT}`)
     : peers;
-  const steps = stepsOf({
+  const steps = planNodeSetup({
     cluster,
     machine,
     facts,
@@ -100,12 +103,12 @@ export async function setUp(
     otherAddresses,
     files,
     signal,
-    peers: [...new Set([...existingPeers, `${cliAddress}:${defaultPort}`])],
+    peers: [...new Set([...existingPeers, `${cliAddress}:${DEFAULT_PEER_PORT}`])],
     isUpgrade: action === 'upgrade',
     storeSize: options.storeSize,
   });
   if (options.dryRun) {
-    if (problems.length > 0) process.exitCode = hasProblems;
+    if (problems.length > 0) process.exitCode = EXIT_PROBLEMS;
     const planned = [createCaStep, ...steps].map(({ name, about, isDone }) => ({ name, about, isDone }));
     return reporter.plan(planned, problems);
   }
@@ -118,26 +121,26 @@ export async function setUp(
   if (existingCa) reporter.alreadyDone(createCaStep);
   const ca =
     existingCa ??
-    (await reporter.step(createCaStep, () => makeAuthority(dir, node.address, options.certificates ?? '')));
+    (await reporter.step(createCaStep, () => createClusterCa(dir, node.address, options.certificates ?? '')));
   for (const step of steps) {
     if (step.isDone) reporter.alreadyDone(step);
     else await reporter.step(step, (onProgress) => step.run(ca, onProgress));
   }
-  reporter.finished(cluster, node, (await chosenCluster()) === cluster);
+  reporter.finished(cluster, node, (await selectedClusterName()) === cluster);
 }
 
 /**
  * Returns the addresses at which the CLI may reach a node: its own, and the one that SSH connects
  * to. They differ behind a NAT or with `--address`.
  */
-export async function waysTo(address: string, destination: string): Promise<string[]> {
+export async function listCandidateAddresses(address: string, destination: string): Promise<string[]> {
   // A failed lookup is ignored: the name may resolve only on an SSH proxy.
   const resolved = await lookup(destination, { family: 4 }).catch(() => undefined);
   return [...new Set([address, resolved?.address ?? address])];
 }
 
-export const unreachedProblem = (candidateAddresses: readonly string[]): string =>
-  `The CLI cannot reach the API port ${defaultPort} at ${candidateAddresses.join(' or ')}. ` +
+export const unreachableApiProblem = (candidateAddresses: readonly string[]): string =>
+  `The CLI cannot reach the API port ${DEFAULT_PEER_PORT} at ${candidateAddresses.join(' or ')}. ` +
   'Open the port in the firewalls, connect through a VPN, or run the command from a machine in the same network that will not be a node.';
 
 /** `covey doctor` always reports a smaller store as too full. */
@@ -153,32 +156,40 @@ export function parseStoreSize(text: string): number {
 }
 
 /** Returns the problems that arise from the action and the cluster, not from the machine alone. */
-export function clashes(
-  action: Verb,
-  facts: Pick<Facts, 'files' | 'caDigest' | 'containers'>,
+export function findClusterConflicts(
+  action: NodeSetupAction,
+  facts: Pick<MachineFacts, 'files' | 'caDigest' | 'containers'>,
   {
     address,
     isNode,
     cliAddress = address,
-  }: Pick<Judgement, 'address' | 'isNode'> & { cliAddress?: string },
-  context: { cluster: string; existingCa: Pick<Authority, 'firstNodeAddress' | 'dir'> | undefined; peers: readonly string[] },
+  }: Pick<PreflightResult, 'address' | 'isNode'> & { cliAddress?: string },
+  context: {
+    cluster: string;
+    existingCa: Pick<ClusterCa, 'firstNodeAddress' | 'dir'> | undefined;
+    peers: readonly string[];
+  },
 ): string[] {
   const { cluster, existingCa, peers } = context;
   const problems: string[] = [];
-  const hasOthers = peers.some((peer) => ![address, cliAddress].includes(hostOf(peer)));
+  const hasOthers = peers.some((peer) => ![address, cliAddress].includes(sshHostOf(peer)));
   if (action === 'init' && existingCa === undefined && peers.length > 0)
     problems.push(
       `The cluster ${cluster} already exists and was created elsewhere. To create another cluster, pass \`--cluster NAME\`.`,
     );
   // A first node that lost its disk would create a second cluster next to the other nodes. To
   // rejoin them, it needs the addresses that they use among themselves, which only `add` fetches.
-  const cannotRejoin = !isNode || (cliAddress !== address && !isUp(facts));
-  if (action === 'init' && existingCa && (existingCa.firstNodeAddress !== address || (hasOthers && cannotRejoin)))
+  const cannotRejoin = !isNode || (cliAddress !== address && !isRunningNode(facts));
+  if (
+    action === 'init' &&
+    existingCa &&
+    (existingCa.firstNodeAddress !== address || (hasOthers && cannotRejoin))
+  )
     problems.push(clusterExistsProblem(cluster, existingCa));
   if (action === 'upgrade' && !isNode)
     problems.push(`The machine is not a node of the cluster ${cluster}. Add it with \`covey cluster add\`.`);
   // The package would overwrite the clone.
-  if (isNode && facts.files === 'other' && (action === 'upgrade' || !isUp(facts)))
+  if (isNode && facts.files === 'other' && (action === 'upgrade' || !isRunningNode(facts)))
     problems.push(
       'The node was installed from a clone of covey. Upgrade it manually (docs/guides/nodes.md, "Upgrade").',
     );
@@ -186,15 +197,15 @@ export function clashes(
 }
 
 async function existingNodes(
-  action: Verb,
+  action: NodeSetupAction,
   cluster: string,
   peers: readonly string[],
-  existingCa: Authority | undefined,
+  existingCa: ClusterCa | undefined,
   signal: AbortSignal,
-): ReturnType<typeof membersOf> {
+): ReturnType<typeof fetchClusterNodes> {
   if (existingCa !== undefined && peers.length > 0)
     // An upgrade queries no peer, because it may be needed to repair the only one.
-    return action === 'upgrade' ? [] : membersOf(peers, await existingCa.operator(), signal);
+    return action === 'upgrade' ? [] : fetchClusterNodes(peers, await existingCa.operator(), signal);
   throw new CoveyError(
     'not-found',
     `The cluster ${cluster} was not created from this machine, or its setup did not finish.`,
@@ -206,7 +217,7 @@ async function existingNodes(
 
 const clusterExistsProblem = (
   cluster: string,
-  { firstNodeAddress, dir }: Pick<Authority, 'firstNodeAddress' | 'dir'>,
+  { firstNodeAddress, dir }: Pick<ClusterCa, 'firstNodeAddress' | 'dir'>,
 ) =>
   `The cluster ${cluster} already exists, with ${firstNodeAddress} as its first node. Add the machine with \`covey cluster add\`, or create another cluster with \`--cluster NAME\`. ` +
   `If the node at ${firstNodeAddress} was never used, move ${dir} to another path. Do not delete it: it contains the only copy of the CA key.`;

@@ -1,13 +1,13 @@
 import { isIPv6 } from 'node:net';
-import { loadWholeEnvironment } from '../../config/caller.ts';
-import { lastLines, quoted, run } from '../../lib/command.ts';
+import { loadFullEnvironment } from '../../config/caller.ts';
+import { lastLines, runCommand, shellQuote } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { withOutput } from '../../lib/output-block.ts';
 
 /**
  * A machine that the CLI reaches through the local `ssh`, with the user's configuration and keys.
  */
-export interface Machine {
+export interface SshMachine {
   /** The destination as the user typed it: `root@server1` or `ssh://root@server1:2222`. */
   readonly target: string;
   /**
@@ -35,7 +35,7 @@ const TARGET = /^(?:ssh:\/\/)?(?:[A-Za-z0-9_][\w.-]*@)?[A-Za-z0-9_][\w.-]*(?::\d
 const USER = /^[A-Za-z0-9_][\w.-]*@/;
 
 /** @throws CoveyError `invalid` if `target` is not a valid SSH destination */
-export function machineAt(target: string): Machine {
+export function createSshMachine(target: string): SshMachine {
   const hasPort = /:\d+$/.test(target);
   // ssh accepts an IPv6 address only without brackets and without a port.
   const isMachine = TARGET.test(target) && (!hasPort || target.startsWith('ssh://'));
@@ -55,9 +55,9 @@ export function machineAt(target: string): Machine {
         outputLines.push(line);
         onLine?.(line);
       };
-      const command = argv.map(quoted).join(' ');
-      const { exitCode, stdout, stderr } = await run('ssh', [...options, target, command], {
-        env: loadWholeEnvironment(),
+      const command = argv.map(shellQuote).join(' ');
+      const { exitCode, stdout, stderr } = await runCommand('ssh', [...options, target, command], {
+        env: loadFullEnvironment(),
         signal,
         input,
         timeoutMs: COMMAND_TIMEOUT_MS,
@@ -67,7 +67,8 @@ export function machineAt(target: string): Machine {
       });
       if (exitCode === 0) return stdout;
       // Earlier lines are the command's own output, and do not explain the lost connection.
-      if (exitCode === SSH_FAILED) throw noWayIn(target, onLine ? (outputLines.at(-1) ?? '') : stderr.trim());
+      if (exitCode === SSH_FAILED)
+        throw sshConnectionError(target, onLine ? (outputLines.at(-1) ?? '') : stderr.trim());
       const outputTail = lastLines(onLine ? outputLines.join('\n') : stderr || stdout);
       throw new CoveyError(
         'failed',
@@ -78,9 +79,9 @@ export function machineAt(target: string): Machine {
 }
 
 /** Returns the host that `ssh` connects to. The target may be an alias in its configuration. */
-export async function destinationOf(target: string, signal: AbortSignal): Promise<string> {
-  const { stdout } = await run('ssh', ['-G', target], { env: loadWholeEnvironment(), signal });
-  return /^hostname (.+)$/m.exec(stdout)?.[1] ?? hostOf(target);
+export async function resolveSshHost(target: string, signal: AbortSignal): Promise<string> {
+  const { stdout } = await runCommand('ssh', ['-G', target], { env: loadFullEnvironment(), signal });
+  return /^hostname (.+)$/m.exec(stdout)?.[1] ?? sshHostOf(target);
 }
 
 /** Patterns in the error messages of `ssh`, with a hint for each. */
@@ -108,7 +109,7 @@ const HINTS: readonly [RegExp, (target: string) => string][] = [
 ];
 
 /** Returns the error for an SSH connection that failed or was lost. */
-export function noWayIn(target: string, output: string): CoveyError {
+export function sshConnectionError(target: string, output: string): CoveyError {
   const hint = HINTS.find(([pattern]) => pattern.test(output))?.[1](target);
   const message = output
     ? withOutput(`The SSH connection to ${target} failed.`, output)
@@ -119,7 +120,7 @@ export function noWayIn(target: string, output: string): CoveyError {
 }
 
 /** Returns the host of an SSH destination, without user, port and scheme. */
-export function hostOf(target: string): string {
+export function sshHostOf(target: string): string {
   const host = target.replace(/^ssh:\/\//, '').replace(/^[^@]*@/, '');
   return isIPv6(host) ? host : host.replace(/:\d+$/, '');
 }
@@ -127,5 +128,7 @@ export function hostOf(target: string): string {
 /** Returns the name under which the machine appears in `known_hosts`. */
 function knownHostsName(target: string): string {
   const port = target.startsWith('ssh://') ? /:(\d+)$/.exec(target)?.[1] : undefined;
-  return port === undefined || port === '22' ? hostOf(target) : quoted(`[${hostOf(target)}]:${port}`);
+  return port === undefined || port === '22'
+    ? sshHostOf(target)
+    : shellQuote(`[${sshHostOf(target)}]:${port}`);
 }

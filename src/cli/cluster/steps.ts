@@ -1,13 +1,13 @@
 import { saveCluster } from '../clusters.ts';
-import type { Authority } from './authority.ts';
-import type { Facts } from './facts.ts';
+import type { ClusterCa } from './authority.ts';
+import type { MachineFacts } from './facts.ts';
 import type { NodeFiles } from './files.ts';
-import { type Member, untilWell } from './join.ts';
-import type { Machine } from './ssh.ts';
-import type { Planned, Tell } from './told.ts';
+import { type NamedNodeAddress, waitUntilNodeHealthy } from './join.ts';
+import type { SshMachine } from './ssh.ts';
+import type { PlannedSetupStep, SetupProgressListener } from './told.ts';
 
 /** The directory in which the package is installed on a node. */
-export const FOLDER = '/opt/covey';
+export const NODE_INSTALL_DIR = '/opt/covey';
 const SERVICES = ['covey-consul', 'covey-haproxy', 'covey-caddy', 'covey-peer'];
 
 /** Unpacks into a temporary directory first, so that a partial package is never installed. */
@@ -20,11 +20,11 @@ rm -rf "$1"
 mv "$1.new" "$1"`;
 
 /** The inputs for setting up a node. */
-export interface Work {
+export interface NodeSetup {
   cluster: string;
-  machine: Machine;
-  facts: Facts;
-  node: Member;
+  machine: SshMachine;
+  facts: MachineFacts;
+  node: NamedNodeAddress;
   /** The address at which the CLI reaches the node. */
   cliAddress: string;
   /** The addresses of the cluster's other nodes. */
@@ -39,16 +39,19 @@ export interface Work {
   signal: AbortSignal;
 }
 
-interface Step extends Planned {
-  run(ca: Authority, onProgress: Tell): Promise<void>;
+interface Step extends PlannedSetupStep {
+  run(ca: ClusterCa, onProgress: SetupProgressListener): Promise<void>;
 }
 
 /** Returns true if the machine runs as a node, of any version. */
-export const isUp = ({ caDigest, containers }: Pick<Facts, 'caDigest' | 'containers'>): boolean =>
+export const isRunningNode = ({
+  caDigest,
+  containers,
+}: Pick<MachineFacts, 'caDigest' | 'containers'>): boolean =>
   caDigest !== '' && SERVICES.every((name) => containers.includes(name));
 
 /** Returns the steps that set up a node, once the cluster has its CA. */
-export function stepsOf({
+export function planNodeSetup({
   cluster,
   machine,
   facts,
@@ -60,17 +63,17 @@ export function stepsOf({
   isUpgrade,
   storeSize,
   signal,
-}: Work): Step[] {
+}: NodeSetup): Step[] {
   const hasFiles = facts.files === files.digest;
   // After an interrupted upgrade, the files are current but the running version is older.
-  const isInstalled = isUp(facts) && !isUpgrade;
+  const isInstalled = isRunningNode(facts) && !isUpgrade;
   return [
     {
       name: 'files',
-      about: `copy covey to ${FOLDER}`,
+      about: `copy covey to ${NODE_INSTALL_DIR}`,
       isDone: isInstalled || hasFiles,
       run: async () => {
-        const argv = ['sh', '-c', UNPACK_SCRIPT, 'sh', FOLDER, files.digest];
+        const argv = ['sh', '-c', UNPACK_SCRIPT, 'sh', NODE_INSTALL_DIR, files.digest];
         await machine.run(argv, { label: 'Unpacking covey', signal, input: files.archive });
       },
     },
@@ -85,7 +88,7 @@ export function stepsOf({
           ...(storeSize === undefined ? [] : ['--store-size', storeSize]),
         ];
         const installArgs = isUpgrade ? ['--same'] : options;
-        await machine.run(['sh', `${FOLDER}/node/join.sh`, ...installArgs, '--start'], {
+        await machine.run(['sh', `${NODE_INSTALL_DIR}/node/join.sh`, ...installArgs, '--start'], {
           label: '`node/install.sh`',
           signal,
           input: isUpgrade ? '' : await ca.bundle({ ...node, cliAddress }, otherAddresses),
@@ -100,7 +103,7 @@ export function stepsOf({
       name: 'health',
       about: 'wait until `covey doctor` reports no errors',
       isDone: false,
-      run: async (ca) => untilWell({ ...node, address: cliAddress }, await ca.operator(), signal),
+      run: async (ca) => waitUntilNodeHealthy({ ...node, address: cliAddress }, await ca.operator(), signal),
     },
     {
       name: 'access',

@@ -1,14 +1,14 @@
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import { plain, print, printJson } from '../output.ts';
-import type { Facts } from './facts.ts';
-import type { Judgement } from './judge.ts';
+import { print, printJson, sanitizeLine } from '../output.ts';
+import type { MachineFacts } from './facts.ts';
+import type { PreflightResult } from './judge.ts';
 import { publicAddressWarning } from './public-address.ts';
 
 /** Receives the progress messages of a running step. */
-export type Tell = (line: string) => void;
+export type SetupProgressListener = (line: string) => void;
 
 /** A step of `covey cluster`. With `--dry-run --json`, it is printed unchanged. */
-export interface Planned {
+export interface PlannedSetupStep {
   name: string;
   /** A description that fits after "would". */
   about: string;
@@ -16,20 +16,20 @@ export interface Planned {
 }
 
 /** Prints the progress of `covey cluster` as text, or as one JSON object per line. */
-export interface Report {
-  machine(facts: Facts, preflight: Judgement): void;
-  plan(steps: readonly Planned[], problems: readonly string[]): void;
+export interface SetupReporter {
+  machine(facts: MachineFacts, preflight: PreflightResult): void;
+  plan(steps: readonly PlannedSetupStep[], problems: readonly string[]): void;
   /** Reports a step that an earlier run has completed. */
-  alreadyDone(step: Planned): void;
+  alreadyDone(step: PlannedSetupStep): void;
   /** Runs a step. If it fails, the error names the step. */
-  step<T>(step: Planned, work: (onProgress: Tell) => Promise<T>): Promise<T>;
+  step<T>(step: PlannedSetupStep, work: (onProgress: SetupProgressListener) => Promise<T>): Promise<T>;
   /** @param isDefault true if this is the CLI's default cluster */
   finished(cluster: string, node: { name: string; address: string }, isDefault: boolean): void;
   /** Reports that Consul now accepts only these nodes. */
   secured(nodes: readonly string[]): void;
 }
 
-export function reportTo(json: boolean): Report {
+export function createSetupReporter(json: boolean): SetupReporter {
   const emit = (line: string, object: object) => (json ? printJson(object) : print(line));
   return {
     machine: ({ title, arch, free, containers }, { name, address, isNode }) => {
@@ -37,7 +37,7 @@ export function reportTo(json: boolean): Report {
       const warning = isNode ? undefined : publicAddressWarning(address);
       const gib = (free / 1024 ** 3).toFixed(1);
       const already = isNode ? ', already a node' : '';
-      print(`${name} (${address}): ${plain(title)}, ${arch}, ${gib} GiB free${already}`);
+      print(`${name} (${address}): ${sanitizeLine(title)}, ${arch}, ${gib} GiB free${already}`);
       if (warning !== undefined) print(`  warning: ${warning}`);
       const foreign = containers.filter((each) => !each.startsWith('covey-'));
       if (foreign.length > 0 && !isNode)
@@ -54,7 +54,9 @@ export function reportTo(json: boolean): Report {
       const startedAt = performance.now();
       emit(`${name}: ${description}`, { step: name, state: 'begun' });
       try {
-        const result = await work((line) => emit(`  ${plain(line)}`, { step: name, detail: plain(line) }));
+        const result = await work((line) =>
+          emit(`  ${sanitizeLine(line)}`, { step: name, detail: sanitizeLine(line) }),
+        );
         const seconds = Math.round((performance.now() - startedAt) / 100) / 10;
         emit(`  done in ${seconds} s`, { step: name, state: 'done', seconds });
         return result;

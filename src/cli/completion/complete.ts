@@ -1,7 +1,7 @@
 import { type Argument, Command, type Option } from 'commander';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { plain, print } from '../output.ts';
-import { type Session, withPeer } from '../session.ts';
+import { print, sanitizeLine } from '../output.ts';
+import { type CliSession, withPeer } from '../session.ts';
 
 // The user is waiting at the prompt, so names that arrive later are useless.
 const LOOKUP_TIMEOUT_MS = 2_000;
@@ -18,7 +18,7 @@ export function completeCommand(): Command {
     .action(async (words: string[], _: object, command: Command) => {
       const program = command.parent ?? command;
       const before = words.slice(0, -1);
-      const { words: fixed, kind, typed, prefix } = wanted(program, before, words.at(-1) ?? '');
+      const { words: fixed, kind, typed, prefix } = findCompletions(program, before, words.at(-1) ?? '');
       if (kind === 'files' || kind === 'folders') return print(`:${kind}`);
       const names = kind === undefined ? [] : await fetchNames(kind, command, before);
       for (const { value, description } of [...fixed, ...names]) {
@@ -32,7 +32,7 @@ export function completeCommand(): Command {
  * peer.
  */
 async function fetchNames(kind: Kind, command: Command, before: string[]): Promise<Candidate[]> {
-  const request = async ({ connection, signal }: Session) => {
+  const request = async ({ connection, signal }: CliSession) => {
     if (kind === 'apps') {
       const { apps } = await connection.call(clusterMethods.Apps, {}, { signal });
       return apps.map(({ name, master }) => [name, `on ${master}`] as const);
@@ -43,7 +43,10 @@ async function fetchNames(kind: Kind, command: Command, before: string[]): Promi
   try {
     command.parent?.parseOptions(before);
     const names = await withPeer(command, request, { timeoutSignal: AbortSignal.timeout(LOOKUP_TIMEOUT_MS) });
-    return names.map(([value, description]) => ({ value: plain(value), description: plain(description) }));
+    return names.map(([value, description]) => ({
+      value: sanitizeLine(value),
+      description: sanitizeLine(description),
+    }));
   } catch {
     return []; // completion has no way to show an error
   }
@@ -77,7 +80,7 @@ const kinds: Readonly<Record<string, Kind>> = {
 };
 
 /** Returns the completions for the word at the cursor, given the words before it. */
-export function wanted(program: Command, before: readonly string[], current: string): Completions {
+export function findCompletions(program: Command, before: readonly string[], current: string): Completions {
   const { command, position, pendingOption } = parseWords(program, before);
   if (pendingOption) return { ...valuesOf(pendingOption), typed: current, prefix: '' };
   const [, flag, value] = /^(--[^=]+)=(.*)$/.exec(current) ?? [];

@@ -9,7 +9,7 @@ import type { ExecStart } from '../../generated/covey/v1/ExecStart.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { resolveAppName } from '../names/resolve.ts';
-import { APP, collect } from '../options.ts';
+import { APP_HELP, collectRepeatedOption } from '../options.ts';
 import { printJson } from '../output.ts';
 import { withPeer } from '../session.ts';
 
@@ -26,7 +26,7 @@ Examples:
 export function execCommand(): Command {
   return new Command('exec')
     .description("run a command in one of an app's containers")
-    .argument('<app>', APP)
+    .argument('<app>', APP_HELP)
     .argument('<command...>', 'program and arguments, after `--`; no shell interprets them')
     .option('--service <name>', 'use a container of this service; optional if the app has only one service')
     .option('--container <name>', 'use this container')
@@ -35,7 +35,7 @@ export function execCommand(): Command {
       "use this node, for a service that runs on several nodes (default: the app's master)",
     )
     .option('-t, --tty', 'allocate a terminal for the command')
-    .option('-e, --env <name=value>', 'set an environment variable (repeatable)', collect)
+    .option('-e, --env <name=value>', 'set an environment variable (repeatable)', collectRepeatedOption)
     .option('-u, --user <user>', 'run as this user or user:group')
     .addHelpText('after', help)
     .action(

@@ -6,8 +6,8 @@ import type { LogsRequest } from '../../generated/covey/v1/LogsRequest.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { exitCodes } from '../exit.ts';
 import { resolveAppName } from '../names/resolve.ts';
-import { APP } from '../options.ts';
-import { harmless, printJson } from '../output.ts';
+import { APP_HELP } from '../options.ts';
+import { printJson, sanitizeText } from '../output.ts';
 import { withPeer } from '../session.ts';
 
 const help = `
@@ -25,7 +25,7 @@ Examples:
 export function logsCommand(): Command {
   return new Command('logs')
     .description("show the logs of an app's containers")
-    .argument('<app>', APP)
+    .argument('<app>', APP_HELP)
     .option('--service <name>', 'show only this service')
     .option('--container <name>', 'show only this container')
     .option(
@@ -92,7 +92,7 @@ function logWriter(out: WriteStream, timestamps: boolean): (event: LogsEvent) =>
     // A chunk from another source ends the unfinished line. Its remainder starts a new line.
     if (unfinishedSource !== '' && unfinishedSource !== source) out.write('\n');
     if (unfinishedSource !== source) out.write(prefix);
-    out.write(out.isTTY ? harmless(line.toString('utf8')) : line);
+    out.write(out.isTTY ? sanitizeText(line.toString('utf8')) : line);
     if (!partial) out.write('\n');
     unfinishedSource = partial ? source : '';
   };

@@ -1,25 +1,25 @@
 import { Command, InvalidArgumentError } from 'commander';
-import { MOST_PER_SECOND } from '../../drill/load.ts';
-import { lanesOf } from '../../drill/look.ts';
-import { urlOf } from '../../drill/sites.ts';
+import { MAX_DRILL_RATE } from '../../drill/load.ts';
+import { openDrillLanes } from '../../drill/look.ts';
+import { drillSiteUrl } from '../../drill/sites.ts';
 import { parseInterval } from '../../lib/durations.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import {
   DEFAULT_DRILL_RATE,
   type Drill,
-  drillable,
+  drillSitesOf,
+  drillTargetsOf,
   planDrill,
-  targetsOf,
 } from '../../workflows/drill-plan.ts';
-import { bringHome, type Driller, runDrill } from '../../workflows/drill-run.ts';
-import { problems } from '../exit.ts';
+import { type DrillDriver, moveBackAfterDrill, runDrill } from '../../workflows/drill-run.ts';
+import { EXIT_PROBLEMS } from '../exit.ts';
 import { findDeployedApp } from '../names/resolve.ts';
-import { assertAnswerable, confirmed, follow } from '../operate.ts';
-import { APP, addFormerOption, count, PLAN, YES } from '../options.ts';
+import { askForConfirmation, assertCanConfirm, showOperationProgress } from '../operate.ts';
+import { APP_HELP, addFormerOption, PLAN_HELP, parsePositiveIntegerOption, YES_HELP } from '../options.ts';
 import { print, printJson } from '../output.ts';
-import { type Session, withPeer } from '../session.ts';
-import { planText, reportText } from './plan.ts';
+import { type CliSession, withPeer } from '../session.ts';
+import { formatDrillPlan, formatDrillReport } from './plan.ts';
 
 interface Options {
   to?: string;
@@ -60,60 +60,63 @@ Examples:
 export function drill(): Command {
   const drillCommand = new Command('drill')
     .description('count failed requests during a test redeploy and move')
-    .argument('<app>', APP)
+    .argument('<app>', APP_HELP)
     .option('--to <node>', 'move the app to this node (default: its slave, or else another live node)')
     .option('--redeploy-only', 'redeploy the app without moving it')
     .option(
       '--rate <n>',
-      `send this many requests per second, at most ${MOST_PER_SECOND} (default: ${DEFAULT_DRILL_RATE})`,
+      `send this many requests per second, at most ${MAX_DRILL_RATE} (default: ${DEFAULT_DRILL_RATE})`,
       parseRate,
     )
     .option('--path <path>', "request this path (default: the path in the site's address)", parsePath)
     .option('--expect <text>', 'require this text in each response, instead of an identical body')
     .option('--timeout <time>', 'abort the drill after this time, such as 30m (default: 1h)', parseTimeout)
-    .option('--plan', PLAN)
-    .option('--yes', YES)
+    .option('--plan', PLAN_HELP)
+    .option('--yes', YES_HELP)
     .addHelpText('after', help)
     .action(async (name: string, options: Options, command: Command) => {
       const { plan: planOnly = false, yes = false } = options;
       const { timeout = { text: '1h', ms: HOUR_MS } } = options;
-      assertAnswerable({ plan: planOnly, yes });
+      assertCanConfirm({ plan: planOnly, yes });
       await withPeer(command, async (session) => {
         const { connection, signal, json } = session;
         const app = await findDeployedApp(name, session);
-        const sites = drillable(app, options.path);
+        const sites = drillSitesOf(app, options.path);
         const { nodes } = await connection.call(clusterMethods.Nodes, {}, { signal });
         const { to = '', redeployOnly = false } = options;
         const planned: Drill = {
           app: app.name,
-          sites: sites.map(urlOf),
+          sites: sites.map(drillSiteUrl),
           rate: options.rate ?? DEFAULT_DRILL_RATE,
           ...planDrill(app, { to, redeployOnly }, nodes),
           failures: [],
         };
-        if (!json) print(await session.shorten(planText(planned)));
+        if (!json) print(await session.shorten(formatDrillPlan(planned)));
         else if (planOnly || !yes) printJson(planned);
-        if (planOnly || (!yes && !(await confirmed('Start the drill?', session)))) return;
-        const targets = targetsOf(planned, sites, nodes);
-        const lanes = await lanesOf(targets, { text: options.expect, signal });
+        if (planOnly || (!yes && !(await askForConfirmation('Start the drill?', session)))) return;
+        const targets = drillTargetsOf(planned, sites, nodes);
+        const lanes = await openDrillLanes(targets, { text: options.expect, signal });
         await withTimeout(timeout, session, async (limited) => {
           const driver = createCliDriver(app.name, await session.shorten(app.name), limited);
           const failure = await runDrill(planned, { app, lanes, driver });
-          if (planned.all.failed > 0) process.exitCode = problems;
+          if (planned.all.failed > 0) process.exitCode = EXIT_PROBLEMS;
           if (json) printJson(planned);
-          else print(`\n${reportText(planned)}`);
-          if (failure) throw await bringHome(planned, app, failure, driver);
+          else print(`\n${formatDrillReport(planned)}`);
+          if (failure) throw await moveBackAfterDrill(planned, app, failure, driver);
         });
       });
     });
   return addFormerOption(drillCommand, '--longest', '--timeout');
 }
 
-const createCliDriver = (name: string, shortName: string, session: Session): Driller => ({
+const createCliDriver = (name: string, shortName: string, session: CliSession): DrillDriver => ({
   signal: session.signal,
   deploy: async (request) => {
     const { connection, signal } = session;
-    const { outcome } = await follow(connection.stream(clusterMethods.Deploy, request, { signal }), session);
+    const { outcome } = await showOperationProgress(
+      connection.stream(clusterMethods.Deploy, request, { signal }),
+      session,
+    );
     return outcome?.sentBytes ?? 0;
   },
   master: async () => (await findDeployedApp(name, session)).master,
@@ -130,8 +133,8 @@ const createCliDriver = (name: string, shortName: string, session: Session): Dri
 
 async function withTimeout(
   { text, ms }: Timeout,
-  session: Session,
-  work: (session: Session) => Promise<void>,
+  session: CliSession,
+  work: (session: CliSession) => Promise<void>,
 ): Promise<void> {
   const expired = new AbortController();
   const error = new CoveyError('timeout', `The drill did not finish within ${text}.`, {
@@ -154,9 +157,9 @@ function parseTimeout(text: string): Timeout {
 }
 
 function parseRate(text: string): number {
-  const value = count(text);
-  if (value <= MOST_PER_SECOND) return value;
-  throw new InvalidArgumentError(`Expected at most ${MOST_PER_SECOND}.`);
+  const value = parsePositiveIntegerOption(text);
+  if (value <= MAX_DRILL_RATE) return value;
+  throw new InvalidArgumentError(`Expected at most ${MAX_DRILL_RATE}.`);
 }
 
 function parsePath(text: string): string {

@@ -1,19 +1,19 @@
-import type { Drill, Phase } from '../../workflows/drill-plan.ts';
-import { plain, table } from '../output.ts';
+import type { Drill, DrillPhase } from '../../workflows/drill-plan.ts';
+import { formatTable, sanitizeLine } from '../output.ts';
 
 const MB = 1_000_000;
 
 /** Formats the plan of a drill: the load, the nodes that it goes through, and the steps. */
-export function planText({ app, sites, rate, nodes, phases }: Drill): string {
+export function formatDrillPlan({ app, sites, rate, nodes, phases }: Drill): string {
   const through = joinWithAnd(nodes.map(({ node }) => node));
   return [
-    `${plain(app)}: send ${rate} requests per second to ${joinWithAnd(sites.map(plain))} through ${through} during these steps:`,
+    `${sanitizeLine(app)}: send ${rate} requests per second to ${joinWithAnd(sites.map(sanitizeLine))} through ${through} during these steps:`,
     ...phases.map((phase, index) => `${String(index + 1).padStart(4)}  ${stepTitle(phase)}`),
   ].join('\n');
 }
 
 /** Formats the request statistics of each phase, and the details of the first failures. */
-export function reportText({ before, phases, all, nodes, failures }: Drill): string {
+export function formatDrillReport({ before, phases, all, nodes, failures }: Drill): string {
   const titles = ['PHASE', 'REQUESTS', 'FAILED', 'RETRIED', 'P99', 'LONGEST', 'OPERATION', 'SENT'];
   const cells = ({ requests, failed, retried, p99Ms, longestMs }: Drill['all']) => [
     ...[`${requests}`, `${failed}`, `${retried}`, seconds(p99Ms), seconds(longestMs)],
@@ -31,12 +31,12 @@ export function reportText({ before, phases, all, nodes, failures }: Drill): str
     ...[seconds(atMs), phase, node, way, problem],
   ]);
   return [
-    table(titles, [['before', ...cells(before)], ...rows, ['all', ...cells(all)]], ''),
+    formatTable(titles, [['before', ...cells(before)], ...rows, ['all', ...cells(all)]], ''),
     ...(all.failed === 0
       ? []
       : [
-          table(['THROUGH', 'REQUESTS', 'FAILED'], byNode, ''),
-          table(['AT', 'PHASE', 'THROUGH', 'BY', 'WHAT CAME'], failureRows, ''),
+          formatTable(['THROUGH', 'REQUESTS', 'FAILED'], byNode, ''),
+          formatTable(['AT', 'PHASE', 'THROUGH', 'BY', 'WHAT CAME'], failureRows, ''),
         ]),
     verdict(all),
   ].join('\n\n');
@@ -47,12 +47,12 @@ function verdict({ requests, failed }: Drill['all']): string {
   return failed === 0 ? 'No request failed.' : `${failed} of ${requests} requests failed.`;
 }
 
-function stepTitle({ phase, master }: Phase): string {
+function stepTitle({ phase, master }: DrillPhase): string {
   if (phase === 'redeploy') return `redeploy on ${master}`;
   return `move ${phase === 'there' ? 'to' : 'back to'} ${master}`;
 }
 
-const rowTitle = ({ phase, master }: Phase): string =>
+const rowTitle = ({ phase, master }: DrillPhase): string =>
   phase === 'redeploy' ? 'redeploy' : `${phase === 'there' ? 'move to' : 'move back to'} ${master}`;
 
 const seconds = (ms: number): string => (ms < 1000 ? `${ms} ms` : `${(ms / 1000).toFixed(1)} s`);

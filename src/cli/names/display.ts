@@ -1,7 +1,7 @@
 import type { AppsReply__Output as AppsReply } from '../../generated/covey/v1/AppsReply.ts';
 import type { Progress__Output as Progress } from '../../generated/covey/v1/Progress.ts';
 import { unlessAborted } from '../../lib/unless-aborted.ts';
-import type { Connection } from '../../rpc/connection.ts';
+import type { PeerConnection } from '../../rpc/connection.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import {
   type AppWithVolumes,
@@ -16,7 +16,7 @@ const APP_LIST_WAIT_MS = 2_000;
 
 export interface NameDisplay {
   /** The messages in its replies and in the progress of operations have short names. */
-  readonly connection: Connection;
+  readonly connection: PeerConnection;
   /** Shortens the names in an error or in a message that the CLI composes. Never rejects. */
   shorten(message: string): Promise<string>;
 }
@@ -27,7 +27,7 @@ export interface NameDisplay {
  * The app list is reused if the command has already requested it. Otherwise it is requested once,
  * for the first message that contains a long name. Without the list, messages stay unchanged.
  */
-export function withShortNames(connection: Connection, signal: AbortSignal): NameDisplay {
+export function withShortNames(connection: PeerConnection, signal: AbortSignal): NameDisplay {
   let apps: readonly AppWithVolumes[] | undefined;
   let loading: Promise<void> | undefined;
   let shortener: Shortener | undefined;

@@ -2,11 +2,11 @@ import type { App__Output as App } from '../../generated/covey/v1/App.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { BACKUP_STORE_TIMEOUT_MS } from '../backups/timeout.ts';
-import type { Session } from '../session.ts';
+import type { CliSession } from '../session.ts';
 import { isFullName, matchName, matchPrefix, type NamedApp, type PrefixRule } from './match.ts';
 
 /** Returns the full names of apps that `covey apps` may not list. */
-type AppSource = (session: Session) => Promise<readonly string[]>;
+type AppSource = (session: CliSession) => Promise<readonly string[]>;
 
 /** How a command resolves the app name that the user typed. */
 export interface AppLookup {
@@ -42,7 +42,7 @@ export const appsInBackups: AppSource = async ({ connection, signal }) => {
  */
 export async function resolveAppName(
   typed: string,
-  session: Session,
+  session: CliSession,
   { prefix = 'word', fallback, include }: AppLookup = {},
 ): Promise<string> {
   // A full name needs no lookup. The peer may not list an app that was deployed a moment ago.
@@ -74,7 +74,7 @@ export async function resolveAppName(
  */
 export async function findDeployedApp(
   typed: string,
-  session: Session,
+  session: CliSession,
   prefix: PrefixRule = 'word',
 ): Promise<App> {
   const apps = await listApps(session);
@@ -86,7 +86,7 @@ export async function findDeployedApp(
   throw new CoveyError('invalid', match.error, { hint: `Correct the key \`app/${match.name}\` in Consul.` });
 }
 
-async function listApps({ connection, signal }: Session): Promise<App[]> {
+async function listApps({ connection, signal }: CliSession): Promise<App[]> {
   return (await connection.call(clusterMethods.Apps, {}, { signal })).apps;
 }
 

@@ -2,8 +2,8 @@ import { Command } from 'commander';
 import type { DoctorReply__Output as DoctorReply } from '../../generated/covey/v1/DoctorReply.ts';
 import { joinSentences, singleLine } from '../../lib/output-block.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { ask } from '../ask.ts';
-import { table } from '../output.ts';
+import { callAndPrint } from '../ask.ts';
+import { formatTable } from '../output.ts';
 import { explainUnreachablePeer } from './start-failure.ts';
 
 // Must exceed the 8 s after which the peer times out a call to another node.
@@ -16,7 +16,7 @@ export function doctorCommand(): Command {
     .option('--all', 'check all nodes')
     .addHelpText('after', '\nExamples:\n  covey doctor\n  covey doctor node2\n  covey doctor --all')
     .action(async (node: string | undefined, { all = false }: { all?: boolean }, command: Command) => {
-      await ask(command, clusterMethods.Doctor, { node: node ?? '', all }, doctorText, {
+      await callAndPrint(command, clusterMethods.Doctor, { node: node ?? '', all }, doctorText, {
         hasProblems: ({ findings }) => findings.some(({ state }) => state === 'error'),
         deadline: DOCTOR_TIMEOUT_MS,
         localPeerOnly: node === undefined && !all,
@@ -42,7 +42,7 @@ function doctorText({ findings }: DoctorReply): string {
     countText(countInState('warning'), 'warning'),
   ].filter((one) => one !== '');
   const summary = counts.length === 0 ? 'All is well.' : `${counts.join(', ')}.`;
-  return `${table(['NODE', 'CHECK', 'STATE', 'FOUND'], rows, 'No checks were run.')}\n\n${summary}`;
+  return `${formatTable(['NODE', 'CHECK', 'STATE', 'FOUND'], rows, 'No checks were run.')}\n\n${summary}`;
 }
 
 function countText(number: number, noun: string): string {

@@ -2,17 +2,17 @@ import { Command } from 'commander';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { type DrainEvent, runDrain } from '../../workflows/drain.ts';
 import {
-  assertSpared,
+  appsWithServicesOn,
+  assertQuorumSurvives,
+  type DrainMove,
   type DrainPlan,
-  type Move,
   planDrain,
-  servicesOn,
 } from '../../workflows/drain-plan.ts';
-import { problems } from '../exit.ts';
-import { assertAnswerable, confirmed, operate } from '../operate.ts';
-import { YES } from '../options.ts';
-import { harmless, plain, print, printJson, table } from '../output.ts';
-import { type Session, withPeer } from '../session.ts';
+import { EXIT_PROBLEMS } from '../exit.ts';
+import { askForConfirmation, assertCanConfirm, runOperationOnPeer } from '../operate.ts';
+import { YES_HELP } from '../options.ts';
+import { formatTable, print, printJson, sanitizeLine, sanitizeText } from '../output.ts';
+import { type CliSession, withPeer } from '../session.ts';
 
 interface Options {
   to?: string;
@@ -27,7 +27,7 @@ interface Options {
 /** The plan and the result of a drain. `--json` prints this object. */
 interface DrainReport {
   node: string;
-  moves: Omit<Move, 'repo' | 'branch'>[];
+  moves: Omit<DrainMove, 'repo' | 'branch'>[];
   /** Apps that keep their replica on the node. */
   replicas: string[];
   /** Apps with services that stay on the node because of the `covey.nodes` label. */
@@ -66,11 +66,11 @@ export function drain(): Command {
     .option('--wait', 'wait if another operation has locked an app, instead of failing its move')
     .option('--plan', 'print the planned moves without changing anything')
     .option('--check', 'check only that quorum services would survive a restart of the node or its Docker')
-    .option('--yes', YES)
+    .option('--yes', YES_HELP)
     .addHelpText('after', help)
     .action(async (node: string, options: Options, command: Command) => {
       const { to = '', replicas = false, plan: planOnly = false, check = false, yes = false } = options;
-      assertAnswerable({ plan: planOnly || check, yes });
+      assertCanConfirm({ plan: planOnly || check, yes });
       await withPeer(command, async (session) => {
         const { connection, signal, json } = session;
         const listApps = () => connection.call(clusterMethods.Apps, {}, { signal });
@@ -79,7 +79,7 @@ export function drain(): Command {
           connection.call(clusterMethods.Nodes, {}, { signal }),
         ]);
         if (check) {
-          assertSpared(node, { apps, nodes });
+          assertQuorumSurvives(node, { apps, nodes });
           if (json) printJson({ node });
           else print(`${node} can be restarted: each service has enough members without it.`);
           return;
@@ -89,21 +89,21 @@ export function drain(): Command {
         const isFinished = planOnly || plan.moves.length === 0;
         if (!json) print(planText(report));
         else if (isFinished || !yes) printJson(report);
-        if (report.failed.length > 0) process.exitCode = problems;
-        if (isFinished || (!yes && !(await confirmed('Move these apps?', session)))) return;
+        if (report.failed.length > 0) process.exitCode = EXIT_PROBLEMS;
+        if (isFinished || (!yes && !(await askForConfirmation('Move these apps?', session)))) return;
         try {
           for await (const event of runDrain(plan.moves, {
             node,
             deployOptions: { wait: options.wait ?? false, sameCommit: options.sameCommit ?? false },
             listApps,
-            deploy: (request) => operate(session, clusterMethods.Deploy, request).then(() => []),
+            deploy: (request) => runOperationOnPeer(session, clusterMethods.Deploy, request).then(() => []),
             signal,
           }))
             await reportEvent(event, report, session);
           // If an app runs on several nodes, its previous master may now run one of its services.
-          report.services = servicesOn(node, (await listApps()).apps);
+          report.services = appsWithServicesOn(node, (await listApps()).apps);
         } finally {
-          if (report.failed.length > 0) process.exitCode = problems;
+          if (report.failed.length > 0) process.exitCode = EXIT_PROBLEMS;
           if (json) printJson(report);
           else print(await session.shorten(resultText(report)));
         }
@@ -126,7 +126,7 @@ function createReport(node: string, { moves, replicas, services, unreadable }: D
 async function reportEvent(
   event: DrainEvent,
   report: DrainReport,
-  { json, shorten }: Session,
+  { json, shorten }: CliSession,
 ): Promise<void> {
   const { app } = event.move;
   if (event.kind === 'started' && !json) print(await shorten(`\n${app}: ${moveText(event.move)}`));
@@ -134,8 +134,8 @@ async function reportEvent(
   if (event.kind !== 'failed') return;
   const { code, message, hint } = event.error;
   report.failed.push({ app, code, message });
-  if (!json) print(harmless(await shorten(`${app}: ${message}`)));
-  if (!json && hint) for (const line of (await shorten(hint)).split('\n')) print(plain(line));
+  if (!json) print(sanitizeText(await shorten(`${app}: ${message}`)));
+  if (!json && hint) for (const line of (await shorten(hint)).split('\n')) print(sanitizeLine(line));
 }
 
 function planText({ node, moves, replicas, services, failed }: DrainReport): string {
@@ -145,7 +145,7 @@ function planText({ node, moves, replicas, services, failed }: DrainReport): str
     arrow(from.slave, to.slave),
   ]);
   return [
-    table(['APP', 'MASTER', 'SLAVE'], rows, `No apps to move off ${node}.`),
+    formatTable(['APP', 'MASTER', 'SLAVE'], rows, `No apps to move off ${node}.`),
     ...(replicas.length === 0 ? [] : [`${node} remains the slave of: ${replicas.join(', ')}`]),
     ...(services.length === 0
       ? []
@@ -153,7 +153,7 @@ function planText({ node, moves, replicas, services, failed }: DrainReport): str
           `${node} runs services with the \`covey.nodes\` label for: ${services.join(', ')}`,
           `These services stay on ${node} as long as the label includes it.`,
         ]),
-    ...failed.map(({ app, message }) => `Cannot plan a move for ${app}: ${plain(message)}`),
+    ...failed.map(({ app, message }) => `Cannot plan a move for ${app}: ${sanitizeLine(message)}`),
   ].join('\n');
 }
 
@@ -165,12 +165,12 @@ function resultText({ node, moves, services, moved, failed }: DrainReport): stri
   ];
   return [
     summary,
-    ...failed.map(({ app, message }) => `  ${app}: ${plain(message)}`),
+    ...failed.map(({ app, message }) => `  ${app}: ${sanitizeLine(message)}`),
     ...(services.length === 0 ? [] : remainingServices),
   ].join('\n');
 }
 
-const moveText = ({ from, to }: Move): string =>
+const moveText = ({ from, to }: DrainMove): string =>
   from.master === to.master ? `replica ${arrow(from.slave, to.slave)}` : arrow(from.master, to.master);
 
 const arrow = (from: string, to: string): string =>

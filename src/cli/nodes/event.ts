@@ -4,9 +4,9 @@ import type { FiredEvent__Output as FiredEvent } from '../../generated/covey/v1/
 import { CoveyError, type ErrorCode } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { exitCodes } from '../exit.ts';
-import { count } from '../options.ts';
-import { plain, print, printJson, table, time } from '../output.ts';
-import { type Session, withPeer } from '../session.ts';
+import { parsePositiveIntegerOption } from '../options.ts';
+import { formatTable, formatUtcTime, print, printJson, sanitizeLine } from '../output.ts';
+import { type CliSession, withPeer } from '../session.ts';
 
 interface Options {
   wait?: boolean;
@@ -34,7 +34,11 @@ export function eventCommand(): Command {
     .argument('[payload]', 'parameters of the operation, as JSON')
     .option('--wait', 'wait until the operation has finished or failed')
     .option('--list', 'list recent events and their results; this is the default without a name')
-    .option('--limit <n>', 'list this many of the newest events, at most 1000 (default: 20)', count)
+    .option(
+      '--limit <n>',
+      'list this many of the newest events, at most 1000 (default: 20)',
+      parsePositiveIntegerOption,
+    )
     .addHelpText('after', help)
     .action(
       async (name: string | undefined, payload: string | undefined, options: Options, command: Command) => {
@@ -51,7 +55,7 @@ export function eventCommand(): Command {
 }
 
 async function fire(
-  { connection, signal, json }: Session,
+  { connection, signal, json }: CliSession,
   request: { name: string; payload: string; wait: boolean },
 ): Promise<void> {
   const changes = connection.stream(clusterMethods.Event, request, { signal, idle: 'never' });
@@ -64,7 +68,7 @@ async function fire(
   if (last?.state === 'failed') throw failureOf(last);
 }
 
-async function list({ connection, signal, json }: Session, { limit = 0 }: Options): Promise<void> {
+async function list({ connection, signal, json }: CliSession, { limit = 0 }: Options): Promise<void> {
   const reply = await connection.call(clusterMethods.Events, { limit }, { signal });
   if (json) printJson(reply);
   else print(eventsText(reply));
@@ -77,17 +81,19 @@ const stateText = ({ state, node }: FiredEvent): string =>
 /** Returns the table, with the error below each failed event. Times are in UTC, to the second. */
 function eventsText({ events, enabled }: EventsReply): string {
   const cells = events.map((each) => [
-    time(each.since),
+    formatUtcTime(each.since),
     each.name || '?',
     each.apps.join(' -> ') || '?',
     stateText(each),
     each.id,
   ]);
   const empty = 'No recent events.';
-  const [titles = '', ...rows] = table(['SINCE', 'EVENT', 'APP', 'STATE', 'ID'], cells, empty).split('\n');
+  const [titles = '', ...rows] = formatTable(['SINCE', 'EVENT', 'APP', 'STATE', 'ID'], cells, empty).split(
+    '\n',
+  );
   const lines = rows.flatMap((row, index) => {
     const message = events[index]?.errorMessage ?? '';
-    return message === '' ? [row] : [row, `  ${plain(message)}`];
+    return message === '' ? [row] : [row, `  ${sanitizeLine(message)}`];
   });
   const disabledNote =
     'The peer that responded does not act on events, because its `events` setting is false.';

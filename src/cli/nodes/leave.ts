@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { ask } from '../ask.ts';
+import { callAndPrint } from '../ask.ts';
 
 /**
  * The node's Consul takes up to 30 s to leave, and the peer responds only after it has seen that.
@@ -26,6 +26,6 @@ export function leaveCommand(): Command {
     .addHelpText('after', help)
     .action(async (node: string, _: object, command: Command) => {
       const text = `${node} has left the cluster. Run \`docker compose down\` in /opt/covey on that node.`;
-      await ask(command, clusterMethods.Leave, { node }, () => text, { deadline: LEAVE_TIMEOUT_MS });
+      await callAndPrint(command, clusterMethods.Leave, { node }, () => text, { deadline: LEAVE_TIMEOUT_MS });
     });
 }

@@ -3,8 +3,8 @@ import type { Node__Output as Node } from '../../generated/covey/v1/Node.ts';
 import type { NodeLoad__Output as NodeLoad } from '../../generated/covey/v1/NodeLoad.ts';
 import type { NodesReply__Output as NodesReply } from '../../generated/covey/v1/NodesReply.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { ask } from '../ask.ts';
-import { table } from '../output.ts';
+import { callAndPrint } from '../ask.ts';
+import { formatTable } from '../output.ts';
 
 const TITLES = ['NODE', 'ADDRESS', 'STATE', 'VERSION', 'MASTER OF', 'SLAVE OF', 'SERVICES OF'];
 const GIB = 1024 ** 3;
@@ -14,7 +14,7 @@ export function nodesCommand(): Command {
     .description('list the nodes with their state, version and load')
     .addHelpText('after', '\nExample:\n  covey nodes')
     .action(async (_: object, command: Command) => {
-      await ask(command, clusterMethods.Nodes, {}, nodesText);
+      await callAndPrint(command, clusterMethods.Nodes, {}, nodesText);
     });
 }
 
@@ -29,7 +29,7 @@ function nodesText({ nodes: all }: NodesReply): string {
     String(node.servicesOf),
     ...loadCells(node.load),
   ]);
-  return table([...TITLES, 'LOAD', 'MEMORY FREE', 'DISK FREE'], rows, 'No nodes.');
+  return formatTable([...TITLES, 'LOAD', 'MEMORY FREE', 'DISK FREE'], rows, 'No nodes.');
 }
 
 function versionText({ version, silent: isUnreachable }: Pick<Node, 'version' | 'silent'>): string {

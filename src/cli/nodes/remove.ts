@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { ask } from '../ask.ts';
+import { callAndPrint } from '../ask.ts';
 
 /** The peer responds only after its own Consul, or that of every node, has seen the removal. */
 const REMOVE_TIMEOUT_MS = 30_000;
@@ -25,6 +25,8 @@ export function removeCommand(): Command {
     .addHelpText('after', help)
     .action(async (node: string, _: object, command: Command) => {
       const text = `Removed ${node} from the cluster.`;
-      await ask(command, clusterMethods.RemoveNode, { node }, () => text, { deadline: REMOVE_TIMEOUT_MS });
+      await callAndPrint(command, clusterMethods.RemoveNode, { node }, () => text, {
+        deadline: REMOVE_TIMEOUT_MS,
+      });
     });
 }

@@ -2,9 +2,9 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { z } from 'zod';
-import { loadCaller } from '../../config/caller.ts';
+import { loadCliEnvironment } from '../../config/caller.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { accessOf } from '../options.ts';
+import { loadPeerAccess } from '../options.ts';
 
 /** The file that `src/peer/start-failure.ts` writes. */
 const startFailure = z.object({ at: z.string(), message: z.string(), hint: z.string() });
@@ -18,7 +18,7 @@ const LOGS_HINT =
  */
 export async function explainUnreachablePeer(command: Command, thrown: unknown): Promise<unknown> {
   if (!(thrown instanceof CoveyError) || thrown.code !== 'unavailable') return thrown;
-  const { peers } = await accessOf(command);
+  const { peers } = await loadPeerAccess(command);
   if (!peers.every(({ host }) => host === '127.0.0.1' || host === 'localhost')) return thrown;
   const failure = await readStartFailure();
   // The connection error, with a hint about the peer's log.
@@ -30,7 +30,7 @@ export async function explainUnreachablePeer(command: Command, thrown: unknown):
 
 async function readStartFailure() {
   try {
-    const text = await readFile(join(loadCaller().stateDir, 'start-failure.json'), 'utf8');
+    const text = await readFile(join(loadCliEnvironment().stateDir, 'start-failure.json'), 'utf8');
     return startFailure.parse(JSON.parse(text));
   } catch {
     return undefined; // missing or unreadable: the caller reports the connection error

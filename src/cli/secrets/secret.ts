@@ -1,14 +1,14 @@
 import { Command } from 'commander';
 import type { SecretsReply__Output as SecretsReply } from '../../generated/covey/v1/SecretsReply.ts';
 import type { SetSecretReply__Output as SetSecretReply } from '../../generated/covey/v1/SetSecretReply.ts';
-import { quoted } from '../../lib/command.ts';
+import { shellQuote } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { ask } from '../ask.ts';
+import { callAndPrint } from '../ask.ts';
 import { appsInHistory } from '../names/resolve.ts';
-import { plain, table, time } from '../output.ts';
+import { formatTable, formatUtcTime, sanitizeLine } from '../output.ts';
 import { interruptible } from '../session.ts';
-import { readValue } from './value.ts';
+import { readSecretValue } from './value.ts';
 
 /** A rotation may have to rewrite every secret. */
 const ROTATION_TIMEOUT_MS = 10 * 60_000;
@@ -50,10 +50,11 @@ function setCommand(): Command {
     )
     .action(async (app: string, name: string, options: SetOptions, command: Command) => {
       const { trim = false, consul: consulService } = options;
-      const read = () => interruptible((signal) => readValue(`Value of secret ${name}: `, trim, signal));
+      const read = () =>
+        interruptible((signal) => readSecretValue(`Value of secret ${name}: `, trim, signal));
       const source = consulService === undefined ? { value: await read() } : { place: consulService };
       const request = { ...appSelector(app, command), name, ...source };
-      await ask(command, clusterMethods.SetSecret, request, (reply) => setText(name, reply), {
+      await callAndPrint(command, clusterMethods.SetSecret, request, (reply) => setText(name, reply), {
         isMessage: true,
       });
     });
@@ -64,7 +65,7 @@ function listCommand(): Command {
     .addHelpText('after', '\nExample:\n  covey secret list shop')
     .action(async (app: string, _: object, command: Command) => {
       const hasProblems = ({ secrets }: SecretsReply) => secrets.some(({ changed }) => changed === 0);
-      await ask(command, clusterMethods.Secrets, appSelector(app, command), listText, {
+      await callAndPrint(command, clusterMethods.Secrets, appSelector(app, command), listText, {
         hasProblems,
         lookup: { fallback: appsInHistory },
       });
@@ -78,7 +79,7 @@ function removeCommand(): Command {
     .addHelpText('after', '\nExample:\n  covey secret remove shop db-password')
     .action(async (app: string, name: string, { force = false }: { force?: boolean }, command: Command) => {
       const request = { ...appSelector(app, command), name, force };
-      await ask(
+      await callAndPrint(
         command,
         clusterMethods.RemoveSecret,
         request,
@@ -95,7 +96,7 @@ function rotateCommand(): Command {
     .action(async (_: object, command: Command) => {
       const text = ({ secrets, fingerprint }: { secrets: number; fingerprint: string }) =>
         `Re-encrypted ${secrets} ${secrets === 1 ? 'secret' : 'secrets'} with the new key ${fingerprint.slice(0, 8)}.`;
-      await ask(command, clusterMethods.RotateSecrets, {}, text, { deadline: ROTATION_TIMEOUT_MS });
+      await callAndPrint(command, clusterMethods.RotateSecrets, {}, text, { deadline: ROTATION_TIMEOUT_MS });
     });
 }
 
@@ -125,16 +126,16 @@ function setText(name: string, { app, services, repo, branch }: SetSecretReply):
   const usageNote = `A service receives it only if it has \`${name}:\` without a value under \`environment\`, or lists it as an external secret.`;
   if (repo === '') return `${saved} The app is not deployed yet.\n${usageNote}`;
   if (services.length === 0) return `${saved} No service of the running release uses it.\n${usageNote}`;
-  const deployLine = `covey deploy ${quoted(plain(repo))} ${quoted(plain(branch))} --same-commit`;
+  const deployLine = `covey deploy ${shellQuote(sanitizeLine(repo))} ${shellQuote(sanitizeLine(branch))} --same-commit`;
   return `${saved} The next deploy passes it to ${services.join(', ')}. To deploy now:\n  ${deployLine}`;
 }
 
 function listText({ app, secrets }: SecretsReply): string {
   const rows = secrets.map(({ name, changed, by, services }) => [
     name,
-    changed === 0 ? 'missing' : time(changed),
+    changed === 0 ? 'missing' : formatUtcTime(changed),
     by || '-',
     services.join(' ') || '-',
   ]);
-  return table(['SECRET', 'CHANGED', 'BY', 'SERVICES'], rows, `${app} has no secrets.`);
+  return formatTable(['SECRET', 'CHANGED', 'BY', 'SERVICES'], rows, `${app} has no secrets.`);
 }

@@ -1,5 +1,5 @@
 import { CoveyError } from '../../lib/errors.ts';
-import { readUnseen } from '../unseen.ts';
+import { readHiddenInput } from '../unseen.ts';
 
 /** The largest value that a peer accepts. */
 const MAX_VALUE_BYTES = 500 * 1024;
@@ -9,8 +9,10 @@ const MAX_VALUE_BYTES = 500 * 1024;
  * bytes.
  * @param trim removes one trailing newline from a piped value
  */
-export async function readValue(prompt: string, trim: boolean, signal: AbortSignal): Promise<Buffer> {
-  const value = process.stdin.isTTY ? Buffer.from(await readUnseen(prompt, signal)) : await readPiped(signal);
+export async function readSecretValue(prompt: string, trim: boolean, signal: AbortSignal): Promise<Buffer> {
+  const value = process.stdin.isTTY
+    ? Buffer.from(await readHiddenInput(prompt, signal))
+    : await readPiped(signal);
   const newlineLength = trim ? (/\r?\n$/.exec(value.toString('latin1'))?.[0].length ?? 0) : 0;
   const trimmed = value.subarray(0, value.length - newlineLength);
   if (trimmed.length > 0) return trimmed;

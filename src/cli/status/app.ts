@@ -7,21 +7,21 @@ import type { PastOperation__Output as PastOperation } from '../../generated/cov
 import { joinSentences } from '../../lib/output-block.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { releasesTable } from '../apps/releases.ts';
-import { ask } from '../ask.ts';
-import { APP } from '../options.ts';
-import { deployTime, plain, table, time } from '../output.ts';
+import { callAndPrint } from '../ask.ts';
+import { APP_HELP } from '../options.ts';
+import { formatDeployTime, formatTable, formatUtcTime, sanitizeLine } from '../output.ts';
 import { volumesText } from '../volumes/volumes.ts';
-import { appStateText, containerStateText, stateText } from './apps.ts';
-import { outcomeOf, whatOf } from './history.ts';
+import { appStateText, balancedNodeStateText, containerStateText } from './apps.ts';
+import { describePastOperation, describePastOutcome } from './history.ts';
 import { problemsText } from './problems.ts';
 
 export function appCommand(): Command {
   return new Command('app')
     .description("show an app's containers, volumes, releases and problems")
-    .argument('<app>', APP)
+    .argument('<app>', APP_HELP)
     .addHelpText('after', '\nExample:\n  covey app shop')
     .action(async (name: string, _: object, command: Command) => {
-      await ask(command, clusterMethods.App, { app: name }, appText);
+      await callAndPrint(command, clusterMethods.App, { app: name }, appText);
     });
 }
 
@@ -36,14 +36,14 @@ export function appText(reply: AppReply): string {
   const balanced = (record?.balanced ?? []).map((each) => [
     each.node,
     each.services.join(' '),
-    stateText(each),
+    balancedNodeStateText(each),
   ]);
   const quarantineRows = quarantines.map(({ node, part, error }) => [node, part, error]);
   return [
     ...(record === null ? [] : [recordText(record, reply)]),
-    ...(balanced.length === 0 ? [] : [table(['NODE', 'RUNS', 'STATE'], balanced, '')]),
-    table(['NODE', 'SERVICE', 'CONTAINER', 'STATE'], rows, 'No containers.'),
-    ...(quarantineRows.length === 0 ? [] : [table(['NODE', 'REFUSED', 'ERROR'], quarantineRows, '')]),
+    ...(balanced.length === 0 ? [] : [formatTable(['NODE', 'RUNS', 'STATE'], balanced, '')]),
+    formatTable(['NODE', 'SERVICE', 'CONTAINER', 'STATE'], rows, 'No containers.'),
+    ...(quarantineRows.length === 0 ? [] : [formatTable(['NODE', 'REFUSED', 'ERROR'], quarantineRows, '')]),
     // Volumes and releases are unknown if the record is unreadable.
     ...(record?.error === '' ? [volumesText(volumes), releasesTable(releases, releasesKnown)] : []),
     problemsText(reply),
@@ -61,7 +61,7 @@ function recordText(record: App, { nodes, lock, lastOperation, outdated }: AppRe
     ...nodes.map(({ name, role, reachable }) => [role, reachable ? name : `${name} (unreachable)`]),
     ['local data', unreplicatedText(record)],
     ['state', record.error !== '' ? 'error' : appStateText(record)],
-    ['deployed', deployTime(record.deployDate)],
+    ['deployed', formatDeployTime(record.deployDate)],
     ['deploy id', record.deployId],
     ['outdated', outdated.map(({ service, image }) => `${image} (${service})`).join(', ')],
     ['generation', String(record.generation)],
@@ -71,8 +71,8 @@ function recordText(record: App, { nodes, lock, lastOperation, outdated }: AppRe
   ];
   const lines = fields
     .filter(([, value]) => value !== '')
-    .map(([title = '', value = '']) => `  ${title.padEnd(12)}${plain(value)}`);
-  return [plain(record.name), ...lines].join('\n');
+    .map(([title = '', value = '']) => `  ${title.padEnd(12)}${sanitizeLine(value)}`);
+  return [sanitizeLine(record.name), ...lines].join('\n');
 }
 
 /** Example: `as alice, except during 08:00-18:00 UTC. Commit d75f3884f7 is waiting: REASON.` */
@@ -105,10 +105,10 @@ function unreplicatedText({ unreplicated }: App): string {
 /** Example: `deploy by alice, coordinated by node2 since 2026-03-01T09:00:00Z`. */
 function lockText({ operation, node, by, since }: LockHolder): string {
   if (operation === '') return 'by a client that is not a peer; inspect the key under `lock/` in Consul';
-  return `${operation}${by === '' ? '' : ` by ${by}`}, coordinated by ${node} since ${time(since, '?')}`;
+  return `${operation}${by === '' ? '' : ` by ${by}`}, coordinated by ${node} since ${formatUtcTime(since, '?')}`;
 }
 
 /** Example: `move by alice, done at 2026-03-01T09:00:00Z`. */
 function operationText(last: PastOperation): string {
-  return `${whatOf(last)} by ${last.by || '?'}, ${outcomeOf(last)} at ${time(last.ended, '?')}`;
+  return `${describePastOperation(last)} by ${last.by || '?'}, ${describePastOutcome(last)} at ${formatUtcTime(last.ended, '?')}`;
 }

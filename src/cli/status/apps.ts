@@ -5,15 +5,15 @@ import type { AppsReply__Output as AppsReply } from '../../generated/covey/v1/Ap
 import type { BalancedNode__Output as BalancedNode } from '../../generated/covey/v1/BalancedNode.ts';
 import type { Member__Output as Member } from '../../generated/covey/v1/Member.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { ask } from '../ask.ts';
-import { deployTime, table, time } from '../output.ts';
+import { callAndPrint } from '../ask.ts';
+import { formatDeployTime, formatTable, formatUtcTime } from '../output.ts';
 
 export function appsCommand(): Command {
   return new Command('apps')
     .description('list the apps with their nodes, state and URLs')
     .addHelpText('after', '\nExamples:\n  covey apps\n  covey apps --json | jq -r ".apps[].name"')
     .action(async (_: object, command: Command) => {
-      await ask(command, clusterMethods.Apps, {}, appsText);
+      await callAndPrint(command, clusterMethods.Apps, {}, appsText);
     });
 }
 
@@ -28,7 +28,7 @@ export function appsText({ apps: all }: AppsReply): string {
     slaveCell(app),
     ...(hasNodesColumn ? [nodesCell(app.balanced)] : []),
     app.error === '' ? stateCell(app) : `error: ${app.error}`,
-    deployTime(app.deployDate),
+    formatDeployTime(app.deployDate),
     ...(hasFollowsColumn ? [followCell(app)] : []),
     app.urls.join(' '),
   ]);
@@ -42,11 +42,11 @@ export function appsText({ apps: all }: AppsReply): string {
     ...(hasFollowsColumn ? ['FOLLOWS'] : []),
     'URLS',
   ];
-  return table(['APP', ...owner, ...titles], rows, 'No apps.');
+  return formatTable(['APP', ...owner, ...titles], rows, 'No apps.');
 }
 
 const stateCell = (app: App): string =>
-  `${appStateText(app)}${app.trial?.until ? ` until ${time(app.trial.until)}` : ''}`;
+  `${appStateText(app)}${app.trial?.until ? ` until ${formatUtcTime(app.trial.until)}` : ''}`;
 
 /** Returns `live`, `maintenance`, `down` or `down, maintenance`. Older peers report no state. */
 export function appStateText({ state, maintenance }: App): string {
@@ -70,7 +70,7 @@ function followCell({ following }: App): string {
 }
 
 /** Returns a text such as `up`, `unreachable`, `down: web is exited` or `up: db is the leader`. */
-export function stateText({ state, faults, members }: BalancedNode): string {
+export function balancedNodeStateText({ state, faults, members }: BalancedNode): string {
   if (state === 'unknown') return 'unreachable';
   const details = [...faults, ...members.map((member) => `${member.service} ${memberRoleText(member)}`)];
   return details.length === 0 ? state : `${state}: ${details.join(', ')}`;

@@ -3,10 +3,10 @@ import type { HistoryReply__Output as HistoryReply } from '../../generated/covey
 import type { PastOperation__Output as PastOperation } from '../../generated/covey/v1/PastOperation.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { ask } from '../ask.ts';
+import { callAndPrint } from '../ask.ts';
 import { appsInHistory } from '../names/resolve.ts';
-import { APP, count } from '../options.ts';
-import { indented, plain, table, time } from '../output.ts';
+import { APP_HELP, parsePositiveIntegerOption } from '../options.ts';
+import { formatTable, formatUtcTime, indentMessage, sanitizeLine } from '../output.ts';
 
 const help = `
 The newest operation is listed last. Times are in UTC.
@@ -18,11 +18,15 @@ Examples:
 export function historyCommand(): Command {
   return new Command('history')
     .description('list past operations with their callers and outcomes')
-    .argument('[app]', `${APP}; it may be a destroyed app (default: all apps)`)
-    .option('--limit <n>', 'show this many of the newest operations, at most 1000 (default: 20)', count)
+    .argument('[app]', `${APP_HELP}; it may be a destroyed app (default: all apps)`)
+    .option(
+      '--limit <n>',
+      'show this many of the newest operations, at most 1000 (default: 20)',
+      parsePositiveIntegerOption,
+    )
     .addHelpText('after', help)
     .action(async (app = '', { limit = 0 }: { limit?: number }, command: Command) => {
-      await ask(command, clusterMethods.History, { app, limit }, historyText, {
+      await callAndPrint(command, clusterMethods.History, { app, limit }, historyText, {
         lookup: { fallback: appsInHistory },
       });
     });
@@ -35,27 +39,33 @@ const TITLES = ['ENDED', 'APP', 'WHAT', 'NODES', 'COMMIT', 'BY', 'TOOK', 'OUTCOM
  */
 export function historyText({ operations, problems: unreadable }: HistoryReply): string {
   const cells = operations.map((each) => [
-    time(each.ended),
+    formatUtcTime(each.ended),
     each.app,
-    whatOf(each),
+    describePastOperation(each),
     nodesCell(each),
     each.commit.slice(0, 10) || '-',
     each.by || '?',
     formatDuration(each.ended - each.begun),
-    outcomeOf(each),
+    describePastOutcome(each),
   ]);
-  const [titles = '', ...rows] = table(TITLES, cells, 'No operations are recorded.').split('\n');
+  const [titles = '', ...rows] = formatTable(TITLES, cells, 'No operations are recorded.').split('\n');
   const lines = rows.flatMap((row, index) => {
     const each = operations[index];
     const notes = each
       ? [each.errorMessage, each.output.trim(), slaveRemovalNote(each)].filter((note) => note !== '')
       : [];
-    return [row, ...notes.map(indented)];
+    return [row, ...notes.map(indentMessage)];
   });
-  return [titles, ...lines, ...unreadable.map((line) => `warning: ${plain(line)}`)].join('\n');
+  return [titles, ...lines, ...unreadable.map((line) => `warning: ${sanitizeLine(line)}`)].join('\n');
 }
 
-export function whatOf({ operation, takeover, source, fromMaster, toMaster }: PastOperation): string {
+export function describePastOperation({
+  operation,
+  takeover,
+  source,
+  fromMaster,
+  toMaster,
+}: PastOperation): string {
   if (takeover) return 'takeover';
   if (source !== '') return `${operation} from ${source}`;
   const isMove = fromMaster !== '' && toMaster !== '' && fromMaster !== toMaster;
@@ -78,7 +88,7 @@ function slaveRemovalNote({ outcome, fromSlave, toMaster, toSlave }: PastOperati
 const placementText = (master: string, slave: string): string =>
   slave === '' ? master : `${master}/${slave}`;
 
-export function outcomeOf({ outcome, pending, endedBy, coordinator }: PastOperation): string {
+export function describePastOutcome({ outcome, pending, endedBy, coordinator }: PastOperation): string {
   const isDone = outcome === 'done';
   const pendingNote = isDone ? 'cleanup pending' : 'not undone yet';
   const endedByNote =

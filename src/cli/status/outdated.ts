@@ -2,9 +2,9 @@ import { Command } from 'commander';
 import type { AppImage__Output as AppImage } from '../../generated/covey/v1/AppImage.ts';
 import type { OutdatedReply__Output as OutdatedReply } from '../../generated/covey/v1/OutdatedReply.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { ask } from '../ask.ts';
-import { APP } from '../options.ts';
-import { listed, table } from '../output.ts';
+import { callAndPrint } from '../ask.ts';
+import { APP_HELP } from '../options.ts';
+import { formatTable, formatTitledList } from '../output.ts';
 
 const help = `
 covey checks each image at most once every four hours. To deploy the newer
@@ -20,10 +20,12 @@ const REGISTRIES_TIMEOUT_MS = 60_000;
 export function outdatedCommand(): Command {
   return new Command('outdated')
     .description('check the registries for newer images and base images')
-    .argument('[app]', `${APP} (default: all apps)`)
+    .argument('[app]', `${APP_HELP} (default: all apps)`)
     .addHelpText('after', help)
     .action(async (app = '', _options: object, command: Command) => {
-      await ask(command, clusterMethods.Outdated, { app }, outdatedText, { deadline: REGISTRIES_TIMEOUT_MS });
+      await callAndPrint(command, clusterMethods.Outdated, { app }, outdatedText, {
+        deadline: REGISTRIES_TIMEOUT_MS,
+      });
     });
 }
 
@@ -37,16 +39,16 @@ export function outdatedText({ images, problems }: OutdatedReply): string {
   ]);
   const apps = [...new Set(images.filter((each) => each.outdated).map(({ app }) => app))];
   return [
-    table(['APP', 'SERVICE', 'IMAGE', 'RUNS', 'REGISTRY'], rows, 'No images.'),
+    formatTable(['APP', 'SERVICE', 'IMAGE', 'RUNS', 'REGISTRY'], rows, 'No images.'),
     ...(apps.length === 0
       ? []
       : [
-          listed(
+          formatTitledList(
             'To deploy the newer images, run:',
             apps.map((app) => `covey update ${app}`),
           ),
         ]),
-    ...(problems.length === 0 ? [] : [listed('Problems:', problems)]),
+    ...(problems.length === 0 ? [] : [formatTitledList('Problems:', problems)]),
   ].join('\n\n');
 }
 

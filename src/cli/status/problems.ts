@@ -1,6 +1,6 @@
 import type { Problem__Output as Problem } from '../../generated/covey/v1/Problem.ts';
 import type { Severity } from '../../lib/problem.ts';
-import { plain } from '../output.ts';
+import { sanitizeLine } from '../output.ts';
 
 type Printed = Pick<Problem, 'message' | 'fix'>;
 
@@ -34,8 +34,8 @@ function section(title: string, problems: readonly Printed[]): string {
   const lines = groups
     .toSorted(([a], [b]) => Number(a === '') - Number(b === ''))
     .flatMap(([fix, group]) => [
-      ...group.map(({ message }) => `  ${plain(message)}`),
-      ...(fix === '' ? [] : [`    ${plain(fix)}`]),
+      ...group.map(({ message }) => `  ${sanitizeLine(message)}`),
+      ...(fix === '' ? [] : [`    ${sanitizeLine(fix)}`]),
     ]);
   return [title, ...lines].join('\n');
 }

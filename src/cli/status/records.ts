@@ -2,11 +2,11 @@ import { Argument, Command } from 'commander';
 import type { DisputedRecord__Output as DisputedRecord } from '../../generated/covey/v1/DisputedRecord.ts';
 import type { RecordSummary__Output as RecordSummary } from '../../generated/covey/v1/RecordSummary.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { problems } from '../exit.ts';
+import { EXIT_PROBLEMS } from '../exit.ts';
 import { type AppLookup, resolveAppName } from '../names/resolve.ts';
-import { assertAnswerable, confirmed } from '../operate.ts';
-import { PLAN, YES } from '../options.ts';
-import { deployTime, plain, print, printJson, table } from '../output.ts';
+import { askForConfirmation, assertCanConfirm } from '../operate.ts';
+import { PLAN_HELP, YES_HELP } from '../options.ts';
+import { formatDeployTime, formatTable, print, printJson, sanitizeLine } from '../output.ts';
 import { withPeer } from '../session.ts';
 
 type Resolution = 'restore' | 'accept';
@@ -38,13 +38,13 @@ export function recordsCommand(): Command {
     .description("show and resolve conflicts in Consul's app records")
     .addArgument(new Argument('[action]', 'how to resolve the conflicts').choices(['restore', 'accept']))
     .argument('[app...]', 'full or short names of the apps (default: all apps with a conflict)')
-    .option('--plan', PLAN)
-    .option('--yes', YES)
+    .option('--plan', PLAN_HELP)
+    .option('--yes', YES_HELP)
     .addHelpText('after', help)
     .action(
       async (resolution: Resolution | undefined, typed: string[], options: Options, command: Command) => {
         const { plan = false, yes = false } = options;
-        if (resolution !== undefined) assertAnswerable({ plan, yes });
+        if (resolution !== undefined) assertCanConfirm({ plan, yes });
         await withPeer(command, async (session) => {
           const { connection, signal, json } = session;
           const conflicts = await connection.call(clusterMethods.Records, {}, { signal });
@@ -54,7 +54,7 @@ export function recordsCommand(): Command {
           if (resolution === undefined) {
             if (json) printJson(conflicts);
             else print(conflictsTable(conflicts.records));
-            if (conflicts.records.length > 0) process.exitCode = problems;
+            if (conflicts.records.length > 0) process.exitCode = EXIT_PROBLEMS;
             return;
           }
           // Send the names that the user typed, so that the peer reports any app without a conflict.
@@ -65,13 +65,13 @@ export function recordsCommand(): Command {
             print(
               [
                 conflictsTable(selected),
-                ...selected.map((each) => plain(consequence(resolution, each))),
+                ...selected.map((each) => sanitizeLine(describeResolution(resolution, each))),
               ].join('\n'),
             );
           if (plan || names.length === 0) return;
           if (
             !yes &&
-            !(await confirmed(
+            !(await askForConfirmation(
               resolution === 'restore'
                 ? 'Write the last known records back to Consul?'
                 : 'Accept the records in Consul?',
@@ -87,7 +87,7 @@ export function recordsCommand(): Command {
           if (json) printJson(resolved);
           else
             for (const { app } of resolved.records)
-              print(`${plain(app)}: ${resolution === 'restore' ? 'record restored' : 'accepted'}`);
+              print(`${sanitizeLine(app)}: ${resolution === 'restore' ? 'record restored' : 'accepted'}`);
         });
       },
     );
@@ -99,17 +99,19 @@ function conflictsTable(all: readonly DisputedRecord[]): string {
     summaryText(lastKnown),
     summaryText(consul),
   ]);
-  return table(['APP', 'COUNTS', 'IN CONSUL'], rows, 'No record conflicts.');
+  return formatTable(['APP', 'COUNTS', 'IN CONSUL'], rows, 'No record conflicts.');
 }
 
 function summaryText(summary: RecordSummary | null): string {
   if (summary === null) return 'no record';
   const { master, slave, commit, deployDate } = summary;
   const placement = slave === '' ? master : `${master}, slave ${slave}`;
-  return [placement, commit.slice(0, 8), deployTime(deployDate)].filter((part) => part !== '').join(', ');
+  return [placement, commit.slice(0, 8), formatDeployTime(deployDate)]
+    .filter((part) => part !== '')
+    .join(', ');
 }
 
-export function consequence(resolution: Resolution, record: DisputedRecord): string {
+export function describeResolution(resolution: Resolution, record: DisputedRecord): string {
   const { app, known: lastKnown, consul, volumes, volumesProblem } = record;
   if (resolution === 'restore')
     return `${app}: The last known record will be written to Consul. The app keeps running unchanged.`;

@@ -1,8 +1,8 @@
 import { Command } from 'commander';
 import type { RenderReply__Output as RenderReply } from '../../generated/covey/v1/RenderReply.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { ask } from '../ask.ts';
-import { harmless, plain } from '../output.ts';
+import { callAndPrint } from '../ask.ts';
+import { sanitizeLine, sanitizeText } from '../output.ts';
 
 const help = `
 Renders the HAProxy and Caddy configuration from the app records.
@@ -25,10 +25,16 @@ export function renderCommand(): Command {
         { app = '', node = '', diff = false }: { app?: string; node?: string; diff?: boolean },
         command: Command,
       ) => {
-        await ask(command, clusterMethods.Render, { app, node, diff }, (reply) => renderedText(reply, diff), {
-          hasProblems: ({ differs }) => differs,
-          localPeerOnly: node === '' && app === '',
-        });
+        await callAndPrint(
+          command,
+          clusterMethods.Render,
+          { app, node, diff },
+          (reply) => renderedText(reply, diff),
+          {
+            hasProblems: ({ differs }) => differs,
+            localPeerOnly: node === '' && app === '',
+          },
+        );
       },
     );
 }
@@ -36,10 +42,10 @@ export function renderCommand(): Command {
 /** Returns the rejected parts, then each file under its name. A diff already names its files. */
 function renderedText({ node, files, refused }: RenderReply, diff: boolean): string {
   const lines = refused.map(
-    ({ app, part, error }) => `rejected on ${node}: ${app} (${part}): ${plain(error)}`,
+    ({ app, part, error }) => `rejected on ${node}: ${app} (${part}): ${sanitizeLine(error)}`,
   );
   const texts = files.map(({ name, text }) =>
-    diff ? harmless(text.trimEnd()) : `== ${name}\n${harmless(text.trimEnd())}`,
+    diff ? sanitizeText(text.trimEnd()) : `== ${name}\n${sanitizeText(text.trimEnd())}`,
   );
   return [...(lines.length === 0 ? [] : [lines.join('\n')]), ...texts].join('\n\n');
 }

@@ -1,10 +1,10 @@
 import { Command } from 'commander';
 import type { StatusReply__Output as StatusReply } from '../../generated/covey/v1/StatusReply.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { ask } from '../ask.ts';
-import { proofsText } from '../backups/prove.ts';
-import { table } from '../output.ts';
-import { stateText as balancedState, containerStateText } from './apps.ts';
+import { callAndPrint } from '../ask.ts';
+import { verificationsText } from '../backups/prove.ts';
+import { formatTable } from '../output.ts';
+import { balancedNodeStateText, containerStateText } from './apps.ts';
 import { noticesText, problemsText } from './problems.ts';
 
 export function statusCommand(): Command {
@@ -12,7 +12,7 @@ export function statusCommand(): Command {
     .description("show the cluster's nodes, containers and problems")
     .addHelpText('after', '\nExample:\n  covey status')
     .action(async (_: object, command: Command) => {
-      await ask(command, clusterMethods.Status, {}, statusText);
+      await callAndPrint(command, clusterMethods.Status, {}, statusText);
     });
 }
 
@@ -42,19 +42,19 @@ export function statusText(reply: StatusReply): string {
     each.app,
     each.node,
     each.services.join(' '),
-    balancedState(each),
+    balancedNodeStateText(each),
   ]);
   const parts = [
-    table(['NODE', 'PEER', 'GENERATION'], nodes, 'No nodes.'),
-    table(
+    formatTable(['NODE', 'PEER', 'GENERATION'], nodes, 'No nodes.'),
+    formatTable(
       ['NODE', 'APP', ...(hasOwnerColumn ? ['OWNER'] : []), 'SERVICE', 'CONTAINER', 'STATE'],
       containers,
       'No containers.',
     ),
   ];
-  if (balanced.length > 0) parts.push(table(['APP', 'NODE', 'RUNS', 'STATE'], balanced, ''));
-  if (reply.proofs.length > 0) parts.push(proofsText(reply.proofs));
-  if (quarantines.length > 0) parts.push(table(['NODE', 'APP', 'REFUSED', 'ERROR'], quarantines, ''));
+  if (balanced.length > 0) parts.push(formatTable(['APP', 'NODE', 'RUNS', 'STATE'], balanced, ''));
+  if (reply.proofs.length > 0) parts.push(verificationsText(reply.proofs));
+  if (quarantines.length > 0) parts.push(formatTable(['NODE', 'APP', 'REFUSED', 'ERROR'], quarantines, ''));
   const notices = noticesText(reply);
   if (notices !== undefined) parts.push(notices);
   parts.push(problemsText(reply));

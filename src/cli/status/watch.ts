@@ -3,8 +3,8 @@ import type { Occurrence__Output as Occurrence } from '../../generated/covey/v1/
 import { clusterMethods } from '../../rpc/proto.ts';
 import { exitCodes } from '../exit.ts';
 import { resolveAppName } from '../names/resolve.ts';
-import { APP, collect } from '../options.ts';
-import { plain, print, printJson } from '../output.ts';
+import { APP_HELP, collectRepeatedOption } from '../options.ts';
+import { print, printJson, sanitizeLine } from '../output.ts';
 import { withPeer } from '../session.ts';
 
 interface WatchOptions {
@@ -25,12 +25,12 @@ Examples:
 export function watchCommand(): Command {
   return new Command('watch')
     .description('stream cluster events')
-    .argument('[app]', `${APP} (default: all events)`)
+    .argument('[app]', `${APP_HELP} (default: all events)`)
     .option('--node <node>', 'show only the events of this node')
     .option(
       '--kind <kind>',
       'show only this kind of event, such as container.died, or this category, such as container (repeatable)',
-      collect,
+      collectRepeatedOption,
     )
     .addHelpText('after', help)
     .action(async (typed = '', { node = '', kind: kinds = [] }: WatchOptions, command: Command) => {
@@ -58,5 +58,5 @@ export function watchCommand(): Command {
 const KIND_WIDTH = 'container.restarted'.length;
 
 function eventLine({ at, kind, text }: Occurrence): string {
-  return `${new Date(at).toISOString()}  ${kind.padEnd(KIND_WIDTH)}  ${plain(text)}`;
+  return `${new Date(at).toISOString()}  ${kind.padEnd(KIND_WIDTH)}  ${sanitizeLine(text)}`;
 }

@@ -5,8 +5,8 @@ import type { FileEntry__Output as FileEntry } from '../../generated/covey/v1/Fi
 import type { FilesRequest } from '../../generated/covey/v1/FilesRequest.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
 import { type AppLookup, appsInBackups, resolveAppName } from '../names/resolve.ts';
-import { APP } from '../options.ts';
-import { harmless, print, printJson, table, time } from '../output.ts';
+import { APP_HELP } from '../options.ts';
+import { formatTable, formatUtcTime, print, printJson, sanitizeText } from '../output.ts';
 import { withPeer } from '../session.ts';
 
 const help = `
@@ -22,7 +22,7 @@ Examples:
 export function filesCommand(): Command {
   return new Command('files')
     .description('list or download files from a volume, snapshot or backup')
-    .argument('<app>', `${APP}; with \`--from-backup\`, it may be a removed app`)
+    .argument('<app>', `${APP_HELP}; with \`--from-backup\`, it may be a removed app`)
     .argument(
       '<path>',
       'short or full name of a volume, optionally followed by a path in it, such as data/uploads',
@@ -65,14 +65,14 @@ export function filesCommand(): Command {
 /** On a terminal, removes control sequences from the file's contents. */
 async function write(data: Buffer): Promise<void> {
   const { stdout } = process;
-  if (!stdout.write(stdout.isTTY ? harmless(data.toString()) : data)) await once(stdout, 'drain');
+  if (!stdout.write(stdout.isTTY ? sanitizeText(data.toString()) : data)) await once(stdout, 'drain');
 }
 
 function entriesText(entries: readonly FileEntry[]): string {
   const rows = entries.map(({ name, kind, size, modifiedAt }) => [
     kind === 'FOLDER' ? `${name}/` : name,
     kind === 'FILE' ? formatSize(size) : kind.toLowerCase(),
-    time(modifiedAt),
+    formatUtcTime(modifiedAt),
   ]);
-  return table(['NAME', 'SIZE', 'CHANGED'], rows, 'The directory is empty.');
+  return formatTable(['NAME', 'SIZE', 'CHANGED'], rows, 'The directory is empty.');
 }

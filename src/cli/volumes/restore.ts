@@ -1,15 +1,15 @@
 import { Command } from 'commander';
 import type { RestoreRequest } from '../../generated/covey/v1/RestoreRequest.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { withApp } from '../ask.ts';
-import { restoreCluster } from '../backups/cluster.ts';
-import { restoreAll } from '../backups/restore-all.ts';
+import { withFullAppName } from '../ask.ts';
+import { runClusterRestore } from '../backups/cluster.ts';
+import { restoreAllApps } from '../backups/restore-all.ts';
 import { appsInBackups, appsInHistory } from '../names/resolve.ts';
-import { type Asked, operateBy } from '../operate.ts';
-import { APP, collect, PLAN, WAIT, YES } from '../options.ts';
-import type { Session } from '../session.ts';
+import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
+import { APP_HELP, collectRepeatedOption, PLAN_HELP, WAIT_HELP, YES_HELP } from '../options.ts';
+import type { CliSession } from '../session.ts';
 
-interface Options extends Omit<RestoreRequest, 'at' | 'master' | 'wait'>, Asked {
+interface Options extends Omit<RestoreRequest, 'at' | 'master' | 'wait'>, ConfirmationOptions {
   all?: boolean;
   consul?: boolean;
   overwrite?: boolean;
@@ -36,7 +36,7 @@ Examples:
 export function restoreCommand(): Command {
   return new Command('restore')
     .description("restore an app's data from snapshots or a backup")
-    .argument('[app]', `${APP}; with \`--from-backup\`, it may be a removed app`)
+    .argument('[app]', `${APP_HELP}; with \`--from-backup\`, it may be a removed app`)
     .option(
       '--all',
       'restore every backed-up app that is missing from the cluster (requires `--from-backup`)',
@@ -46,7 +46,11 @@ export function restoreCommand(): Command {
       'restore the cluster data in Consul, such as users, tokens and secrets (requires `--from-backup`)',
     )
     .option('--overwrite', 'also replace existing entries that differ from the backup (requires `--consul`)')
-    .option('--volume <name>', 'restore only this volume (short or full name; repeatable)', collect)
+    .option(
+      '--volume <name>',
+      'restore only this volume (short or full name; repeatable)',
+      collectRepeatedOption,
+    )
     .option(
       '--at <time>',
       'use the newest snapshot or backup at or before this time (UTC by default) or age, such as 10m, 2h or 3d',
@@ -54,14 +58,14 @@ export function restoreCommand(): Command {
     .option(
       '--snapshot <name>',
       'restore this snapshot, as listed by `covey snapshots` (repeatable, once per volume)',
-      collect,
+      collectRepeatedOption,
     )
     .option('--to <volume>', 'restore into this Docker volume, which no app may use; the app keeps running')
     .option('--from-backup', 'restore from the backup store; a removed app is also deployed again')
     .option('--master <node>', 'run a removed app on this node (default: the node that uploaded the backup)')
-    .option('--wait', WAIT)
-    .option('--plan', PLAN)
-    .option('--yes', YES)
+    .option('--wait', WAIT_HELP)
+    .option('--plan', PLAN_HELP)
+    .option('--yes', YES_HELP)
     .addHelpText('after', help)
     .action(async (app: string | undefined, options: Options, command: Command) => {
       const { all = false, consul = false, overwrite, fromBackup, volume, snapshot, to } = options;
@@ -77,13 +81,13 @@ export function restoreCommand(): Command {
           'error: `--consul` requires `--from-backup` and cannot be used with `--volume`, `--snapshot`, `--to` or `--master`',
         );
       if (overwrite && !consul) command.error('error: `--overwrite` requires `--consul`');
-      if (consul) return await restoreCluster(command, options);
-      if (all) return await restoreAll(command, options);
+      if (consul) return await runClusterRestore(command, options);
+      if (all) return await restoreAllApps(command, options);
       // The name of a removed app must not select a deployed app of the same repository.
       const sources = fromBackup ? { include: appsInBackups } : { fallback: appsInHistory };
-      const request = (session: Session) =>
-        withApp({ ...options, app, volumes: volume, snapshots: snapshot }, session, sources);
-      await operateBy(command, clusterMethods.Restore, request, {
+      const request = (session: CliSession) =>
+        withFullAppName({ ...options, app, volumes: volume, snapshots: snapshot }, session, sources);
+      await runOperationCommand(command, clusterMethods.Restore, request, {
         ...options,
         question: 'Restore the data?',
         // The plan for a removed app names no snapshots, so there is nothing to pin.

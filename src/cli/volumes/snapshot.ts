@@ -1,8 +1,8 @@
 import { Command } from 'commander';
 import type { SnapshotRequest } from '../../generated/covey/v1/SnapshotRequest.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { type Asked, operateBy } from '../operate.ts';
-import { APP, collect, PLAN, WAIT } from '../options.ts';
+import { type ConfirmationOptions, runOperationCommand } from '../operate.ts';
+import { APP_HELP, collectRepeatedOption, PLAN_HELP, WAIT_HELP } from '../options.ts';
 
 const help = `
 Takes the snapshots on the app's master, in one operation. A snapshot of a
@@ -17,16 +17,24 @@ Examples:
 export function snapshotCommand(): Command {
   return new Command('snapshot')
     .description("snapshot an app's replicated volumes")
-    .argument('<app>', APP)
-    .option('--volume <name>', 'snapshot only this volume (short or full name; repeatable)', collect)
+    .argument('<app>', APP_HELP)
+    .option(
+      '--volume <name>',
+      'snapshot only this volume (short or full name; repeatable)',
+      collectRepeatedOption,
+    )
     .option('--stop', 'stop the app while the snapshots are taken')
-    .option('--wait', WAIT)
-    .option('--plan', PLAN)
+    .option('--wait', WAIT_HELP)
+    .option('--plan', PLAN_HELP)
     .addHelpText('after', help)
     .action(
-      async (app: string, options: SnapshotRequest & Asked & { volume?: string[] }, command: Command) => {
+      async (
+        app: string,
+        options: SnapshotRequest & ConfirmationOptions & { volume?: string[] },
+        command: Command,
+      ) => {
         const request = { ...options, app, volumes: options.volume };
-        await operateBy(command, clusterMethods.Snapshot, request, options);
+        await runOperationCommand(command, clusterMethods.Snapshot, request, options);
       },
     );
 }

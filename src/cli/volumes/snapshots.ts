@@ -1,10 +1,10 @@
 import { Command } from 'commander';
 import type { HeldSnapshot__Output as HeldSnapshot } from '../../generated/covey/v1/HeldSnapshot.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { ask } from '../ask.ts';
+import { callAndPrint } from '../ask.ts';
 import { appsInHistory } from '../names/resolve.ts';
-import { APP } from '../options.ts';
-import { plain, table, time } from '../output.ts';
+import { APP_HELP } from '../options.ts';
+import { formatTable, formatUtcTime, sanitizeLine } from '../output.ts';
 
 const help = `
 The oldest snapshot is listed first. Times are in UTC.
@@ -18,11 +18,11 @@ Example:
 export function snapshotsCommand(): Command {
   return new Command('snapshots')
     .description("list an app's snapshots on all nodes")
-    .argument('<app>', `${APP}; it may be a destroyed app`)
+    .argument('<app>', `${APP_HELP}; it may be a destroyed app`)
     .option('--node <node>', 'list only the snapshots on this node')
     .addHelpText('after', help)
     .action(async (app: string, { node = '' }: { node?: string }, command: Command) => {
-      await ask(
+      await callAndPrint(
         command,
         clusterMethods.Snapshots,
         { app, node },
@@ -34,10 +34,10 @@ export function snapshotsCommand(): Command {
 
 /** Returns the table, then a warning for each unreachable node. Times are in UTC, to the second. */
 export function snapshotsText(rows: readonly HeldSnapshot[], problems: readonly string[]): string {
-  const cells = rows.map((row) => [row.node, row.volume, row.name, time(row.at), kindCell(row)]);
+  const cells = rows.map((row) => [row.node, row.volume, row.name, formatUtcTime(row.at), kindCell(row)]);
   return [
-    table(['NODE', 'VOLUME', 'SNAPSHOT', 'DATE', 'KIND'], cells, 'No snapshots.'),
-    ...problems.map((line) => `warning: ${plain(line)}`),
+    formatTable(['NODE', 'VOLUME', 'SNAPSHOT', 'DATE', 'KIND'], cells, 'No snapshots.'),
+    ...problems.map((line) => `warning: ${sanitizeLine(line)}`),
   ].join('\n');
 }
 

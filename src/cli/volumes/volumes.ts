@@ -3,9 +3,9 @@ import type { Retention__Output as Retention } from '../../generated/covey/v1/Re
 import type { Volume__Output as Volume } from '../../generated/covey/v1/Volume.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import { clusterMethods } from '../../rpc/proto.ts';
-import { ask } from '../ask.ts';
-import { APP } from '../options.ts';
-import { plain, table, time } from '../output.ts';
+import { callAndPrint } from '../ask.ts';
+import { APP_HELP } from '../options.ts';
+import { formatTable, formatUtcTime, sanitizeLine } from '../output.ts';
 
 const help = `
 Examples:
@@ -15,11 +15,11 @@ Examples:
 export function volumesCommand(): Command {
   return new Command('volumes')
     .description('list replicated volumes and their replication status')
-    .argument('[app]', `${APP} (default: all apps)`)
+    .argument('[app]', `${APP_HELP} (default: all apps)`)
     .option('--retention', 'show which snapshots a purge would delete on each node, without deleting them')
     .addHelpText('after', help)
     .action(async (app = '', { retention = false }: { retention?: boolean }, command: Command) => {
-      await ask(command, clusterMethods.Volumes, { app, retention }, (reply) =>
+      await callAndPrint(command, clusterMethods.Volumes, { app, retention }, (reply) =>
         retention ? retentionText(reply.retention) : volumesText(reply.volumes),
       );
     });
@@ -34,8 +34,8 @@ export function volumesText(rows: readonly Volume[]): string {
     row.app,
     row.master,
     row.slave || '-',
-    time(row.lastSnapshotAt),
-    time(row.lastReplicatedAt),
+    formatUtcTime(row.lastSnapshotAt),
+    formatUtcTime(row.lastReplicatedAt),
     row.lagMs < 0 ? '-' : formatDuration(row.lagMs),
     row.slave === '' ? '-' : row.intervalMs === 0 ? 'off' : formatDuration(row.intervalMs),
   ]);
@@ -46,7 +46,7 @@ export function volumesText(rows: readonly Volume[]): string {
       ({ node, snapshot }) => `${node} has data that the master does not have, in snapshot ${snapshot}`,
     ),
   ]);
-  return [table(titles, cells, 'No replicated volumes.'), ...remarks.map(plain)].join('\n');
+  return [formatTable(titles, cells, 'No replicated volumes.'), ...remarks.map(sanitizeLine)].join('\n');
 }
 
 /**
@@ -65,5 +65,5 @@ export function retentionText(rows: readonly Retention[]): string {
     ...(held === '' ? [] : [`${node} would remove no snapshots of volume ${volume}: ${held}`]),
     ...remove.map((snapshot) => `${node} would remove ${snapshot}`),
   ]);
-  return [table(titles, cells, 'No replicated volumes.'), ...remarks.map(plain)].join('\n');
+  return [formatTable(titles, cells, 'No replicated volumes.'), ...remarks.map(sanitizeLine)].join('\n');
 }

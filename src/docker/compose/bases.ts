@@ -1,16 +1,16 @@
 import path from 'node:path';
 import { z } from 'zod';
-import { isPinned, shortName } from '../images/image-name.ts';
+import { isDigestReference, shortImageName } from '../images/image-name.ts';
 import { readReleaseFile } from './release-files.ts';
 
 /**
  * The base images of a built image: name -> digest. The digest is empty if Docker used a local
  * image.
  */
-export type Bases = Readonly<Record<string, string>>;
+export type BaseImages = Readonly<Record<string, string>>;
 
 /** A Dockerfile and the arguments with which it is built. */
-export interface Recipe {
+export interface BuildRecipe {
   dockerfile: string;
   /**
    * Build arguments. Null means that the value comes from the environment, which does not set it.
@@ -29,7 +29,7 @@ const buildSchema = z.looseObject({
 });
 
 /** Returns undefined if the Dockerfile is not in the release, such as one in another repository. */
-export async function readRecipe(build: unknown): Promise<Recipe | undefined> {
+export async function readBuildRecipe(build: unknown): Promise<BuildRecipe | undefined> {
   const { context, dockerfile, dockerfile_inline: inline, args } = buildSchema.parse(build);
   const content =
     inline ??
@@ -60,19 +60,22 @@ const MAX_EXPANSION_DEPTH = 5;
  * Collects base images from Docker's build output, in which arguments are already resolved. Several
  * services are built at once, so each Dockerfile is used to select the images that belong to it.
  */
-export function hearBases(): { addLine(text: string): void; baseImagesOf(recipe: Recipe): Bases } {
+export function createBaseImageCollector(): {
+  addLine(text: string): void;
+  baseImagesOf(recipe: BuildRecipe): BaseImages;
+} {
   const reported = new Map<string, string>();
   return {
     addLine: (text) => {
       const [, name, digest = ''] = BASE_IMAGE_LINE.exec(text) ?? [];
-      if (name !== undefined) reported.set(shortName(name), digest);
+      if (name !== undefined) reported.set(shortImageName(name), digest);
     },
     baseImagesOf: (recipe) => {
       const bases: Record<string, string> = {};
       for (const reference of imageReferencesIn(recipe)) {
         const pattern = patternOf(reference);
         for (const [name, digest] of reported) {
-          const fullName = isPinned(reference) ? `${name}@${digest}` : name;
+          const fullName = isDigestReference(reference) ? `${name}@${digest}` : name;
           if (pattern.test(fullName)) bases[fullName] = digest;
         }
       }
@@ -82,7 +85,7 @@ export function hearBases(): { addLine(text: string): void; baseImagesOf(recipe:
 }
 
 /** Returns the image names in a Dockerfile, with `*` for each variable that has no value. */
-function imageReferencesIn({ dockerfile, args }: Recipe): string[] {
+function imageReferencesIn({ dockerfile, args }: BuildRecipe): string[] {
   const defaults = [...dockerfile.matchAll(ARG_INSTRUCTION)].flatMap(([, line = '']) =>
     [...line.matchAll(ARG_ASSIGNMENT)].map(([, name, value = '']) => [
       name,
@@ -101,8 +104,8 @@ function imageReferencesIn({ dockerfile, args }: Recipe): string[] {
 }
 
 function patternOf(reference: string): RegExp {
-  const parts = shortName(reference)
+  const parts = shortImageName(reference)
     .split('*')
     .map((part) => part.replace(/[\\^$.+?()[\]{}|]/g, '\\$&'));
-  return new RegExp(`^${parts.join('.*')}${isPinned(reference) ? '' : '(:latest)?'}$`);
+  return new RegExp(`^${parts.join('.*')}${isDigestReference(reference) ? '' : '(:latest)?'}$`);
 }

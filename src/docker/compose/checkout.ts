@@ -1,7 +1,7 @@
 import { readlink, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { hasCode } from '../../lib/files.ts';
-import { readReleaseFile, STARTS } from './release-files.ts';
+import { DEFAULT_COMPOSE_FILES, readReleaseFile } from './release-files.ts';
 
 /** The size limit of a compose file, a Dockerfile or `.env`. Handwritten files are smaller. */
 const MAX_FILE_BYTES = 256 * 1024;
@@ -24,9 +24,9 @@ export function openCheckout(dir: string, config: () => Promise<unknown>) {
       return stats?.isFile() ? await readReleaseFile(dir, file, MAX_FILE_BYTES) : undefined;
     },
     leaves: (file: string) => escapesDirectory(dir, file),
-    leaving: (paths: readonly string[]) => leavingPaths(dir, paths),
+    leaving: (paths: readonly string[]) => findEscapingPaths(dir, paths),
     config,
-    starts: STARTS,
+    starts: DEFAULT_COMPOSE_FILES,
   };
 }
 
@@ -35,7 +35,7 @@ function ignoreMissing(thrown: unknown): undefined {
 }
 
 /** Returns the absolute paths inside `dir` that lead out of it through a symbolic link. */
-export async function leavingPaths(dir: string, paths: readonly string[]): Promise<Set<string>> {
+export async function findEscapingPaths(dir: string, paths: readonly string[]): Promise<Set<string>> {
   const inside = paths.filter((each) => each === dir || each.startsWith(`${dir}/`));
   const escapes = await Promise.all(inside.map((each) => escapesDirectory(dir, path.relative(dir, each))));
   return new Set(inside.filter((_, index) => escapes[index]));

@@ -1,23 +1,37 @@
 import path from 'node:path';
 import { z } from 'zod';
-import { type RunOptions, type RunOutcome, run } from '../../lib/command.ts';
+import { type CommandOptions, type CommandResult, runCommand } from '../../lib/command.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Container } from '../containers.ts';
-import type { CallOptions } from '../docker-call.ts';
-import { builtName } from '../images/image-name.ts';
-import { withLinksOf } from '../own-names.ts';
+import type { DockerCallOptions } from '../docker-call.ts';
+import { builtImageName } from '../images/image-name.ts';
+import { withContainerLinks } from '../own-names.ts';
 import { previewNetworkOwner, withoutPreviewNetwork, withPreviewNetwork } from '../preview/network.ts';
-import { type Bases, hearBases, readRecipe } from './bases.ts';
-import { explainMissingPlugin, type LoadOptions, loadAllProfiles, loadModel } from './load-model.ts';
+import { type BaseImages, createBaseImageCollector, readBuildRecipe } from './bases.ts';
+import { explainMissingPlugin, type LoadOptions, loadAllProfiles, loadComposeModel } from './load-model.ts';
 import type { ModelSource } from './missing-values.ts';
 import { serializeModel, unescapeDollars } from './model.ts';
-import { healthyInTurn } from './own-times.ts';
-import { alwaysPulled, findComposeFile, isSealed, partOf, readSealed, writeSealed } from './release-files.ts';
-import { filesOfSecrets, withoutSecretsAsFiles, withSecretsAsFiles } from './release-secrets.ts';
-import { type DeclaredImage, imagesIn, opened, type Seal, sealed, tenantOf } from './sealed.ts';
+import { totalHealthTimeoutMs } from './own-times.ts';
+import {
+  findComposeFile,
+  isPinnedRelease,
+  readPinnedModel,
+  selectServices,
+  withPullAlways,
+  writePinnedModel,
+} from './release-files.ts';
+import { requiredSecretFiles, withoutSecretsAsFiles, withSecretsAsFiles } from './release-secrets.ts';
+import {
+  type DeclaredImage,
+  declaredImagesOf,
+  type PinOptions,
+  pinModel,
+  tenantOfPinnedModel,
+  unpinModel,
+} from './sealed.ts';
 import type { SecretFiles } from './secret-files.ts';
 import { buildStrictly } from './strict-build.ts';
-import { asTrial, readTrial } from './trial.ts';
+import { readPreviewHosts, toPreviewModel } from './trial.ts';
 
 export interface ComposeSettings {
   /** The directory with the operator's `config.json`, for private images. */
@@ -37,7 +51,7 @@ export interface ComposeSettings {
   buildx?: string;
 }
 
-interface ComposeOptions extends CallOptions {
+interface ComposeOptions extends DockerCallOptions {
   onLine?: ((line: string) => void) | undefined;
 }
 
@@ -94,7 +108,7 @@ export interface Compose {
    * Writes the pinned compose file, which every later start of the release uses. The release must
    * not be pinned yet.
    */
-  pin(dir: string, project: string, pinOptions: Seal, options?: ComposeOptions): Promise<void>;
+  pin(dir: string, project: string, pinOptions: PinOptions, options?: ComposeOptions): Promise<void>;
   /** Returns the version of the compose plugin, such as `2.26.1-4`. */
   version(options?: ComposeOptions): Promise<string>;
   /**
@@ -110,7 +124,7 @@ export interface Compose {
     dir: string,
     project: string,
     options?: ComposeOptions & ServiceSelection & TenantOption & BuildOptions,
-  ): Promise<Record<string, Bases>>;
+  ): Promise<Record<string, BaseImages>>;
   /** Creates networks, volumes and containers without starting them. Docker mounts the volumes. */
   create: ComposeCommand;
   /** Starts existing containers, dependencies first. Errors: also `failed` if one is missing. */
@@ -131,7 +145,12 @@ export interface Compose {
    * Provides the release's secret files while `work` starts containers in another way, such as from
    * a script. The methods that create or start containers already do this.
    */
-  withSecrets<T>(dir: string, project: string, work: () => Promise<T>, options?: CallOptions): Promise<T>;
+  withSecrets<T>(
+    dir: string,
+    project: string,
+    work: () => Promise<T>,
+    options?: DockerCallOptions,
+  ): Promise<T>;
   /** Removes containers and networks. Removes volumes only with `removeVolumes`. */
   down: ComposeCommand<{ removeVolumes?: boolean }>;
 }
@@ -185,7 +204,7 @@ export function dockerEnvironment({ dockerConfig, socket }: ComposeSettings) {
  * Returns the environment that selects a tenant's `docker login` credentials, or an empty one
  * without a tenant. See docs/guides/tenants.md.
  */
-export const loginOf = (
+export const tenantLoginEnv = (
   { dockerConfig }: Pick<ComposeSettings, 'dockerConfig'>,
   tenant: string | undefined,
 ): Record<string, string> =>
@@ -193,7 +212,7 @@ export const loginOf = (
     ? {}
     : { DOCKER_CONFIG: path.join(dockerConfig, 'tenants', tenant) };
 
-export function makeCompose(settings: ComposeSettings = {}): Compose {
+export function createCompose(settings: ComposeSettings = {}): Compose {
   const env = {
     ...dockerEnvironment(settings),
     // BuildKit's attestation contains a timestamp, so each build would get a different image ID.
@@ -207,8 +226,8 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
     args: string[],
     options: ComposeOptions &
       NamingOptions &
-      Pick<RunOptions, 'env' | 'input' | 'timeoutMs'> & { profiles?: readonly string[] },
-  ): Promise<RunOutcome> {
+      Pick<CommandOptions, 'env' | 'input' | 'timeoutMs'> & { profiles?: readonly string[] },
+  ): Promise<CommandResult> {
     await findComposeFile(dir);
     const files = options.input === undefined ? [] : ['--project-directory', dir, '--file', '-'];
     const naming = options.underscores ? ['--compatibility'] : [];
@@ -217,7 +236,7 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
     const global = [...plain, ...naming, ...profiles, '--project-name', project, ...files];
     const runOptions = { timeoutMs: 10 * MINUTE_MS, ...options, env: { ...env, ...options.env }, cwd: dir };
     const label = `docker compose ${args[0]} (project ${project})`;
-    return run('docker', ['compose', ...global, ...args], { ...runOptions, label });
+    return runCommand('docker', ['compose', ...global, ...args], { ...runOptions, label });
   }
 
   const sourceOf = (dir: string, project: string, signal: AbortSignal | undefined): ModelSource => ({
@@ -231,11 +250,11 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
     dir: string,
     project: string,
     options: ComposeOptions & LoadOptions,
-    load = loadModel,
+    load = loadComposeModel,
   ): Promise<unknown> {
     const model = await load(sourceOf(dir, project, options.signal), options);
-    const hosts = (await isSealed(dir)) ? undefined : await readTrial(dir);
-    return hosts ? asTrial(model, { hosts, project, dir }) : model;
+    const hosts = (await isPinnedRelease(dir)) ? undefined : await readPreviewHosts(dir);
+    return hosts ? toPreviewModel(model, { hosts, project, dir }) : model;
   }
 
   const effectiveConfig = async (dir: string, project: string, options: ComposeOptions & LoadOptions) =>
@@ -244,11 +263,13 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
   const config: Compose['config'] = async (dir, project, { whole: allProfiles = false, ...options } = {}) =>
     allProfiles
       ? unescapeDollars(await escapedConfig(dir, project, { ...options, profiles: ['*'] }))
-      : opened(withoutPreviewNetwork(withoutSecretsAsFiles(await effectiveConfig(dir, project, options))));
+      : unpinModel(
+          withoutPreviewNetwork(withoutSecretsAsFiles(await effectiveConfig(dir, project, options))),
+        );
 
   async function hasLocalImage(image: string, signal: AbortSignal | undefined): Promise<boolean> {
     const args = ['image', 'inspect', '--format', '{{.Id}}', image];
-    return (await run('docker', args, { env, signal, accept: [0, 1] })).exitCode === 0;
+    return (await runCommand('docker', args, { env, signal, accept: [0, 1] })).exitCode === 0;
   }
 
   /**
@@ -256,17 +277,21 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
    * milliseconds, which includes the time that compose may wait for healthy dependencies.
    */
   async function prepareStart(dir: string, { signal }: ComposeOptions): Promise<number> {
-    const model = await readSealed(dir);
-    const owner = previewNetworkOwner(model) ?? tenantOf(model);
+    const model = await readPinnedModel(dir);
+    const owner = previewNetworkOwner(model) ?? tenantOfPinnedModel(model);
     if (owner !== undefined) await settings.joinNetwork?.(owner, signal);
-    return 15 * MINUTE_MS + healthyInTurn(model);
+    return 15 * MINUTE_MS + totalHealthTimeoutMs(model);
   }
 
   const withSecrets: Compose['withSecrets'] = async (dir, project, work, { signal } = {}) => {
-    const model = settings.secrets && (await readSealed(dir));
-    const files = filesOfSecrets(model);
+    const model = settings.secrets && (await readPinnedModel(dir));
+    const files = requiredSecretFiles(model);
     if (files.length === 0 || !settings.secrets) return work();
-    return settings.secrets.withFiles({ dir, project, owner: tenantOf(model), files }, work, signal);
+    return settings.secrets.withFiles(
+      { dir, project, owner: tenantOfPinnedModel(model), files },
+      work,
+      signal,
+    );
   };
 
   /**
@@ -280,7 +305,7 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
     withSecrets,
 
     images: async (dir, project, options = {}) =>
-      imagesIn(await effectiveConfig(dir, project, options), project),
+      declaredImagesOf(await effectiveConfig(dir, project, options), project),
 
     async pin(dir, project, pinOptions, { signal } = {}) {
       // Include the services of all profiles, because a script of the release may run one of them.
@@ -290,16 +315,16 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
       const withSecretMounts = secrets
         ? await withSecretsAsFiles(declared, release, secrets, signal)
         : declared;
-      const isPreview = (await readTrial(dir)) !== undefined;
-      const model = sealed(withSecretMounts, { ...pinOptions, isPreview });
-      await writeSealed(dir, project, isPreview ? withPreviewNetwork(model) : model);
+      const isPreview = (await readPreviewHosts(dir)) !== undefined;
+      const model = pinModel(withSecretMounts, { ...pinOptions, isPreview });
+      await writePinnedModel(dir, project, isPreview ? withPreviewNetwork(model) : model);
       // If compose cannot load the pinned file, fail now, before the running release is stopped.
-      await loadModel(sourceOf(dir, project, signal));
+      await loadComposeModel(sourceOf(dir, project, signal));
     },
 
     async version({ signal } = {}) {
       const runOptions = { env, signal, label: 'docker compose version' };
-      const result = run('docker', ['compose', 'version', '--short'], runOptions);
+      const result = runCommand('docker', ['compose', 'version', '--short'], runOptions);
       return (await result.catch((thrown) => Promise.reject(explainMissingPlugin(thrown)))).stdout.trim();
     },
 
@@ -315,10 +340,10 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
       if (toPull.length === 0) return;
       const isTenantApp = tenant !== undefined;
       const isForced = isTenantApp || newest;
-      const model = isForced ? alwaysPulled(await escapedConfig(dir, project, options)) : undefined;
+      const model = isForced ? withPullAlways(await escapedConfig(dir, project, options)) : undefined;
       const pullOptions = {
         ...(isForced && { input: serializeModel(model) }),
-        env: loginOf(settings, tenant),
+        env: tenantLoginEnv(settings, tenant),
       };
       const pull = (names: readonly string[]) =>
         compose(dir, project, ['pull', ...names], { ...options, ...pullOptions, timeoutMs: 60 * MINUTE_MS });
@@ -348,7 +373,7 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
         build && (selected?.includes(name) ?? true) ? [{ name, build }] : [],
       );
       if (built.length === 0) return {};
-      const baseImages = hearBases();
+      const baseImages = createBaseImageCollector();
       const onBuildLine = (line: string) => {
         baseImages.addLine(line);
         // The peer has no buildx plugin on purpose: compose then uses its built-in BuildKit client.
@@ -360,9 +385,13 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
           project,
           service,
           cgroup,
-          name: alias?.(service) ?? builtName(project, service),
+          name: alias?.(service) ?? builtImageName(project, service),
         }));
-        const runOptions = { ...commandOptions, cwd: dir, env: { ...env, ...loginOf(settings, tenant) } };
+        const runOptions = {
+          ...commandOptions,
+          cwd: dir,
+          env: { ...env, ...tenantLoginEnv(settings, tenant) },
+        };
         await buildStrictly(unescapeDollars(model), builds, runOptions, settings.buildx);
       } else {
         // `compose build` has no flags for these settings, so they are added to the model.
@@ -373,9 +402,9 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
         const args = ['build', ...(newest ? ['--pull'] : []), ...(selected ?? [])];
         await compose(dir, project, args, { ...commandOptions, input: serializeModel(input) });
       }
-      const bases: Record<string, Bases> = {};
+      const bases: Record<string, BaseImages> = {};
       for (const { name, build } of built) {
-        const recipe = await readRecipe(unescapeDollars(build));
+        const recipe = await readBuildRecipe(unescapeDollars(build));
         if (recipe) bases[name] = baseImages.baseImagesOf(recipe);
       }
       return bases;
@@ -401,7 +430,7 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
       const start = async () => {
         // Load the model only now: compose reads secret variables into it from the secret files.
         const partialModel =
-          selected && serializeModel(partOf(await escapedConfig(dir, project, options), selected));
+          selected && serializeModel(selectServices(await escapedConfig(dir, project, options), selected));
         await compose(dir, project, args, {
           ...commandOptions,
           ...(partialModel && { input: partialModel }),
@@ -411,8 +440,8 @@ export function makeCompose(settings: ComposeSettings = {}): Compose {
     },
 
     async scaleUp(dir, project, { scale, retained, ...options }) {
-      const model = await readSealed(dir);
-      if (model) await writeSealed(dir, project, withLinksOf(model, retained));
+      const model = await readPinnedModel(dir);
+      if (model) await writePinnedModel(dir, project, withContainerLinks(model, retained));
       const counts = Object.entries(scale).flatMap(([service, count]) => ['--scale', `${service}=${count}`]);
       const args = ['up', '--detach', '--no-build', '--no-recreate', ...counts];
       await composeWithSecrets(dir, project, args, {

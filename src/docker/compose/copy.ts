@@ -1,16 +1,16 @@
 import { posix } from 'node:path';
 import { z } from 'zod';
-import { keptId, keptName } from '../images/image-name.ts';
+import { retainedImageId, retainedImageName } from '../images/image-name.ts';
 import { isConfinedSecurityOption } from '../preview/service-rules.ts';
-import { filesOfSecrets } from './release-secrets.ts';
-import { IMAGE_LABEL, LAST } from './sealed.ts';
+import { requiredSecretFiles } from './release-secrets.ts';
+import { IMAGE_LABEL, LOWEST_PRIORITY } from './sealed.ts';
 import type { SecretFile } from './secret-files.ts';
 
 /**
  * The compose project of the isolated copy that verifies a backup, and the name of its only
  * network. It cannot collide with an app's project, which never contains a "-".
  */
-export const COPY = 'covey-proof';
+export const COPY_PROJECT = 'covey-proof';
 
 /**
  * The interface of the copy's network. A host's firewall rules for tenants (`cvt-+`) match it too.
@@ -91,7 +91,7 @@ const config = z.looseObject({
 });
 
 /** The paths that the copy uses instead of the app's own. */
-export interface Places {
+export interface CopyPaths {
   /** The app's compose project. */
   project: string;
   /** The release directory that the compose file refers to, and the one of the copy. */
@@ -106,7 +106,7 @@ export interface Places {
   leaving?: ReadonlySet<string>;
 }
 
-export interface Copy {
+export interface IsolatedCopy {
   /** The compose model to start. */
   config: unknown;
   /** Image name in the copy -> image name in the app. */
@@ -121,15 +121,15 @@ export interface Copy {
  * Converts a pinned release into an isolated copy with its own project, network and volumes. Only
  * the node can reach the copy, and the copy can reach nothing.
  */
-export function copyOf(pinned: unknown, paths: Places, dockerVersion: string): Copy {
+export function createIsolatedCopy(pinned: unknown, paths: CopyPaths, dockerVersion: string): IsolatedCopy {
   const hasDefaultRoute = Number.parseInt(dockerVersion, 10) < FIRST_DOCKER_WITHOUT_ROUTE;
   const { services, volumes, secrets, configs, 'x-covey-source': source } = config.parse(pinned);
   const { tenant: _, ...sourceWithoutTenant } = source ?? {};
   const missing = new Set<string>();
   const images = new Map<string, string>();
   for (const { image } of Object.values(services)) {
-    const id = image && keptId(image);
-    if (id) images.set(keptName(COPY, id), image);
+    const id = image && retainedImageId(image);
+    if (id) images.set(retainedImageName(COPY_PROJECT, id), image);
   }
   const mapPath = createPathMapper(paths);
   const mapFileSources = (declared: z.output<typeof config>['secrets']) =>
@@ -152,11 +152,11 @@ export function copyOf(pinned: unknown, paths: Places, dockerVersion: string): C
   });
   return {
     config: {
-      name: COPY,
+      name: COPY_PROJECT,
       services: Object.fromEntries(entries),
       networks: {
         default: {
-          name: COPY,
+          name: COPY_PROJECT,
           internal: true,
           driver_opts: { 'com.docker.network.bridge.name': BRIDGE },
           ...(hasDefaultRoute && { ipam: { config: [UNROUTED_IPAM] } }),
@@ -168,7 +168,7 @@ export function copyOf(pinned: unknown, paths: Places, dockerVersion: string): C
       ...(source && { 'x-covey-source': sourceWithoutTenant }),
     },
     images,
-    secrets: filesOfSecrets(pinned).map((each) => ({ ...each, path: mapPath(each.path) ?? each.path })),
+    secrets: requiredSecretFiles(pinned).map((each) => ({ ...each, path: mapPath(each.path) ?? each.path })),
     missing: [...missing].sort(),
   };
 }
@@ -179,10 +179,10 @@ type MapPath = (path: string) => string | undefined;
  * Returns a function that maps a path of the app to the copy's path, or to undefined if the copy
  * has no equivalent.
  */
-function createPathMapper({ project, release, secrets, leaving: escaping }: Places): MapPath {
+function createPathMapper({ project, release, secrets, leaving: escaping }: CopyPaths): MapPath {
   const directories = [
     { was: release.original, is: release.copy },
-    { was: posix.join(secrets, project), is: posix.join(secrets, COPY) },
+    { was: posix.join(secrets, project), is: posix.join(secrets, COPY_PROJECT) },
   ];
   return (path) => {
     const normalized = posix.normalize(path);
@@ -192,7 +192,7 @@ function createPathMapper({ project, release, secrets, leaving: escaping }: Plac
   };
 }
 
-function isolateService(name: string, declared: Service, { project }: Places, mapPath: MapPath): object {
+function isolateService(name: string, declared: Service, { project }: CopyPaths, mapPath: MapPath): object {
   const { deploy, networks, network_mode: mode, labels, image, container_name: containerName } = declared;
   const inherited = Object.entries(declared).filter(([key]) => INHERITED_KEYS.includes(key));
   // The app may connect to these container names. They become aliases, because the live app's
@@ -203,10 +203,10 @@ function isolateService(name: string, declared: Service, { project }: Places, ma
   const policy = declared.restart ?? deploy?.restart_policy?.condition ?? 'no';
   const limits = deploy?.resources?.limits;
   const { devices: _, ...amounts } = limits ?? {};
-  const id = image && keptId(image);
+  const id = image && retainedImageId(image);
   return {
     ...Object.fromEntries(inherited),
-    ...(id && { image: keptName(COPY, id) }),
+    ...(id && { image: retainedImageName(COPY_PROJECT, id) }),
     ...(labels?.[IMAGE_LABEL] && { labels: { [IMAGE_LABEL]: labels[IMAGE_LABEL] } }),
     ...(hasNoOwnNetwork
       ? { network_mode: mode }
@@ -228,7 +228,7 @@ function isolateService(name: string, declared: Service, { project }: Places, ma
     ...(declared.env_file && {
       env_file: declared.env_file.map(({ path, ...rest }) => ({ ...rest, path: mapPath(path) ?? path })),
     }),
-    ...LAST,
+    ...LOWEST_PRIORITY,
     logging: { driver: 'json-file', options: { 'max-size': '10m', 'max-file': '1' } },
   };
 }

@@ -12,7 +12,7 @@ export interface LoadOptions {
 }
 
 /** Returns the model with `$` escaped, ready to be passed to compose. Errors: as `Compose`. */
-export async function loadModel(
+export async function loadComposeModel(
   source: ModelSource,
   { profiles = [], onWarning }: LoadOptions = {},
 ): Promise<unknown> {
@@ -41,12 +41,12 @@ const sections = z.looseObject({
  */
 export async function loadAllProfiles(source: ModelSource): Promise<unknown> {
   const loadIfValid = (profile: string) =>
-    loadModel(source, { profiles: [profile] }).catch((thrown) => {
+    loadComposeModel(source, { profiles: [profile] }).catch((thrown) => {
       if (asCoveyError(thrown).code !== 'invalid') throw thrown;
     });
   const all = await loadIfValid('*');
   if (all !== undefined) return all;
-  const merged = sections.parse(await loadModel(source));
+  const merged = sections.parse(await loadComposeModel(source));
   const { stdout } = await source.config(['--profiles'], []);
   for (const profile of stdout.split('\n').filter((name) => name !== '')) {
     const model = sections.parse((await loadIfValid(profile)) ?? {});

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 
 /** The placement of the members of majority-based services, from the view of one node. */
-export interface Members {
+export interface MemberPlacement {
   services: readonly string[];
   node: string;
   /** All nodes that run a member. */
@@ -16,17 +16,17 @@ const NODES_VARIABLE = 'COVEY_NODES';
 const DOMAIN = '.covey.internal';
 
 /** The keys of a service that `withMembers` changes. */
-export const memberService = z.looseObject({
+export const memberServiceSchema = z.looseObject({
   environment: z.record(z.string(), z.unknown()).nullish(),
   extra_hosts: z.array(z.string()).nullish(),
 });
-type Service = z.output<typeof memberService>;
+type Service = z.output<typeof memberServiceSchema>;
 
 /**
  * Adds the member's own node and the list of all nodes to the environment, and makes each node
  * reachable as `NODE.covey.internal`.
  */
-export function withMembers<T extends Service>(service: T, { node, nodes, addresses }: Members): T {
+export function withMembers<T extends Service>(service: T, { node, nodes, addresses }: MemberPlacement): T {
   const hosts = Object.entries(addresses).map(([name, address]) => `${name}${DOMAIN}:${address}`);
   return {
     ...service,

@@ -1,19 +1,19 @@
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { z } from 'zod';
-import type { RunOutcome } from '../../lib/command.ts';
+import type { CommandResult } from '../../lib/command.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { hasCode } from '../../lib/files.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import { parseModel } from './model.ts';
-import { isSealed, STARTS } from './release-files.ts';
+import { DEFAULT_COMPOSE_FILES, isPinnedRelease } from './release-files.ts';
 
 /** A project whose model is loaded by `docker compose config`. */
 export interface ModelSource {
   dir: string;
   /** Runs `docker compose config` with these flags; no profiles means those that `.env` enables. */
-  config(flags: readonly string[], profiles: readonly string[]): Promise<RunOutcome>;
+  config(flags: readonly string[], profiles: readonly string[]): Promise<CommandResult>;
 }
 
 /**
@@ -101,7 +101,7 @@ type Uninterpolated = z.output<typeof uninterpolated>;
 
 /** Returns undefined if there is nothing to warn about, or compose cannot print that form. */
 async function loadUninterpolated({ dir, config }: ModelSource): Promise<Uninterpolated | undefined> {
-  if ((await isSealed(dir)) || !(await mentionsDroppedKeys(dir))) return undefined;
+  if ((await isPinnedRelease(dir)) || !(await mentionsDroppedKeys(dir))) return undefined;
   const printed = await config(['--format', 'json', '--no-interpolate'], []).catch((thrown) => {
     // Some valid files load only with their variables. Warnings must not fail those.
     if (asCoveyError(thrown).code !== 'failed') throw thrown;
@@ -164,7 +164,7 @@ async function envFileWarnings(
 
 /** Saves most deploys a second compose process. */
 async function mentionsDroppedKeys(dir: string): Promise<boolean> {
-  for (const name of ['.env', ...STARTS]) {
+  for (const name of ['.env', ...DEFAULT_COMPOSE_FILES]) {
     const text = await readFile(path.join(dir, name), 'utf8').catch(ignoreMissing);
     if (text && /env_file|secrets|pull_refresh_after|ipam|include|extends|COMPOSE_FILE/.test(text))
       return true;

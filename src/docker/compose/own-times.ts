@@ -11,7 +11,7 @@ const DEFAULT_HEALTH_CHECK = { interval: 30, timeout: 30, retries: 3 };
 const NANOSECONDS_PER_SECOND = 1e9;
 
 /** Returns the seconds between a container's stop signal and SIGKILL. */
-export function graceOf({ Config }: Pick<Docker.ContainerInspectInfo, 'Config'>): number {
+export function stopGraceSecondsOf({ Config }: Pick<Docker.ContainerInspectInfo, 'Config'>): number {
   // The library's types do not include `StopTimeout`.
   const { StopTimeout } = Config as { StopTimeout?: number | null };
   return Math.min(MAX_TIMEOUT_MS / 1_000, StopTimeout ?? DEFAULT_GRACE_SECONDS);
@@ -21,7 +21,7 @@ export function graceOf({ Config }: Pick<Docker.ContainerInspectInfo, 'Config'>)
  * Returns the longest time from a container's start until its health check reports healthy or
  * unhealthy. Returns 0 if it has no health check.
  */
-export function healthWithin({ Config }: Pick<Docker.ContainerInspectInfo, 'Config'>): number {
+export function healthTimeoutMsOf({ Config }: Pick<Docker.ContainerInspectInfo, 'Config'>): number {
   const { Healthcheck: check } = Config;
   if (!check?.Test || check.Test.length === 0 || check.Test[0] === 'NONE') return 0;
   const seconds = (nanoseconds: number | undefined) => (nanoseconds || 0) / NANOSECONDS_PER_SECOND;
@@ -68,7 +68,7 @@ const healthchecks = z.looseObject({
 });
 
 /** Returns how long compose may wait for healthy services if it starts them one after another. */
-export function healthyInTurn(config: unknown): number {
+export function totalHealthTimeoutMs(config: unknown): number {
   const { data } = healthchecks.safeParse(config);
   const services = Object.values(data?.services ?? {});
   const sum = services.reduce((total, { healthcheck: check }) => {

@@ -2,9 +2,9 @@ import { lstat, readFile, realpath, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
-import { exists, hasCode, readIfThere, writeIfChanged } from '../../lib/files.ts';
+import { hasCode, pathExists, readIfExists, writeIfChanged } from '../../lib/files.ts';
 import { serializeModel } from './model.ts';
-import { SEALED_FILE } from './sealed.ts';
+import { PINNED_FILE } from './sealed.ts';
 
 /** In the order in which compose searches for them. */
 const COMPOSE_FILES = ['compose.yaml', 'compose.yml', 'docker-compose.yml', 'docker-compose.yaml'];
@@ -16,14 +16,14 @@ const OVERRIDES = ['compose', 'docker-compose'].flatMap((name) => [
 ]);
 
 /** All file names that compose loads automatically. */
-export const STARTS = [...COMPOSE_FILES, ...OVERRIDES];
+export const DEFAULT_COMPOSE_FILES = [...COMPOSE_FILES, ...OVERRIDES];
 
 /**
  * Returns the name of the compose file, or `.env` if that sets `COMPOSE_FILE`.
  * Errors: `invalid` if there is no compose file.
  */
 export async function findComposeFile(dir: string): Promise<string> {
-  for (const name of COMPOSE_FILES) if (await exists(path.join(dir, name))) return name;
+  for (const name of COMPOSE_FILES) if (await pathExists(path.join(dir, name))) return name;
   if (/^\s*(export\s+)?COMPOSE_FILE\s*=\s*\S/m.test(await readEnv(dir))) return ENV_FILE;
   throw new CoveyError('invalid', `There is no compose file in ${dir}.`, {
     hint: `Add one of these files to the root of the repository: ${COMPOSE_FILES.join(', ')}.`,
@@ -48,7 +48,7 @@ const modelSchema = z.looseObject({
  * Returns the model with only these services and the networks and volumes that they use. Compose
  * would otherwise create all volumes in the file.
  */
-export function partOf(config: unknown, services: readonly string[]): unknown {
+export function selectServices(config: unknown, services: readonly string[]): unknown {
   const model = modelSchema.parse(config);
   const selected = Object.entries(model.services).filter(([name]) => services.includes(name));
   const volumes = selected.flatMap(([, service]) => service.volumes ?? []).map(({ source }) => source);
@@ -64,7 +64,7 @@ export function partOf(config: unknown, services: readonly string[]): unknown {
 }
 
 /** Sets `pull_policy: always` on all services. Other policies let compose use a local image. */
-export function alwaysPulled(config: unknown): unknown {
+export function withPullAlways(config: unknown): unknown {
   const model = modelSchema.parse(config);
   const services = Object.entries(model.services).map(([name, service]) => [
     name,
@@ -117,7 +117,7 @@ export async function readReleaseFile(
   }
 }
 
-export async function filesAmong(paths: readonly string[]): Promise<Set<string>> {
+export async function findFilePaths(paths: readonly string[]): Promise<Set<string>> {
   const assumeDirectory = () => true; // Docker creates a directory for a missing path.
   const isDirectory = await Promise.all(
     paths.map((each) => stat(each).then((stats) => stats.isDirectory(), assumeDirectory)),
@@ -157,18 +157,18 @@ export const ENV_FILE = '.env';
  * Writes the pinned compose file, which both covey and a manual `docker compose` then use.
  * Errors: as `writeCoveyEnvLines`.
  */
-export async function writeSealed(dir: string, project: string, config: unknown): Promise<void> {
+export async function writePinnedModel(dir: string, project: string, config: unknown): Promise<void> {
   const text = `${PINNED_FILE_HEADER}${serializeModel(config, 2)}\n`;
-  await writeIfChanged(path.join(dir, SEALED_FILE), text, { sync: true });
-  await writeOwnLines(dir, project);
+  await writeIfChanged(path.join(dir, PINNED_FILE), text, { sync: true });
+  await writeCoveyEnvLines(dir, project);
 }
 
 /**
  * Returns the model that `writePinnedModel` wrote. Returns undefined if the file is missing or was
  * edited and is no longer JSON.
  */
-export async function readSealed(dir: string): Promise<unknown> {
-  const text = await readIfThere(path.join(dir, SEALED_FILE));
+export async function readPinnedModel(dir: string): Promise<unknown> {
+  const text = await readIfExists(path.join(dir, PINNED_FILE));
   try {
     return text && JSON.parse(text.replace(/^#.*\n/gm, ''));
   } catch {
@@ -182,8 +182,8 @@ export async function readSealed(dir: string): Promise<unknown> {
  * their variables.
  * Errors: `invalid` if `.env` links out of the directory or is not a regular file.
  */
-export async function writeOwnLines(dir: string, project: string): Promise<void> {
-  const lines = [MARKER, `COMPOSE_PROJECT_NAME=${project}`, `COMPOSE_FILE=${path.join(dir, SEALED_FILE)}`];
+export async function writeCoveyEnvLines(dir: string, project: string): Promise<void> {
+  const lines = [MARKER, `COMPOSE_PROJECT_NAME=${project}`, `COMPOSE_FILE=${path.join(dir, PINNED_FILE)}`];
   const text = withoutCoveyLines(await readEnv(dir));
   const separator = text === '' || text.endsWith('\n') ? '' : '\n';
   await writeIfChanged(path.join(dir, ENV_FILE), `${text}${separator}${lines.join('\n')}\n`, { sync: true });
@@ -194,19 +194,19 @@ export async function writeOwnLines(dir: string, project: string): Promise<void>
  * none, because apps that do not commit theirs often have `env_file: .env`.
  * Errors: as `writeCoveyEnvLines`.
  */
-export async function dropOwnLines(dir: string): Promise<void> {
+export async function unpinRelease(dir: string): Promise<void> {
   const text = await readEnv(dir);
   const original = withoutCoveyLines(text);
   if (original !== text || text === '') await writeIfChanged(path.join(dir, ENV_FILE), original);
-  for (const file of [SEALED_FILE, LEGACY_FILE]) await rm(path.join(dir, file), { force: true });
+  for (const file of [PINNED_FILE, LEGACY_FILE]) await rm(path.join(dir, file), { force: true });
 }
 
 /**
  * Removes everything that covey wrote into a release directory. A path that is no longer a regular
  * file is not covey's and stays, as does an `.env` with other lines.
  */
-export async function removeOwnFiles(dir: string): Promise<void> {
-  for (const name of [SEALED_FILE, LEGACY_FILE, ENV_FILE]) {
+export async function removeCoveyFiles(dir: string): Promise<void> {
+  for (const name of [PINNED_FILE, LEGACY_FILE, ENV_FILE]) {
     const file = path.join(dir, name);
     const stats = await lstat(file).catch((thrown) => {
       if (!hasCode(thrown, 'ENOENT')) throw thrown;
@@ -232,6 +232,6 @@ async function readEnv(dir: string): Promise<string> {
 }
 
 /** Whether a release is pinned, so that moving an image tag cannot change what it starts. */
-export function isSealed(dir: string): Promise<boolean> {
-  return exists(path.join(dir, SEALED_FILE));
+export function isPinnedRelease(dir: string): Promise<boolean> {
+  return pathExists(path.join(dir, PINNED_FILE));
 }

@@ -1,5 +1,5 @@
 import {
-  type AskingRelease,
+  type SecretConsumer,
   type SecretFile,
   type SecretFiles,
   secretFilesOf,
@@ -7,7 +7,7 @@ import {
   withSecretFiles,
 } from './secret-files.ts';
 import {
-  openVariables,
+  valuelessVariables,
   variableFilesOf,
   withoutVariableFiles,
   withVariableFiles,
@@ -19,12 +19,12 @@ import {
  */
 export async function withSecretsAsFiles(
   model: unknown,
-  release: AskingRelease,
+  release: SecretConsumer,
   { folder: dir, findStored }: SecretFiles,
   signal: AbortSignal | undefined,
 ): Promise<unknown> {
   const location = { folder: dir, project: release.project };
-  const valueless = openVariables(model);
+  const valueless = valuelessVariables(model);
   const names = valueless.length === 0 ? [] : await findStored(release, valueless, signal);
   return withVariableFiles(withSecretFiles(model, location), { ...location, names });
 }
@@ -34,7 +34,7 @@ export const withoutSecretsAsFiles = (model: unknown): unknown =>
   withoutVariableFiles(withoutSecretFiles(model));
 
 /** Returns the files that must exist before the containers of a pinned release start. */
-export const filesOfSecrets = (model: unknown): SecretFile[] => [
+export const requiredSecretFiles = (model: unknown): SecretFile[] => [
   ...secretFilesOf(model),
   ...variableFilesOf(model),
 ];

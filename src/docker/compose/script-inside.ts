@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { run } from '../../lib/command.ts';
+import { runCommand } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
 const extension = z.looseObject({
@@ -11,7 +11,7 @@ const extension = z.looseObject({
  * Returns the service in whose container a tenant's scripts run. The model may be pinned or not.
  * Errors: `invalid` if the service cannot be determined.
  */
-export function scriptService(model: unknown): string {
+export function findScriptService(model: unknown): string {
   const { 'x-covey': settings, services } = extension.parse(model);
   const running = Object.keys(services).filter((name) => !services[name]?.profiles?.length);
   const configured = settings?.scripts;
@@ -35,12 +35,12 @@ const EVAL_STDIN = 'script=$(cat); exec </dev/null; eval "$script"';
  * running until the container stops.
  * Errors: `failed` with the script's last output, `timeout`, `cancelled`.
  */
-export async function runInside(
+export async function runScriptInContainer(
   container: string,
   call: { script: string; text: string; args: readonly string[]; timeoutMs: number },
   options: { signal: AbortSignal; onLine?: (line: string) => void },
 ): Promise<void> {
   const { script, text, args, timeoutMs } = call;
   const argv = ['exec', '--interactive', container, 'sh', '-c', EVAL_STDIN, script, ...args];
-  await run('docker', argv, { ...options, input: text, timeoutMs, label: script });
+  await runCommand('docker', argv, { ...options, input: text, timeoutMs, label: script });
 }

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { run } from '../../lib/command.ts';
+import { runCommand } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { gitConfigEnv, TRUST_ANY_OWNER } from '../../lib/git-config.ts';
 import { dockerEnvironment } from './compose.ts';
@@ -7,7 +7,7 @@ import { dockerEnvironment } from './compose.ts';
 const MINUTE_MS = 60_000;
 
 /** The timeout is long because an update script may dump and load a database. */
-export const SCRIPT_WITHIN = 6 * 60 * MINUTE_MS;
+export const SCRIPT_TIMEOUT_MS = 6 * 60 * MINUTE_MS;
 
 export interface ScriptCall {
   folder: string;
@@ -27,7 +27,7 @@ export interface ScriptCall {
  * project. An abort terminates the script and its children.
  * Errors: `invalid` (the name), `failed` with the script's last output, `timeout`, `cancelled`.
  */
-export async function runScript({
+export async function runReleaseScript({
   folder,
   script,
   args,
@@ -41,8 +41,8 @@ export async function runScript({
       `${JSON.stringify(script)} is not a valid name for a script in the release directory.`,
     );
   }
-  await run('sh', [script, ...args], {
-    timeoutMs: SCRIPT_WITHIN,
+  await runCommand('sh', [script, ...args], {
+    timeoutMs: SCRIPT_TIMEOUT_MS,
     ...rest,
     cwd: folder,
     env: {

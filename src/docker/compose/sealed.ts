@@ -1,17 +1,22 @@
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
-import { builtName } from '../images/image-name.ts';
-import { emptyJoins, namedService, withOwnNames, withoutOwnNames } from '../own-names.ts';
-import { type Members, memberService, withMembers, withoutMembers } from './members.ts';
+import { builtImageName } from '../images/image-name.ts';
+import {
+  emptyNetworkAttachments,
+  serviceNamesSchema,
+  withoutScopedNames,
+  withScopedNames,
+} from '../own-names.ts';
+import { type MemberPlacement, memberServiceSchema, withMembers, withoutMembers } from './members.ts';
 import { unescapeDollars } from './model.ts';
-import { declaredBefore, type Tenancy, withoutTenancy, withTenancy } from './tenancy.ts';
+import { type TenantRunSettings, tenancySourceSchema, withoutTenancy, withTenancy } from './tenancy.ts';
 
 /**
  * The pinned compose file, which defines how a release starts. It contains the repository's compose
  * files as compose resolves them, with each image referenced by its ID. Both covey and a manual
  * `docker compose` read only this file.
  */
-export const SEALED_FILE = 'covey.compose.yml';
+export const PINNED_FILE = 'covey.compose.yml';
 
 /**
  * The key in the pinned file that records, by service, the declared values that pinning replaced.
@@ -28,27 +33,27 @@ export const IMAGE_LABEL = 'covey.image';
 export const PRE_STOP_LABEL = 'covey.pre-stop';
 
 /** Size limits of a container's log. Both are options of Docker's `json-file` driver. */
-export interface LogBounds {
+export interface ContainerLogLimits {
   /** The size at which the log is rotated, such as `10m`. */
   maxSize: string;
   maxFile: number;
 }
 
-export interface Seal {
+export interface PinOptions {
   /** Service -> the tag that its image has on every node. Other services keep their image. */
   images: Readonly<Record<string, string>>;
   /** Applies to services that set no `logging`. If undefined, Docker's defaults apply. */
-  logLimits: LogBounds | undefined;
+  logLimits: ContainerLogLimits | undefined;
   /** Absent for an operator's app, which runs as its compose file specifies. */
-  tenant?: Tenancy | undefined;
+  tenant?: TenantRunSettings | undefined;
   /** Absent if the app has no services whose members must reach each other. */
-  members?: Members | undefined;
+  members?: MemberPlacement | undefined;
   /** A preview gets the lowest priority, so that it does not slow down the node's apps. */
   isPreview?: boolean;
 }
 
 /** Service settings that give all other containers priority if CPU or memory is short. */
-export const LAST = { cpu_shares: 64, oom_score_adj: 1_000 };
+export const LOWEST_PRIORITY = { cpu_shares: 64, oom_score_adj: 1_000 };
 
 const replaced = z.object({
   image: z.string().optional(),
@@ -67,8 +72,8 @@ const config = z.looseObject({
   services: z
     .record(
       z.string(),
-      namedService.extend({
-        ...memberService.shape,
+      serviceNamesSchema.extend({
+        ...memberServiceSchema.shape,
         image: z.string().optional(),
         pull_policy: z.string().optional(),
         build: z.unknown().optional(),
@@ -99,7 +104,7 @@ const config = z.looseObject({
       empty: names,
       /** The services that reach their other members by name. */
       members: names,
-      tenant: declaredBefore.optional(),
+      tenant: tenancySourceSchema.optional(),
       trial: z.literal(true).optional(),
     })
     .optional(),
@@ -109,9 +114,9 @@ const config = z.looseObject({
  * Converts a compose model into the pinned model, which starts without a pull or a build.
  * Errors: as `withTenancy`.
  */
-export function sealed(
+export function pinModel(
   model: unknown,
-  { images, logLimits, tenant, members, isPreview = false }: Seal,
+  { images, logLimits, tenant, members, isPreview = false }: PinOptions,
 ): unknown {
   // With this key, the release would have been validated as a different model than the one that
   // runs.
@@ -130,11 +135,15 @@ export function sealed(
   const pinnedServices = Object.entries(services).map(([name, declared]) => {
     const hooked = withPreStopLabel(declared, tenant !== undefined);
     const placed = members?.services.includes(name) ? withMembers(hooked, members) : hooked;
-    const limited = { ...placed, ...(withoutLogging.includes(name) && { logging }), ...(isPreview && LAST) };
+    const limited = {
+      ...placed,
+      ...(withoutLogging.includes(name) && { logging }),
+      ...(isPreview && LOWEST_PRIORITY),
+    };
     const image = images[name];
     if (image === undefined) return [name, limited];
     const { build, image: declaredImage, pull_policy: policy, labels, ...others } = limited;
-    const label = { [IMAGE_LABEL]: declaredImage ?? builtName(`${rest.name}`, name) };
+    const label = { [IMAGE_LABEL]: declaredImage ?? builtImageName(`${rest.name}`, name) };
     replacedImages[name] = {
       ...(declaredImage && { image: declaredImage }),
       ...(policy && { pull_policy: policy }),
@@ -147,11 +156,11 @@ export function sealed(
   );
   return {
     ...rest,
-    services: withOwnNames(Object.fromEntries(pinnedServices), `${rest.name}`, inactive),
+    services: withScopedNames(Object.fromEntries(pinnedServices), `${rest.name}`, inactive),
     [SOURCE]: {
       images: replacedImages,
       logging: withoutLogging,
-      empty: emptyJoins(services),
+      empty: emptyNetworkAttachments(services),
       ...(members && { members: members.services }),
       ...(confined && { tenant: confined.before }),
       ...(isPreview && { trial: true }),
@@ -163,13 +172,13 @@ export function sealed(
  * Reverses `pinModel`, and returns the model that the repository declares, except that `build`
  * sections are empty. A model that is not pinned is returned unchanged.
  */
-export function opened(model: unknown): unknown {
+export function unpinModel(model: unknown): unknown {
   const { data } = config.safeParse(model);
   if (data?.[SOURCE] === undefined) return model;
   const { services, [SOURCE]: source, ...rest } = data;
   const declaredServices = Object.entries(services).map(([name, service]) => {
     const nameOptions = { project: `${rest.name}`, empty: source.empty };
-    const { logging, ...withoutNames } = withoutOwnNames(name, withoutPreStopLabel(service), nameOptions);
+    const { logging, ...withoutNames } = withoutScopedNames(name, withoutPreStopLabel(service), nameOptions);
     const withoutPlacement = source.members.includes(name) ? withoutMembers(withoutNames) : withoutNames;
     const withoutPriority = source.trial ? withoutLowestPriority(withoutPlacement) : withoutPlacement;
     const restored = {
@@ -206,10 +215,10 @@ function withoutPreStopLabel(service: Service): Service {
 }
 
 const withoutLowestPriority = <T extends object>(service: T): T =>
-  Object.fromEntries(Object.entries(service).filter(([key]) => !(key in LAST))) as T;
+  Object.fromEntries(Object.entries(service).filter(([key]) => !(key in LOWEST_PRIORITY))) as T;
 
 /** Returns the tenant who owns a pinned release, or undefined for an operator's app. */
-export function tenantOf(model: unknown): string | undefined {
+export function tenantOfPinnedModel(model: unknown): string | undefined {
   return config.safeParse(model).data?.[SOURCE]?.tenant?.name;
 }
 
@@ -227,13 +236,13 @@ export interface DeclaredImage {
   platform?: string | undefined;
 }
 
-export function imagesIn(model: unknown, project: string): Record<string, DeclaredImage> {
+export function declaredImagesOf(model: unknown, project: string): Record<string, DeclaredImage> {
   const { services, [SOURCE]: source } = config.parse(model);
-  const declared = Object.entries(config.parse(opened(model)).services);
+  const declared = Object.entries(config.parse(unpinModel(model)).services);
   return Object.fromEntries(
     declared.map(([service, { image, build, platform }]) => {
       const pinned = source && service in source.images ? services[service]?.image : undefined;
-      const name = image ?? builtName(project, service);
+      const name = image ?? builtImageName(project, service);
       return [
         service,
         { name, isNamed: image !== undefined, isBuilt: Boolean(build), sealed: pinned, platform },
@@ -246,7 +255,7 @@ export function imagesIn(model: unknown, project: string): Record<string, Declar
  * Returns the image tags of a pinned release. Returns undefined if the model is not pinned, or if a
  * service without a profile has no pinned image.
  */
-export function imagesOfAll(model: unknown): string[] | undefined {
+export function pinnedImagesOf(model: unknown): string[] | undefined {
   const { data } = config.safeParse(model);
   const images = data?.[SOURCE]?.images;
   if (data === undefined || images === undefined) return undefined;
@@ -256,7 +265,7 @@ export function imagesOfAll(model: unknown): string[] | undefined {
 }
 
 /** Returns the services without a profile, or an empty list if the release is not pinned. */
-export function unconditional(model: unknown): string[] {
+export function servicesWithoutProfile(model: unknown): string[] {
   const { data } = config.safeParse(model);
   if (data?.[SOURCE] === undefined) return [];
   return Object.entries(data.services).flatMap(([name, { profiles }]) => (profiles?.length ? [] : [name]));

@@ -5,7 +5,7 @@ import { CoveyError } from '../../lib/errors.ts';
 const SECRETS_KEY = 'x-covey-secrets';
 
 /** A secret as a file, with the owner and mode that one or more services request. */
-export const secretFile = z.object({
+export const secretFileSchema = z.object({
   path: z.string(),
   /** The name that `covey secret` uses. */
   name: z.string(),
@@ -19,10 +19,10 @@ export const secretFile = z.object({
   /** Whether the file is a one-line env file, from which compose sets a container variable. */
   isVariable: z.boolean().optional(),
 });
-export type SecretFile = z.output<typeof secretFile>;
+export type SecretFile = z.output<typeof secretFileSchema>;
 
 /** A release that may use secrets. */
-export interface AskingRelease {
+export interface SecretConsumer {
   dir: string;
   project: string;
   /** The tenant who owns the app, or undefined for an operator's app. */
@@ -34,10 +34,14 @@ export interface SecretFiles {
   /** The directory of the files. It has the same path on the host and in the peer's container. */
   folder: string;
   /** Returns those of `names` that the app has a stored secret for. Throws if one is unreadable. */
-  findStored(release: AskingRelease, names: readonly string[], signal: AbortSignal | undefined): Promise<string[]>;
+  findStored(
+    release: SecretConsumer,
+    names: readonly string[],
+    signal: AbortSignal | undefined,
+  ): Promise<string[]>;
   /** Provides the files while `work` starts containers of the release in `dir`. */
   withFiles<T>(
-    release: AskingRelease & { files: readonly SecretFile[] },
+    release: SecretConsumer & { files: readonly SecretFile[] },
     work: () => Promise<T>,
     signal: AbortSignal | undefined,
   ): Promise<T>;
@@ -69,7 +73,7 @@ const config = z.looseObject({
   secrets: z.record(z.string(), declared).nullish(),
   [SECRETS_KEY]: z
     .object({
-      files: z.array(secretFile),
+      files: z.array(secretFileSchema),
       /**
        * The original declarations: the external secrets, and the `secrets` list of each service.
        */

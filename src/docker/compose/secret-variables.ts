@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { type SecretFile, secretFile } from './secret-files.ts';
+import { type SecretFile, secretFileSchema } from './secret-files.ts';
 
 /** The key in a pinned file that lists the secret variables of each service, and their files. */
 const VARIABLES_KEY = 'x-covey-variables';
@@ -16,12 +16,12 @@ const config = z.looseObject({
     )
     .default({}),
   [VARIABLES_KEY]: z
-    .object({ files: z.array(secretFile), services: z.record(z.string(), z.array(z.string())) })
+    .object({ files: z.array(secretFileSchema), services: z.record(z.string(), z.array(z.string())) })
     .optional(),
 });
 
 /** Returns the variables that services declare without a value (`NAME:`). */
-export function openVariables(model: unknown): string[] {
+export function valuelessVariables(model: unknown): string[] {
   const all = Object.values(config.parse(model).services).flatMap(({ environment }) =>
     valuelessIn(environment),
   );
@@ -86,7 +86,7 @@ export function variableFilesOf(model: unknown): SecretFile[] {
 }
 
 /** Returns an env file line that compose parses as exactly this value. */
-export function variableLine(name: string, value: string): string {
+export function formatEnvFileLine(name: string, value: string): string {
   const escaped = value
     .replace(/[\\"$]/g, (character) => `\\${character}`)
     .replaceAll('\n', '\\n')

@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { z } from 'zod';
-import { type RunOptions, run } from '../../lib/command.ts';
+import { type CommandOptions, runCommand } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
 /**
@@ -74,7 +74,7 @@ export interface StrictBuild {
  * pulls images from registries and has its own caches.
  * @param model the compose model, with `$` not doubled
  */
-export function strictBuild(model: unknown, { project, service, name, cgroup }: StrictBuild) {
+export function strictBuildCommand(model: unknown, { project, service, name, cgroup }: StrictBuild) {
   const { services, secrets } = config.parse(model);
   const declared = build.parse((services as Record<string, { build: unknown }>)[service]?.build);
   const option = (flag: string, value: string | null | undefined) => (value ? [`--${flag}=${value}`] : []);
@@ -125,7 +125,7 @@ export function strictBuild(model: unknown, { project, service, name, cgroup }: 
 export async function buildStrictly(
   model: unknown,
   builds: readonly StrictBuild[],
-  options: RunOptions,
+  options: CommandOptions,
   buildx = 'docker-buildx',
 ): Promise<void> {
   const dir = await mkdtemp(path.join(tmpdir(), 'covey-build-'));
@@ -137,8 +137,13 @@ export async function buildStrictly(
     const settings = { EXPERIMENTAL_BUILDKIT_SOURCE_POLICY: file, BUILDX_GIT_INFO: 'false' };
     const env = { ...options.env, ...settings };
     for (const each of builds) {
-      const { args, ...input } = strictBuild(model, each);
-      await run(buildx, args, { ...options, ...input, env, label: `docker buildx build (${each.service})` });
+      const { args, ...input } = strictBuildCommand(model, each);
+      await runCommand(buildx, args, {
+        ...options,
+        ...input,
+        env,
+        label: `docker buildx build (${each.service})`,
+      });
     }
   } finally {
     await rm(dir, { recursive: true });

@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
-import { boundsOf } from '../../access/bounds.ts';
-import { CLUSTER_NETWORK, networkOf } from '../../access/people.ts';
+import { serviceLimitsOf } from '../../access/bounds.ts';
+import { CLUSTER_NETWORK, tenantNetworkOf } from '../../access/people.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
 /** The tenant who owns a release, and the cluster's settings for that tenant's containers. */
-export interface Tenancy {
+export interface TenantRunSettings {
   name: string;
   /** A Docker runtime. If absent, the compose file or the node's default selects the runtime. */
   runtime?: string | undefined;
@@ -29,7 +29,7 @@ const BRIDGE_NAME_OPTION = 'com.docker.network.bridge.name';
 /**
  * Returns the interface name of a tenant's network. A firewall matches all of them with `cvt-+`.
  */
-export const bridgeOf = (network: string): string =>
+export const tenantBridgeName = (network: string): string =>
   `cvt-${createHash('sha256').update(network).digest('hex').slice(0, 8)}`;
 
 const amount = z.union([z.string(), z.number()]).nullish();
@@ -82,7 +82,7 @@ const config = z.looseObject({
 });
 
 /** The declared values that `withTenancy` replaced. Compose prints null for an empty value. */
-export const declaredBefore = z.object({
+export const tenancySourceSchema = z.object({
   name: z.string(),
   services: z.record(z.string(), z.looseObject({}).nullable()).nullish(),
   /** The keys of the networks that were replaced with the tenant's network. */
@@ -97,8 +97,8 @@ export const declaredBefore = z.object({
  */
 export function withTenancy(
   model: unknown,
-  { name: tenant, runtime }: Tenancy,
-): { config: unknown; before: z.input<typeof declaredBefore> } {
+  { name: tenant, runtime }: TenantRunSettings,
+): { config: unknown; before: z.input<typeof tenancySourceSchema> } {
   const { services, networks, ...rest } = config.parse(model);
   const sharedKeys = Object.entries(networks ?? {}).flatMap(([key, each]) =>
     (each?.name ?? key) === CLUSTER_NETWORK ? [key] : [],
@@ -116,8 +116,8 @@ export function withTenancy(
   ]);
   rejectShadowingNames(entries.flatMap(([name, each]) => shadowingNames(rest.name, name, each, sharedKeys)));
   const changedNetworks = Object.entries(networks ?? {}).map(([key, each]) => {
-    if (sharedKeys.includes(key)) return [key, { ...each, name: networkOf(tenant) }];
-    const bridge = bridgeOf(each?.name ?? `${rest.name}_${key}`);
+    if (sharedKeys.includes(key)) return [key, { ...each, name: tenantNetworkOf(tenant) }];
+    const bridge = tenantBridgeName(each?.name ?? `${rest.name}_${key}`);
     return [key, { ...each, driver_opts: { [BRIDGE_NAME_OPTION]: bridge } }];
   });
   return {
@@ -135,7 +135,7 @@ export function withTenancy(
 }
 
 /** Reverses `withTenancy`, and returns the model that the repository declares. */
-export function withoutTenancy<T extends object>(model: T, source: z.output<typeof declaredBefore>): T {
+export function withoutTenancy<T extends object>(model: T, source: z.output<typeof tenancySourceSchema>): T {
   const { services, networks } = config.parse(model);
   const declared = Object.entries(services).map(([name, each]) => {
     const others = Object.entries(each).filter(([key]) => !REPLACED_KEYS.includes(key));
@@ -167,7 +167,7 @@ function withLimits(declared: Service, runtime: string | undefined): object {
   const { limits: _limits, reservations, ...others } = deploy?.resources ?? {};
   const { memory: ___, ...reserved } = reservations ?? {};
   const resources = { ...others, ...(reservations && { reservations: reserved }) };
-  const { cpus, memory, pids } = boundsOf(service);
+  const { cpus, memory, pids } = serviceLimitsOf(service);
   return {
     ...service,
     // Compose rejects a file that sets the same limit in two places.

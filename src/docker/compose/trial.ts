@@ -1,34 +1,34 @@
 import { posix } from 'node:path';
 import { z } from 'zod';
 import { CLUSTER_NETWORK } from '../../access/people.ts';
-import { readIfThere, writeIfChanged } from '../../lib/files.ts';
+import { readIfExists, writeIfChanged } from '../../lib/files.ts';
 import { PREVIEW_NOTES, type PreviewModel, type PreviewNotes, previewModelSchema } from '../preview/model.ts';
 import { hostReplacer, isClusterNetwork, withoutLiveNames } from '../preview/names.ts';
 import {
-  allow,
+  allowKey,
   allowList,
+  forEachValue,
   forKeys,
   type KeyRule,
-  omit,
+  omitKey,
   omitWithWarning,
-  refuse,
-  valuesOf,
+  rejectKey,
 } from '../preview/rules.ts';
 import { previewServiceRule, readablePath } from '../preview/service-rules.ts';
 
 /** Host name of the app -> the host name that replaces it in the preview. */
-export type Hosts = Readonly<Record<string, string>>;
+export type PreviewHosts = Readonly<Record<string, string>>;
 
 /** The marker is inside `.git`, where no commit can create a file. */
 const MARKER_FILE = '.git/covey-trial.json';
 
 /** Marks a release directory, so that its compose model is loaded as a preview from now on. */
-export const markTrial = (dir: string, hosts: Hosts): Promise<unknown> =>
+export const markAsPreview = (dir: string, hosts: PreviewHosts): Promise<unknown> =>
   writeIfChanged(posix.join(dir, MARKER_FILE), `${JSON.stringify(hosts)}\n`, { sync: true });
 
 /** Returns the host names of a preview, or undefined if the release is not a preview. */
-export async function readTrial(dir: string): Promise<Hosts | undefined> {
-  const text = await readIfThere(posix.join(dir, MARKER_FILE));
+export async function readPreviewHosts(dir: string): Promise<PreviewHosts | undefined> {
+  const text = await readIfExists(posix.join(dir, MARKER_FILE));
   return text === undefined ? undefined : z.record(z.string(), z.string()).parse(JSON.parse(text));
 }
 
@@ -37,9 +37,9 @@ export async function readTrial(dir: string): Promise<Hosts | undefined> {
  * networks, and without cron jobs or backups. Every key passes an allow list. A key that cannot be
  * isolated is left out and reported under `PREVIEW_NOTES`, where `checkPreview` finds it.
  */
-export function asTrial(
+export function toPreviewModel(
   appModel: unknown,
-  { hosts, project, dir }: { hosts: Hosts; project: string; dir: string },
+  { hosts, project, dir }: { hosts: PreviewHosts; project: string; dir: string },
 ): unknown {
   const declared = previewModelSchema.parse(appModel);
   const { model, names } = withoutLiveNames(declared);
@@ -47,17 +47,17 @@ export function asTrial(
   const rename: KeyRule = (value) => mapStrings(value, replaceHosts);
   const paths = { dir, written: writtenPaths(declared) };
   const file = allowList({
-    ...forKeys('name external environment labels', allow),
-    ...forKeys('driver driver_opts template_driver', refuse('may fetch live data')),
+    ...forKeys('name external environment labels', allowKey),
+    ...forKeys('driver driver_opts template_driver', rejectKey('may fetch live data')),
     content: rename,
     file: readablePath(paths),
   });
   const rule = allowList({
-    ...forKeys('name version', allow),
-    ...forKeys('configs secrets', valuesOf(file)),
-    services: valuesOf(previewServiceRule(paths, rename)),
-    networks: valuesOf(networkRule),
-    volumes: valuesOf(volumeRule),
+    ...forKeys('name version', allowKey),
+    ...forKeys('configs secrets', forEachValue(file)),
+    services: forEachValue(previewServiceRule(paths, rename)),
+    networks: forEachValue(networkRule),
+    volumes: forEachValue(volumeRule),
   });
   const report = { warnings: [], refusals: [] };
   const isolated = previewModelSchema.parse(rule(model, { ...report, path: '' }));
@@ -85,8 +85,8 @@ export function asTrial(
 
 /** Every network becomes a plain bridge. Other drivers and options can join an existing network. */
 const networkRule = allowList({
-  ...forKeys('attachable enable_ipv4 enable_ipv6 internal labels', allow),
-  ...forKeys('name external ipam driver driver_opts', omit),
+  ...forKeys('attachable enable_ipv4 enable_ipv6 internal labels', allowKey),
+  ...forKeys('name external ipam driver driver_opts', omitKey),
 });
 
 /** Options can name the storage behind a volume: a directory, an NFS export, a bucket. */
@@ -97,8 +97,8 @@ const volumeOptions: KeyRule = (value, context) => {
 };
 
 const volumeRule = allowList({
-  ...forKeys('driver labels', allow),
-  ...forKeys('name external', omit),
+  ...forKeys('driver labels', allowKey),
+  ...forKeys('name external', omitKey),
   driver_opts: volumeOptions,
 });
 

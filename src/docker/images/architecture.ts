@@ -1,5 +1,5 @@
 import { NODE_ARCHITECTURE } from '../../lib/architecture.ts';
-import type { Images } from './images.ts';
+import type { ImageApi } from './images.ts';
 
 /** The 32-bit architecture that a 64-bit CPU also runs. */
 const ALSO_RUNS: Readonly<Record<string, string>> = { amd64: '386', arm64: 'arm' };
@@ -14,7 +14,7 @@ const ALIASES: Readonly<Record<string, string>> = { x86_64: 'amd64', 'x86-64': '
  * @param platform the service's `platform`, by which an app asks for emulation on every node
  */
 export async function foreignArchitecture(
-  engine: Pick<Images, 'image'>,
+  engine: Pick<ImageApi, 'image'>,
   name: string,
   { platform, signal }: { platform: string | undefined; signal: AbortSignal },
 ): Promise<string | undefined> {

@@ -20,7 +20,7 @@ export interface LoadedImage {
 }
 
 /** A `docker load` in progress, which receives its layers in chunks. */
-export interface Loading {
+export interface ImageLoad {
   /** Returns the number of layer bytes that are still expected. */
   missing(): number;
   /** Writes at most `missing()` bytes, and resolves when more can be written. */
@@ -35,11 +35,11 @@ export interface Loading {
  * Starts loading images. `files` are the only layers that Docker does not have yet.
  * @param load passes the archive to Docker, and resolves when Docker has loaded all of it
  */
-export function startLoading(
+export function startImageLoad(
   images: readonly LoadedImage[],
   files: readonly LayerFile[],
   load: (archive: Readable, signal: AbortSignal) => Promise<void>,
-): Loading {
+): ImageLoad {
   const archive = pack();
   // Use unique file names: containerd waits for an earlier file of the same name, which may belong
   // to an interrupted transfer.

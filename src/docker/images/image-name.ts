@@ -11,33 +11,33 @@ export function splitImageName(name: string): { repo: string; tag: string } {
 }
 
 /** Returns the name that compose gives a service's built image if the repository specifies none. */
-export function builtName(project: string, service: string): string {
+export function builtImageName(project: string, service: string): string {
   return `${project}-${service}`;
 }
 
 /** The prefix of the tags by which nodes retain the images of releases. No registry has them. */
-export const KEPT = 'covey-kept/';
+export const RETAINED_IMAGE_PREFIX = 'covey-kept/';
 
-export function keptRepository(project: string): string {
-  return `${KEPT}${project}`;
+export function retainedImageRepository(project: string): string {
+  return `${RETAINED_IMAGE_PREFIX}${project}`;
 }
 
 /**
  * Returns the tag by which a release refers to an image. The tag contains the image's ID on the
  * node that created it, and is the same on every node.
  */
-export function keptName(project: string, id: string): string {
-  return `${keptRepository(project)}:${id.replace(/^sha256:/, '')}`;
+export function retainedImageName(project: string, id: string): string {
+  return `${retainedImageRepository(project)}:${id.replace(/^sha256:/, '')}`;
 }
 
 /** Returns the image ID in a tag from `retainedImageName`, or undefined for any other name. */
-export function keptId(name: string): string | undefined {
+export function retainedImageId(name: string): string | undefined {
   const id = /^covey-kept\/[^/:]+:([0-9a-f]{64})$/.exec(name)?.[1];
   return id && `sha256:${id}`;
 }
 
 /** Accepts only tags by which nodes retain the images of releases. Errors: `invalid`. */
-export function assertKeptName(name: string): void {
+export function assertRetainedImageName(name: string): void {
   if (/^covey-kept\/[a-z0-9]+([._-]+[a-z0-9]+)*:[0-9a-f]{64}$/.test(name)) return;
   throw new CoveyError(
     'invalid',
@@ -49,19 +49,20 @@ export function assertKeptName(name: string): void {
 }
 
 /** Returns the usual short form of a name: `node:24` for `docker.io/library/node:24`. */
-export const shortName = (name: string): string => name.replace(/^(index\.)?docker\.io\/(library\/)?/, '');
+export const shortImageName = (name: string): string =>
+  name.replace(/^(index\.)?docker\.io\/(library\/)?/, '');
 
 /** Whether the name contains a digest, and so refers to the same image even if its tag moves. */
-export const isPinned = (name: string): boolean => name.includes('@');
+export const isDigestReference = (name: string): boolean => name.includes('@');
 
 /**
  * Returns the digests in `repoDigests` that belong to the repository of `name`.
  * @param repoDigests an image's `REPOSITORY@DIGEST` entries, as Docker lists them
  */
-export function digestsIn(name: string, repoDigests: readonly string[] = []): string[] {
-  const { repo } = splitImageName(shortName(name).replace(/@.*$/, ''));
+export function repositoryDigestsOf(name: string, repoDigests: readonly string[] = []): string[] {
+  const { repo } = splitImageName(shortImageName(name).replace(/@.*$/, ''));
   return repoDigests.flatMap((each) => {
-    const [repository = '', digest = ''] = shortName(each).split('@');
+    const [repository = '', digest = ''] = shortImageName(each).split('@');
     return repository === repo ? [digest] : [];
   });
 }

@@ -3,41 +3,41 @@ import { text } from 'node:stream/consumers';
 import type Docker from 'dockerode';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
-import { type Call, type CallOptions, infoOf } from '../docker-call.ts';
-import { builtName, KEPT, splitImageName } from './image-name.ts';
+import { type DockerCallOptions, fetchDockerInfo, type RunDockerRequest } from '../docker-call.ts';
+import { builtImageName, RETAINED_IMAGE_PREFIX, splitImageName } from './image-name.ts';
 
 /** Docker API calls on images. Errors: as `Engine`. */
-export interface Images {
+export interface ImageApi {
   /** Tags an image with a name such as `app_web:latest`. An existing tag is moved. */
-  tagImage(id: string, name: string, options?: CallOptions): Promise<void>;
-  imageId(name: string, options?: CallOptions): Promise<string | undefined>;
-  hasImage(id: string, options?: CallOptions): Promise<boolean>;
+  tagImage(id: string, name: string, options?: DockerCallOptions): Promise<void>;
+  imageId(name: string, options?: DockerCallOptions): Promise<string | undefined>;
+  hasImage(id: string, options?: DockerCallOptions): Promise<boolean>;
   /** Returns the tags in a repository such as `app_web`, or in all that match `kept/*`. */
-  imageNames(repository: string, options?: CallOptions): Promise<string[]>;
+  imageNames(repository: string, options?: DockerCallOptions): Promise<string[]>;
   /** Returns image ID -> size in bytes for a repository. Each size includes shared layers. */
-  imageSizes(repository: string, options?: CallOptions): Promise<Map<string, number>>;
+  imageSizes(repository: string, options?: DockerCallOptions): Promise<Map<string, number>>;
   /** Returns, by service, the default names that compose gave to a project's built images. */
-  builtNames(project: string, options?: CallOptions): Promise<Record<string, string>>;
+  builtNames(project: string, options?: DockerCallOptions): Promise<Record<string, string>>;
   /**
    * Removes a tag, and the image with its last tag. Returns false if a container needs the image.
    */
-  untagImage(name: string, options?: CallOptions): Promise<boolean>;
-  image(name: string, options?: CallOptions): Promise<ImageLayers | undefined>;
+  untagImage(name: string, options?: DockerCallOptions): Promise<boolean>;
+  image(name: string, options?: DockerCallOptions): Promise<ImageLayers | undefined>;
   /** Returns the layers of all images, including untagged ones. */
-  images(options?: CallOptions): Promise<ImageLayers[]>;
+  images(options?: DockerCallOptions): Promise<ImageLayers[]>;
   /**
    * Returns the reference by which an image was pulled, such as `postgres@sha256:…`. Returns
    * undefined if the image was built or came from another node.
    */
-  pulledAs(name: string, options?: CallOptions): Promise<string | undefined>;
+  pulledAs(name: string, options?: DockerCallOptions): Promise<string | undefined>;
   /**
    * Loads an archive in the format of `docker save`. Errors: also `refused` if the disk is full.
    */
-  loadImages(archive: Readable, options?: CallOptions): Promise<void>;
-  storage(options?: CallOptions): Promise<Storage>;
+  loadImages(archive: Readable, options?: DockerCallOptions): Promise<void>;
+  storage(options?: DockerCallOptions): Promise<DockerStorage>;
 }
 
-export interface Storage {
+export interface DockerStorage {
   root: string;
   driver: string;
   /** Whether Docker uses containerd's image store instead of the graph driver's. */
@@ -62,8 +62,8 @@ const REMOVE_TIMEOUT_MS = 120_000;
 /** An archive may come from another node over a slow connection. */
 const LOAD_TIMEOUT_MS = 24 * 60 * 60_000;
 
-export function imageCalls(docker: Docker, call: Call): Images {
-  const image: Images['image'] = async (name, options) => {
+export function createImageApi(docker: Docker, call: RunDockerRequest): ImageApi {
+  const image: ImageApi['image'] = async (name, options) => {
     // The library's types have no signal here, but it accepts one.
     const inspect = (abortSignal: AbortSignal) => docker.getImage(name).inspect({ abortSignal } as object);
     try {
@@ -81,7 +81,7 @@ export function imageCalls(docker: Docker, call: Call): Images {
       throw error;
     }
   };
-  const imageId: Images['imageId'] = async (name, options) => (await image(name, options))?.id;
+  const imageId: ImageApi['imageId'] = async (name, options) => (await image(name, options))?.id;
 
   return {
     image,
@@ -92,7 +92,7 @@ export function imageCalls(docker: Docker, call: Call): Images {
       const { RepoDigests, Config } = await call(`inspect image ${name}`, options, inspect);
       // In containerd's store, a locally built image also has a digest for each of its tags.
       if (Config?.Labels?.['com.docker.compose.project'] !== undefined) return undefined;
-      return (RepoDigests ?? []).find((each) => !each.startsWith(KEPT));
+      return (RepoDigests ?? []).find((each) => !each.startsWith(RETAINED_IMAGE_PREFIX));
     },
 
     async images(options) {
@@ -107,7 +107,7 @@ export function imageCalls(docker: Docker, call: Call): Images {
 
     storage: (options) =>
       call('report its storage configuration', options, async (abortSignal) => {
-        const { DockerRootDir, Driver, DriverStatus } = await infoOf(docker, abortSignal);
+        const { DockerRootDir, Driver, DriverStatus } = await fetchDockerInfo(docker, abortSignal);
         const isContainerd = DriverStatus.some(([, value]) => value.startsWith('io.containerd.snapshotter'));
         return { root: DockerRootDir, driver: Driver, isContainerd };
       }),
@@ -161,7 +161,7 @@ export function imageCalls(docker: Docker, call: Call): Images {
         const images = await docker.listImages({ filters: { label }, abortSignal });
         const found = images.flatMap(({ Labels, RepoTags }) => {
           const service = Labels?.['com.docker.compose.service'] ?? '';
-          const name = builtName(project, service);
+          const name = builtImageName(project, service);
           // A derived image inherits the labels, but not the name.
           return (RepoTags ?? []).includes(`${name}:latest`) ? [[service, name]] : [];
         });

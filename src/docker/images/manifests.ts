@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { run } from '../../lib/command.ts';
+import { runCommand } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { readJson } from '../../lib/json.ts';
-import { type ComposeSettings, dockerEnvironment, loginOf } from '../compose/compose.ts';
+import { type ComposeSettings, dockerEnvironment, tenantLoginEnv } from '../compose/compose.ts';
 
 /** A manifest in an image index. `architecture` is undefined if it applies to every platform. */
 export interface PlatformManifest {
@@ -32,8 +32,8 @@ const indexSchema = z.object({
 export function createManifestReader(settings: ComposeSettings): ReadManifests {
   const { buildx = 'docker-buildx' } = settings;
   return async (reference, tenant, signal) => {
-    const { stdout } = await run(buildx, ['imagetools', 'inspect', '--raw', '--', reference], {
-      env: { ...dockerEnvironment(settings), ...settings.env, ...loginOf(settings, tenant) },
+    const { stdout } = await runCommand(buildx, ['imagetools', 'inspect', '--raw', '--', reference], {
+      env: { ...dockerEnvironment(settings), ...settings.env, ...tenantLoginEnv(settings, tenant) },
       signal,
       timeoutMs: TIMEOUT_MS,
     });

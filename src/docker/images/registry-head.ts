@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { z } from 'zod';
-import { readIfThere } from '../../lib/files.ts';
+import { readIfExists } from '../../lib/files.ts';
 import { readJson } from '../../lib/json.ts';
 
 const MANIFEST_TYPES = [
@@ -34,7 +34,7 @@ export function parseDigestReference(image: string) {
 
 /** Returns the header for the credentials that `docker login` stored for a host, if any. */
 async function basicAuth(dockerConfig: string | undefined, host: string): Promise<Record<string, string>> {
-  const text = dockerConfig && (await readIfThere(join(dockerConfig, 'config.json')));
+  const text = dockerConfig && (await readIfExists(join(dockerConfig, 'config.json')));
   const { auths = {} } = readJson(text ?? '', configSchema) ?? {};
   const hostOf = (key: string) => apiHost(key.replace(/^https?:\/\//, '').replace(/\/.*/, ''));
   const auth = Object.entries(auths).find(([key]) => hostOf(key) === host)?.[1].auth;

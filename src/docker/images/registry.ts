@@ -1,16 +1,16 @@
 import { z } from 'zod';
-import { type RunOptions, run } from '../../lib/command.ts';
+import { type CommandOptions, runCommand } from '../../lib/command.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
-import { type ComposeSettings, dockerEnvironment, loginOf } from '../compose/compose.ts';
+import { type ComposeSettings, dockerEnvironment, tenantLoginEnv } from '../compose/compose.ts';
 import { parseModel } from '../compose/model.ts';
-import type { CallOptions } from '../docker-call.ts';
+import type { DockerCallOptions } from '../docker-call.ts';
 import { hasManifest } from './registry-head.ts';
 
 /** Queries image registries, with Docker's settings and the tenant's or the node's login. */
-export interface Registry {
+export interface ImageRegistry {
   /** Returns the current digest of an image in its registry. Errors: `failed`, `timeout`. */
-  digest(image: string, tenant: string | undefined, options?: CallOptions): Promise<string>;
+  digest(image: string, tenant: string | undefined, options?: DockerCallOptions): Promise<string>;
   /**
    * Whether a registry has the image `NAME@DIGEST` now. Returns false if it cannot be reached. This
    * does not count against a pull limit.
@@ -27,10 +27,14 @@ const resolvedSchema = z.looseObject({
   services: z.object({ image: z.looseObject({ image: z.string().regex(/@sha256:[0-9a-f]{64}$/) }) }),
 });
 
-export function createRegistry(settings: ComposeSettings): Registry {
-  const docker = (args: readonly string[], tenant: string | undefined, options: Omit<RunOptions, 'env'>) => {
-    const env = { ...dockerEnvironment(settings), ...settings.env, ...loginOf(settings, tenant) };
-    return run('docker', args, { label: `docker ${args[0]}`, ...options, env });
+export function createRegistry(settings: ComposeSettings): ImageRegistry {
+  const docker = (
+    args: readonly string[],
+    tenant: string | undefined,
+    options: Omit<CommandOptions, 'env'>,
+  ) => {
+    const env = { ...dockerEnvironment(settings), ...settings.env, ...tenantLoginEnv(settings, tenant) };
+    return runCommand('docker', args, { label: `docker ${args[0]}`, ...options, env });
   };
   return {
     async digest(image, tenant, options) {
@@ -65,7 +69,7 @@ export function createRegistry(settings: ComposeSettings): Registry {
     },
     async has(image, tenant, signal) {
       try {
-        const { DOCKER_CONFIG: config = settings.dockerConfig } = loginOf(settings, tenant);
+        const { DOCKER_CONFIG: config = settings.dockerConfig } = tenantLoginEnv(settings, tenant);
         return await hasManifest(
           image,
           config,

@@ -8,7 +8,7 @@ import { createGunzip } from 'node:zlib';
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
 import type { LayerFile } from './image-archive.ts';
-import type { ImageLayers, Images, Storage } from './images.ts';
+import type { DockerStorage, ImageApi, ImageLayers } from './images.ts';
 
 const CONTAINERD_BLOBS = 'io.containerd.content.v1.content/blobs';
 
@@ -16,7 +16,7 @@ const CONTAINERD_BLOBS = 'io.containerd.content.v1.content/blobs';
  * Returns the directories that may contain images. containerd's directory is inside Docker's if
  * Docker started containerd.
  */
-const imageDirsOf = ({ root, isContainerd }: Storage) =>
+const imageDirsOf = ({ root, isContainerd }: DockerStorage) =>
   isContainerd
     ? [join(root, 'containerd/daemon', CONTAINERD_BLOBS), join('/var/lib/containerd', CONTAINERD_BLOBS)]
     : [join(root, 'image/overlay2')];
@@ -28,14 +28,14 @@ const isAccessible = (path: string): Promise<boolean> =>
     () => false, // Whatever the cause, nothing in the directory can be read.
   );
 
-export const isVisible = async (storage: Storage): Promise<boolean> =>
+export const canReadImageStore = async (storage: DockerStorage): Promise<boolean> =>
   (await Promise.all(imageDirsOf(storage).map(isAccessible))).includes(true);
 
 /**
  * Reads an image directly from Docker's storage.
  * Errors: `not-found` if this process cannot read all of it.
  */
-export async function readStoredImage(storage: Storage, target: ImageLayers): Promise<StoredImage> {
+export async function readStoredImage(storage: DockerStorage, target: ImageLayers): Promise<StoredImage> {
   const { id } = target;
   const { root, driver, isContainerd } = storage;
   for (const dir of imageDirsOf(storage)) {
@@ -49,7 +49,7 @@ export async function readStoredImage(storage: Storage, target: ImageLayers): Pr
   throw new CoveyError('not-found', `Cannot read image ${id} from ${where}.`, { hint });
 }
 
-export interface KnownLayers {
+export interface LocalLayers {
   /**
    * Returns the keys by which the store identifies layers: chain IDs, which include all lower
    * layers, for the graph driver, and diff IDs for containerd.
@@ -59,16 +59,16 @@ export interface KnownLayers {
 }
 
 /** Returns the layers that Docker already has. Finds none if containerd's store is unreadable. */
-export async function knownLayers(
-  engine: Pick<Images, 'images' | 'storage'>,
+export async function listLocalLayers(
+  engine: Pick<ImageApi, 'images' | 'storage'>,
   options: { signal: AbortSignal },
-): Promise<KnownLayers> {
+): Promise<LocalLayers> {
   const storage = await engine.storage(options);
   const files = new Map<string, LayerFile>();
   for (const entry of await engine.images(options)) {
     if (!storage.isContainerd) {
       for (const [index, chain] of chainIds(entry.layers).entries()) {
-        files.set(chain, { digest: entry.layers[index] as string, type: PLAIN_LAYER, bytes: 0 });
+        files.set(chain, { digest: entry.layers[index] as string, type: UNCOMPRESSED_LAYER_TYPE, bytes: 0 });
       }
       continue;
     }
@@ -178,7 +178,7 @@ export interface StoredLayer {
   open(): Promise<LayerArchive>;
 }
 
-export const PLAIN_LAYER = 'application/vnd.oci.image.layer.v1.tar';
+export const UNCOMPRESSED_LAYER_TYPE = 'application/vnd.oci.image.layer.v1.tar';
 
 /**
  * Reads an image from the graph driver's store.
@@ -193,7 +193,7 @@ export async function readOverlayImage(root: string, id: string): Promise<Stored
   const layers = diffIds.map((diffId, index) => ({
     diffId,
     digest: diffId,
-    type: PLAIN_LAYER,
+    type: UNCOMPRESSED_LAYER_TYPE,
     open: () => openOverlayLayer(root, chains[index] as string),
   }));
   return { config, layers };

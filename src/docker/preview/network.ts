@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { networkOf } from '../../access/people.ts';
-import { ownName } from '../own-names.ts';
+import { tenantNetworkOf } from '../../access/people.ts';
+import { scopedName } from '../own-names.ts';
 import { PREVIEW_NOTES, previewModelSchema, previewNotesSchema } from './model.ts';
 
 /** The key in a pinned file with the original names of the preview's external networks. */
@@ -23,7 +23,8 @@ const pinnedSchema = previewModelSchema.extend({
  */
 const networkOwner = (project: string): string => `_preview-${project}`;
 
-export const isPreviewNetwork = (network: string): boolean => network.startsWith(networkOf(networkOwner('')));
+export const isPreviewNetwork = (network: string): boolean =>
+  network.startsWith(tenantNetworkOf(networkOwner('')));
 
 /**
  * Moves a pinned preview from the network that all apps share to a network of its own, where no
@@ -36,7 +37,7 @@ export function withPreviewNetwork(pinned: unknown): unknown {
   for (const [key, network] of Object.entries(model.networks ?? {})) {
     if (!network?.external) continue;
     original[key] = network.name ?? key;
-    network.name = networkOf(networkOwner(model.name));
+    network.name = tenantNetworkOf(networkOwner(model.name));
   }
   for (const service of Object.values(model.services)) {
     if (Object.keys(service.networks ?? {}).length === 0) continue;
@@ -47,7 +48,7 @@ export function withPreviewNetwork(pinned: unknown): unknown {
     const links = Object.entries(names).flatMap(([name, target]) =>
       [name, name.toLowerCase()]
         .filter((alias) => !linked.includes(alias))
-        .map((alias) => `${ownName(model.name, target)}:${alias}`),
+        .map((alias) => `${scopedName(model.name, target)}:${alias}`),
     );
     service.external_links = [...new Set([...existing, ...links])];
   }

@@ -25,9 +25,9 @@ const isUnset = (value: unknown): boolean =>
 export const forKeys = (keys: string, rule: KeyRule): KeyRules =>
   Object.fromEntries(keys.split(' ').map((key) => [key, rule]));
 
-export const allow: KeyRule = (value) => value;
+export const allowKey: KeyRule = (value) => value;
 
-export const omit: KeyRule = () => undefined;
+export const omitKey: KeyRule = () => undefined;
 
 export const omitWithWarning =
   (reason: string): KeyRule =>
@@ -36,7 +36,7 @@ export const omitWithWarning =
     if (!isUnset(value)) warnings.push(createWarning('preview-key-omitted', { subject: path, message }));
   };
 
-export const refuse =
+export const rejectKey =
   (reason: string): KeyRule =>
   (value, { path, refusals }) => {
     if (!isUnset(value)) refusals.push(`\`${path}\` ${reason}`);
@@ -52,13 +52,13 @@ export const allowIf =
     return undefined;
   };
 
-export const listOf =
+export const forEachItem =
   (rule: KeyRule): KeyRule =>
   (value, context) =>
     Array.isArray(value) ? value.map((item) => rule(item, context)) : value;
 
 /** Applies a rule to each value of a map whose keys the user chooses. */
-export const valuesOf =
+export const forEachValue =
   (rule: KeyRule): KeyRule =>
   (value, context) =>
     mapEntries(value, context, () => rule);
@@ -68,8 +68,8 @@ export const allowList =
   (rules: KeyRules): KeyRule =>
   (value, context) =>
     mapEntries(value, context, (key) => {
-      if (Object.hasOwn(rules, key)) return rules[key] ?? omit;
-      return key.startsWith('x-') ? allow : refuse('is not on the list of keys that a preview may use');
+      if (Object.hasOwn(rules, key)) return rules[key] ?? omitKey;
+      return key.startsWith('x-') ? allowKey : rejectKey('is not on the list of keys that a preview may use');
     });
 
 function mapEntries(value: unknown, context: RuleContext, ruleFor: (key: string) => KeyRule): unknown {

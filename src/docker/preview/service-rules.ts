@@ -2,16 +2,16 @@ import { posix } from 'node:path';
 import { createWarning } from '../../lib/warnings.ts';
 import { previewMountSchema } from './model.ts';
 import {
-  allow,
   allowIf,
+  allowKey,
   allowList,
+  forEachItem,
+  forEachValue,
   forKeys,
   type KeyRule,
-  listOf,
-  omit,
+  omitKey,
   omitWithWarning,
-  refuse,
-  valuesOf,
+  rejectKey,
 } from './rules.ts';
 
 export interface PreviewPaths {
@@ -52,7 +52,7 @@ export const readablePath = (paths: PreviewPaths): KeyRule =>
   allowIf((path) => !path.startsWith('/') || mayRead(path, paths), 'is outside the repository');
 
 const mountKeys = allowList(
-  forKeys('type source target read_only consistency bind volume tmpfs image', allow),
+  forKeys('type source target read_only consistency bind volume tmpfs image', allowKey),
 );
 
 /** Replaces a bind mount that could lead to live data by an empty volume. */
@@ -104,42 +104,54 @@ const without =
 export function previewServiceRule(paths: PreviewPaths, rename: KeyRule): KeyRule {
   const hook = allowList({
     ...forKeys('command environment', rename),
-    ...forKeys('user working_dir', allow),
-    privileged: refuse(HOST_ACCESS),
+    ...forKeys('user working_dir', allowKey),
+    privileged: rejectKey(HOST_ACCESS),
   });
   const build = allowList({
-    ...forKeys('dockerfile dockerfile_inline target labels no_cache pull platforms shm_size ulimits', allow),
-    ...forKeys('cache_from isolation provenance sbom secrets', allow),
-    ...forKeys('tags cache_to', omit),
-    ...forKeys('ssh privileged entitlements', refuse(HOST_ACCESS)),
+    ...forKeys(
+      'dockerfile dockerfile_inline target labels no_cache pull platforms shm_size ulimits',
+      allowKey,
+    ),
+    ...forKeys('cache_from isolation provenance sbom secrets', allowKey),
+    ...forKeys('tags cache_to', omitKey),
+    ...forKeys('ssh privileged entitlements', rejectKey(HOST_ACCESS)),
     args: rename,
     context: readablePath(paths),
-    additional_contexts: valuesOf(readablePath(paths)),
+    additional_contexts: forEachValue(readablePath(paths)),
     extra_hosts: extraHosts,
     network: allowIf((mode) => mode === 'none' || mode === 'default', HOST_ACCESS),
   });
   const network = allowList({
-    ...forKeys('aliases priority gw_priority interface_name', allow),
-    ...forKeys('ipv4_address ipv6_address link_local_ips mac_address driver_opts', omit),
+    ...forKeys('aliases priority gw_priority interface_name', allowKey),
+    ...forKeys('ipv4_address ipv6_address link_local_ips mac_address driver_opts', omitKey),
   });
   return allowList({
-    ...forKeys('annotations attach cap_drop configs depends_on deploy develop dns dns_opt domainname', allow),
+    ...forKeys(
+      'annotations attach cap_drop configs depends_on deploy develop dns dns_opt domainname',
+      allowKey,
+    ),
     ...forKeys(
       'env_file expose extends gpus group_add hostname image init isolation label_file links',
-      allow,
+      allowKey,
     ),
-    ...forKeys('platform profiles pull_policy pull_refresh_after read_only restart runtime scale', allow),
-    ...forKeys('secrets stdin_open stop_grace_period stop_signal storage_opt sysctls tmpfs tty', allow),
-    ...forKeys('ulimits user working_dir blkio_config cgroup_parent pids_limit shm_size', allow),
-    ...forKeys('cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares', allow),
-    ...forKeys('cpus cpuset mem_limit mem_reservation mem_swappiness memswap_limit', allow),
-    ...forKeys('oom_kill_disable oom_score_adj', allow),
+    ...forKeys('platform profiles pull_policy pull_refresh_after read_only restart runtime scale', allowKey),
+    ...forKeys('secrets stdin_open stop_grace_period stop_signal storage_opt sysctls tmpfs tty', allowKey),
+    ...forKeys('ulimits user working_dir blkio_config cgroup_parent pids_limit shm_size', allowKey),
+    ...forKeys(
+      'cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares',
+      allowKey,
+    ),
+    ...forKeys('cpus cpuset mem_limit mem_reservation mem_swappiness memswap_limit', allowKey),
+    ...forKeys('oom_kill_disable oom_score_adj', allowKey),
     ...forKeys('command entrypoint healthcheck', rename),
-    ...forKeys('container_name mac_address ports', omit),
-    ...forKeys('post_start pre_stop', listOf(hook)),
-    ...forKeys('credential_spec device_cgroup_rules devices privileged use_api_socket', refuse(HOST_ACCESS)),
-    ...forKeys('userns_mode uts', refuse(HOST_ACCESS)),
-    ...forKeys('provider models', refuse('runs outside the preview and is shared with the live app')),
+    ...forKeys('container_name mac_address ports', omitKey),
+    ...forKeys('post_start pre_stop', forEachItem(hook)),
+    ...forKeys(
+      'credential_spec device_cgroup_rules devices privileged use_api_socket',
+      rejectKey(HOST_ACCESS),
+    ),
+    ...forKeys('userns_mode uts', rejectKey(HOST_ACCESS)),
+    ...forKeys('provider models', rejectKey('runs outside the preview and is shared with the live app')),
     build,
     cap_add: allowIf((name) => CAPABILITIES.has(name.toUpperCase().replace(/^CAP_/, '')), HOST_ACCESS),
     cgroup: allowIf((mode) => mode === 'private', HOST_ACCESS),
@@ -151,10 +163,10 @@ export function previewServiceRule(paths: PreviewPaths, rename: KeyRule): KeyRul
     labels: without('covey.nodes'),
     logging,
     network_mode: namespace('none'),
-    networks: valuesOf(network),
+    networks: forEachValue(network),
     pid: namespace(),
     security_opt: allowIf(isConfinedSecurityOption, HOST_ACCESS),
-    volumes: listOf(mount(paths)),
+    volumes: forEachItem(mount(paths)),
     volumes_from: allowIf((from) => !from.startsWith('container:'), HOST_ACCESS),
   });
 }

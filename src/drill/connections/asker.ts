@@ -1,20 +1,20 @@
-import type { Answer } from '../expected.ts';
-import type { Site } from '../sites.ts';
+import type { DrillResponse } from '../expected.ts';
+import type { DrillSite } from '../sites.ts';
 
 /** A site to request through one node, as if DNS had resolved the site to that node. */
-export interface Target {
+export interface DrillTarget {
   readonly node: string;
   /** The node's IP address. */
   readonly address: string;
   readonly port: number;
-  readonly site: Site;
+  readonly site: DrillSite;
   /** Request headers in addition to `Host`. */
   readonly headers?: Readonly<Record<string, string>>;
 }
 
 /** An HTTP client that requests a target over one kind of connection. */
-export interface Asker {
-  readonly target: Target;
+export interface DrillClient {
+  readonly target: DrillTarget;
   /** The kind of connection as shown in reports, such as "https, HTTP/2". */
   readonly way: string;
   /**
@@ -22,7 +22,7 @@ export interface Asker {
    * processes the request, the request is retried on a new connection, as often as a browser would.
    * Errors: any connection error, or the signal's reason.
    */
-  send(signal: AbortSignal): Promise<Answer & { readonly retried: boolean }>;
+  send(signal: AbortSignal): Promise<DrillResponse & { readonly retried: boolean }>;
   close(): void;
 }
 
@@ -30,7 +30,7 @@ export interface Asker {
 const MAX_BODY_BYTES = 8 * 1024 * 1024;
 
 /** Reads a complete body. Throws if it is too large or does not match `Content-Length`. */
-export async function wholeBody(
+export async function readResponseBody(
   stream: AsyncIterable<Buffer>,
   contentLength: string | undefined,
 ): Promise<Buffer> {

@@ -1,13 +1,13 @@
 import { Agent, type ClientRequest, type IncomingMessage, request } from 'node:http';
 import { request as requestTls, Agent as TlsAgent } from 'node:https';
-import type { Answer } from '../expected.ts';
-import { type Asker, type Target, wholeBody } from './asker.ts';
+import type { DrillResponse } from '../expected.ts';
+import { type DrillClient, type DrillTarget, readResponseBody } from './asker.ts';
 
 /** Limits only idle connections. Many more are open while requests are held. */
 const MAX_IDLE_CONNECTIONS = 8;
 
 /** Creates an HTTP/1.1 client that reuses keep-alive connections. */
-export function keptAlive(target: Target): Asker {
+export function createKeepAliveClient(target: DrillTarget): DrillClient {
   const options = { keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS };
   const agent = target.site.scheme === 'https' ? new TlsAgent(options) : new Agent(options);
   return {
@@ -30,7 +30,7 @@ export function keptAlive(target: Target): Asker {
 /**
  * Creates an HTTP/1.1 client that opens a new connection, with a new handshake, for each request.
  */
-export function newConnections(target: Target): Asker {
+export function createOneShotClient(target: DrillTarget): DrillClient {
   return {
     target,
     way: `${target.site.scheme}, new connection`,
@@ -43,7 +43,7 @@ export function newConnections(target: Target): Asker {
 }
 
 function startRequest(
-  { address, port, site, headers }: Target,
+  { address, port, site, headers }: DrillTarget,
   agent: Agent | false,
   signal: AbortSignal,
 ): { request: ClientRequest; response: Promise<IncomingMessage>; hasResponse: () => boolean } {
@@ -66,8 +66,8 @@ function startRequest(
   return { request: outgoing, response, hasResponse: () => hasResponse };
 }
 
-async function readResponse(response: Promise<IncomingMessage>): Promise<Answer> {
+async function readResponse(response: Promise<IncomingMessage>): Promise<DrillResponse> {
   const message = await response;
-  const body = await wholeBody(message, message.headers['content-length']);
+  const body = await readResponseBody(message, message.headers['content-length']);
   return { status: message.statusCode ?? 0, body };
 }

@@ -1,8 +1,8 @@
 import { on, once } from 'node:events';
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
-import type { Answer } from '../expected.ts';
-import { type Asker, type Target, wholeBody } from './asker.ts';
+import type { DrillResponse } from '../expected.ts';
+import { type DrillClient, type DrillTarget, readResponseBody } from './asker.ts';
 
 const { NGHTTP2_CANCEL, NGHTTP2_REFUSED_STREAM } = constants;
 
@@ -16,7 +16,7 @@ const MAX_ATTEMPTS = 3;
 const UNPROCESSED_CODES = new Set(['ERR_HTTP2_GOAWAY_SESSION', 'ERR_HTTP2_INVALID_SESSION']);
 
 /** Creates an HTTP/2 client that sends all requests on one session until the server closes it. */
-export function http2Session(target: Target): Asker {
+export function createHttp2Client(target: DrillTarget): DrillClient {
   const sockets = new Set<TLSSocket>();
   let current: ClientHttp2Session | undefined;
   const usableSession = (): ClientHttp2Session => {
@@ -60,7 +60,10 @@ export function http2Session(target: Target): Asker {
 /**
  * Returns whether the target negotiates HTTP/2. Errors: a connection error, or the signal's reason.
  */
-export async function speaksHttp2({ address, port, site }: Target, signal: AbortSignal): Promise<boolean> {
+export async function supportsHttp2(
+  { address, port, site }: DrillTarget,
+  signal: AbortSignal,
+): Promise<boolean> {
   const options = { servername: site.host, rejectUnauthorized: false, ALPNProtocols: ['h2', 'http/1.1'] };
   const socket = connectTls({ host: address, port, ...options });
   try {
@@ -72,7 +75,7 @@ export async function speaksHttp2({ address, port, site }: Target, signal: Abort
   }
 }
 
-function openSocket({ address, port, site }: Target): TLSSocket {
+function openSocket({ address, port, site }: DrillTarget): TLSSocket {
   // See http1.ts for why the certificate is not verified.
   const options = { servername: site.host, rejectUnauthorized: false, ALPNProtocols: ['h2'] };
   return connectTls({ host: address, port, ...options });
@@ -80,9 +83,9 @@ function openSocket({ address, port, site }: Target): TLSSocket {
 
 async function sendRequest(
   session: ClientHttp2Session,
-  { site }: Target,
+  { site }: DrillTarget,
   signal: AbortSignal,
-): Promise<Answer> {
+): Promise<DrillResponse> {
   const { host, path } = site;
   const stream = session.request({ ':authority': host, ':path': path }, { signal });
   // The stream's own iterator is not used. If the complete response arrives at once, that iterator
@@ -90,7 +93,7 @@ async function sendRequest(
   const chunks = on(stream, 'data', { close: ['end', 'close'] });
   try {
     const headers = await headersOf(stream);
-    const body = await wholeBody(firstArguments(chunks), headers['content-length']);
+    const body = await readResponseBody(firstArguments(chunks), headers['content-length']);
     // A stream that was reset ends like a complete one, so check for that explicitly.
     if (stream.rstCode !== 0 || !stream.readableEnded) throw streamResetError(stream);
     return { status: Number(headers[':status']), body };

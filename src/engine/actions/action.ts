@@ -1,12 +1,12 @@
 import type { Mandate } from '../../volumes/transfer/send.ts';
-import type { Results } from '../results.ts';
+import type { StepResults } from '../results.ts';
 
 /** Reports the progress of a running step. `percent` is -1 if it is unknown. */
-export type Report = (percent: number, detail: string) => void;
+export type ReportStepProgress = (percent: number, detail: string) => void;
 
 export interface ActionOptions {
   signal: AbortSignal;
-  report: Report;
+  report: ReportStepProgress;
   /** The operation that the step belongs to. Another node requires it before it accepts data. */
   mandate: Mandate;
 }
@@ -36,7 +36,7 @@ export interface CoordinatorOptions {
   /** The step's ID, and the node on whose behalf it runs. */
   step: { id: string; node: string };
   signal: AbortSignal;
-  results: Results;
+  results: StepResults;
 }
 
 /**
@@ -46,7 +46,7 @@ export interface CoordinatorOptions {
 const OUTPUT_LIMITS = { lineCharacters: 2_000, burstLines: 10_000, linesPerSecond: 100 };
 
 /** Returns a callback that reports a command's output line by line, within `OUTPUT_LIMITS`. */
-export function lines(report: Report): (line: string) => void {
+export function createLineReporter(report: ReportStepProgress): (line: string) => void {
   const { lineCharacters, burstLines, linesPerSecond } = OUTPUT_LIMITS;
   let allowance = burstLines;
   let refilledAt = performance.now();
@@ -72,7 +72,7 @@ const REPORT_INTERVAL_PERCENT = 25;
  * Returns a callback that reports git's output. git counts to 100% in each of its phases, so most
  * of the percentages are skipped.
  */
-export function percents(report: Report): (line: string) => void {
+export function createGitProgressReporter(report: ReportStepProgress): (line: string) => void {
   let last = { phase: '', percent: -1 };
   return (line) => {
     const [, phase = '', number] = /^(?:remote: )?([^:]+):\s+(\d+)%/.exec(line) ?? [];

@@ -1,17 +1,17 @@
 import { z } from 'zod';
-import type { Tenancy } from '../../docker/compose/tenancy.ts';
+import type { TenantRunSettings } from '../../docker/compose/tenancy.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
-import { NO_POOL } from './host-ready.ts';
-import { onNode } from './kind.ts';
+import { ADDRESS_POOL_HINT } from './host-ready.ts';
+import { defineNodeStep } from './kind.ts';
 
 /** A node's information about tenants, and the resources that it provides for their apps. */
-export interface Tenants {
+export interface NodeTenants {
   /** Returns the tenant in the app's record. Undefined for an operator's app or a new app. */
   ownerOf(project: string): string | undefined;
   /** Returns the settings for a tenant's containers. Errors: `invalid`, `unavailable`. */
-  tenancy(tenant: string, signal: AbortSignal): Promise<Tenancy>;
+  tenancy(tenant: string, signal: AbortSignal): Promise<TenantRunSettings>;
   /**
    * Returns the cgroup that limits the tenant's builds, or undefined if the peer cannot access the
    * node's cgroups. Errors: `failed` if the kernel rejects the limits.
@@ -31,14 +31,18 @@ export interface Tenants {
  * separate step so that an older peer fails on it, instead of running the app like an operator's.
  * It needs no undo, because an unused network is removed automatically.
  */
-export const admit = onNode({
+export const admitStep = defineNodeStep({
   schema: z.object({
     kind: z.literal('admit'),
     tenant: z.string(),
     /** The app may need more disk space than before. False for a rollback or a failover. */
     grows: z.boolean(),
   }),
-  run: async ({ engine, tenants }: { engine: Engine; tenants: Tenants }, { tenant, grows }, { signal }) => {
+  run: async (
+    { engine, tenants }: { engine: Engine; tenants: NodeTenants },
+    { tenant, grows },
+    { signal },
+  ) => {
     const { runtime } = await tenants.tenancy(tenant, signal);
     if (runtime !== undefined && !(await engine.runtimes({ signal })).includes(runtime)) {
       throw new CoveyError(
@@ -54,7 +58,7 @@ export const admit = onNode({
       const { code, message } = asCoveyError(thrown);
       if (code !== 'failed') throw thrown;
       const description = joinSentences([`Docker cannot create the network of tenant ${tenant}: ${message}`]);
-      throw new CoveyError('refused', description, { cause: thrown, hint: NO_POOL });
+      throw new CoveyError('refused', description, { cause: thrown, hint: ADDRESS_POOL_HINT });
     });
   },
   undo: null,

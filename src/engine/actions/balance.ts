@@ -5,9 +5,9 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { sleepOrThrow } from '../../lib/sleep.ts';
 import type { BalanceControl } from '../../proxy/balance.ts';
 import type { ActionOptions } from './action.ts';
-import { type InFlightDeps, untilQuiet } from './drain.ts';
+import { type InFlightDeps, waitUntilDrained } from './drain.ts';
 import type { HealthTimes } from './health.ts';
-import { onNode } from './kind.ts';
+import { defineNodeStep } from './kind.ts';
 
 /**
  * The time until every HAProxy has checked this node. A check starts at least every 0.8 s and takes
@@ -36,13 +36,13 @@ interface BalanceDeps extends InFlightDeps {
 }
 
 /** Creates the `balance` step. Tests shorten the time until every HAProxy has checked the node. */
-export const balanceSeen = (checkRoundMs: number) => {
+export const createBalanceStep = (checkRoundMs: number) => {
   const setState = (
     { balance: control, health }: BalanceDeps,
     name: string,
     state: BalanceState | undefined,
     signal: AbortSignal,
-  ) => tellCaddy(name, health, signal, (withDeadline) => control.set(name, state, withDeadline));
+  ) => updateCaddyWithTimeout(name, health, signal, (withDeadline) => control.set(name, state, withDeadline));
 
   const takeOut = async (deps: BalanceDeps, { name, project }: BalanceTarget, options: ActionOptions) => {
     const { signal } = options;
@@ -51,7 +51,7 @@ export const balanceSeen = (checkRoundMs: number) => {
     await sleepOrThrow(checkRoundMs, signal);
     // Caddy makes clients reconnect, and the new connections go to other nodes.
     await setState(deps, name, { out: 'gone' }, signal);
-    await untilQuiet(deps, { project }, options);
+    await waitUntilDrained(deps, { project }, options);
   };
 
   const putIn = async (
@@ -75,7 +75,7 @@ export const balanceSeen = (checkRoundMs: number) => {
     await sleepOrThrow(checkRoundMs, signal); // Wait until every HAProxy has checked, as in `takeOut`.
   };
 
-  return onNode({
+  return defineNodeStep({
     schema,
     run: (deps: BalanceDeps, action, options) => (action.in ? putIn : takeOut)(deps, action, options),
     undo: async (deps, action, _result, options) => {
@@ -95,13 +95,13 @@ export const balanceSeen = (checkRoundMs: number) => {
  * Removes the node from an app's load balancing or adds it again, and waits until every HAProxy has
  * noticed. Undo: does the opposite.
  */
-export const balance = balanceSeen(CHECK_ROUND_MS);
+export const balanceStep = createBalanceStep(CHECK_ROUND_MS);
 
 /**
  * Runs `update`, which changes Caddy's configuration for an app, within `health.timeout`. Errors:
  * those of `update`, and `unavailable` on a timeout.
  */
-export async function tellCaddy(
+export async function updateCaddyWithTimeout(
   app: string,
   { timeout }: HealthTimes,
   signal: AbortSignal,

@@ -1,22 +1,26 @@
 import { z } from 'zod';
-import { wantsNoSnapshots } from '../../app/definition/schedules.ts';
-import type { Registration } from '../../consul/registration.ts';
-import { ownUnnamed } from '../../docker/containers.ts';
-import { type Left, removeFolders } from '../../git/put-away.ts';
+import { hasSnapshotsOff } from '../../app/definition/schedules.ts';
+import type { ServiceRegistry } from '../../consul/registration.ts';
+import { exclusiveAnonymousVolumes } from '../../docker/containers.ts';
+import { type ReleaseLeftovers, removeOldReleaseDirs } from '../../git/put-away.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { problemText } from '../../lib/problem.ts';
 import { warningDetailsSchema } from '../../lib/warning-schema.ts';
 import { createWarning, readWarnings, warningOnNode } from '../../lib/warnings.ts';
-import { DIVERGED, REMOVED } from '../../volumes/snapshot-name.ts';
-import { isMadeOf, isUnchangedSince, removeKept } from '../../volumes/unchanged.ts';
+import { DIVERGED_LABEL, REMOVED_LABEL } from '../../volumes/snapshot-name.ts';
+import {
+  isSnapshotOfCurrentVolume,
+  isVolumeUnchangedSince,
+  removeSavedVolume,
+} from '../../volumes/unchanged.ts';
 import { removeContainers } from './containers.ts';
 import type { VolumeDeps } from './given-up.ts';
-import { deployment, onNode } from './kind.ts';
+import { defineNodeStep, releaseLocationFields } from './kind.ts';
 
 interface ClearDeps extends VolumeDeps {
-  registration: Registration;
+  registration: ServiceRegistry;
   deployRoot: string;
   /** Returns whether another node is known to have the snapshot too. */
   isShared(snapshot: string, node: string): boolean;
@@ -34,9 +38,9 @@ const clearResult = z.object({
  * Removes the containers, volumes and directories that an app no longer needs on this node. A live
  * volume is saved as a snapshot first. Result: `clearResult`.
  */
-export const clear = onNode({
+export const clearStep = defineNodeStep({
   schema: z.object({
-    ...deployment,
+    ...releaseLocationFields,
     kind: z.literal('clear'),
     name: z.string(),
     /** Remove the project's containers and the volumes that are not replicated. */
@@ -68,7 +72,7 @@ export const clear = onNode({
     { signal, report },
   ) => {
     const { engine, store, registration, deployRoot } = deps;
-    const anonymous = unnamed ? ownUnnamed(await engine.containers({ signal }), project) : [];
+    const anonymous = unnamed ? exclusiveAnonymousVolumes(await engine.containers({ signal }), project) : [];
     if (everything) {
       report(-1, 'removing the containers');
       await removeContainers(engine, project, signal);
@@ -93,11 +97,11 @@ export const clear = onNode({
       const copied = copies && !isData ? await saveLocalVolume(deps, volume, signal) : undefined;
       if (copied) local.push(copied.warning);
       if (copied?.stays) continue;
-      if (present.has(volume)) await removeKept(volume, () => engine.removeVolume(volume, { signal }));
+      if (present.has(volume)) await removeSavedVolume(volume, () => engine.removeVolume(volume, { signal }));
       await store.remove(volume, { signal });
     }
     report(-1, 'removing old release directories');
-    const leftovers = await removeFolders(deployRoot, name, { keep: folder, past }, signal);
+    const leftovers = await removeOldReleaseDirs(deployRoot, name, { keep: folder, past }, signal);
     return {
       left: leftovers,
       local: local.map(problemText),
@@ -116,7 +120,7 @@ export const clear = onNode({
   },
 });
 
-function keptDirectoryWarning({ place, mounted }: Left): Problem {
+function keptDirectoryWarning({ place, mounted }: ReleaseLeftovers): Problem {
   const text =
     mounted === undefined
       ? {
@@ -141,9 +145,12 @@ async function saveLocalVolume(
   signal: AbortSignal,
 ): Promise<{ warning: Problem; stays: boolean } | undefined> {
   const localVolume = await engine.localVolume(volume, { signal });
-  if (localVolume === undefined || wantsNoSnapshots(localVolume.labels)) return undefined;
+  if (localVolume === undefined || hasSnapshotsOff(localVolume.labels)) return undefined;
   try {
-    const snapshot = await store.snapshotDirectory(volume, localVolume.folder, { label: REMOVED, signal });
+    const snapshot = await store.snapshotDirectory(volume, localVolume.folder, {
+      label: REMOVED_LABEL,
+      signal,
+    });
     if (snapshot === null) return undefined;
     const message = `Volume ${volume} did not move with the app. Its data is saved in snapshot ${snapshot}.`;
     return { warning: createWarning('volume-saved', { volume, subject: snapshot, message }), stays: false };
@@ -183,9 +190,9 @@ async function saveVolumeState(
   volume: string,
   { leftTo, isHeld, signal }: { leftTo: string; isHeld: boolean; signal: AbortSignal },
 ): Promise<void> {
-  const hasCurrentState = (name: string) => isUnchangedSince(store, volume, name, { signal });
+  const hasCurrentState = (name: string) => isVolumeUnchangedSince(store, volume, name, { signal });
   const isEnough = (name: string) =>
-    isHeld ? isMadeOf(store, volume, name, { signal }) : hasCurrentState(name);
+    isHeld ? isSnapshotOfCurrentVolume(store, volume, name, { signal }) : hasCurrentState(name);
   const newest = await store.newest(volume);
   if (leftTo === '') {
     if (newest === null || !(await isEnough(newest.name))) await store.snapshot(volume, { signal });
@@ -193,8 +200,8 @@ async function saveVolumeState(
   }
   if (newest !== null && isShared(newest.name, leftTo) && (await hasCurrentState(newest.name))) return;
   const safetySnapshot = (await store.snapshots(volume)).findLast(
-    ({ kind, mark }) => kind === 'aside' && mark === DIVERGED,
+    ({ kind, mark }) => kind === 'aside' && mark === DIVERGED_LABEL,
   );
   if (safetySnapshot === undefined || !(await isEnough(safetySnapshot.name)))
-    await store.snapshot(volume, { signal, label: DIVERGED });
+    await store.snapshot(volume, { signal, label: DIVERGED_LABEL });
 }

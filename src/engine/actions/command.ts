@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { Engine } from '../../docker/engine.ts';
 import { runInService } from '../../docker/run-in-service.ts';
 import { asCoveyError } from '../../lib/errors.ts';
-import { onNode } from './kind.ts';
+import { defineNodeStep } from './kind.ts';
 
 const commandFields = { service: z.string(), command: z.array(z.string()) };
 
@@ -17,7 +17,7 @@ const END_COMMAND_TIMEOUT_MS = 5 * 60_000;
  * Undo: runs `ends`, whatever the outcome of the command was. If `ends` fails, the failure is
  * reported and not retried, because retrying would block all other operations on the app.
  */
-export const command = onNode({
+export const commandStep = defineNodeStep({
   schema: z.object({
     kind: z.literal('command'),
     project: z.string(),

@@ -1,26 +1,26 @@
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { Compose } from '../../docker/compose/compose.ts';
-import { isSealed, readReleaseFile, readSealed } from '../../docker/compose/release-files.ts';
-import { runInside, scriptService } from '../../docker/compose/script-inside.ts';
-import { runScript, SCRIPT_WITHIN } from '../../docker/compose/script-outside.ts';
-import { unconditional } from '../../docker/compose/sealed.ts';
-import { unnamedVolumes } from '../../docker/containers.ts';
+import { isPinnedRelease, readPinnedModel, readReleaseFile } from '../../docker/compose/release-files.ts';
+import { findScriptService, runScriptInContainer } from '../../docker/compose/script-inside.ts';
+import { runReleaseScript, SCRIPT_TIMEOUT_MS } from '../../docker/compose/script-outside.ts';
+import { servicesWithoutProfile } from '../../docker/compose/sealed.ts';
+import { writableAnonymousVolumes } from '../../docker/containers.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { exists } from '../../docker/folder.ts';
-import { keptId } from '../../docker/images/image-name.ts';
+import { retainedImageId } from '../../docker/images/image-name.ts';
 import { withFailedContainerLogs } from '../../docker/start-failure.ts';
 import { stopOrder } from '../../docker/stop-order.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { warningDetailsSchema } from '../../lib/warning-schema.ts';
 import { createWarning, readWarnings, warningFields, warningOnNode } from '../../lib/warnings.ts';
-import { images } from '../results.ts';
-import { type ActionOptions, lines } from './action.ts';
-import { removeAdded, type VolumeDeps } from './given-up.ts';
-import { isMissing } from './images.ts';
-import { deployment, onNode, services } from './kind.ts';
-import { settleNames } from './names.ts';
+import { imageIdsSchema } from '../results.ts';
+import { type ActionOptions, createLineReporter } from './action.ts';
+import { removeAddedVolumes, type VolumeDeps } from './given-up.ts';
+import { falseIfNotFound } from './images.ts';
+import { defineNodeStep, releaseLocationFields, serviceSubsetSchema } from './kind.ts';
+import { normalizeContainerNames } from './names.ts';
 
 /** Fetches a release's lost image from any node that has it. Returns false if none does. */
 export type RegainImage = (name: string, signal: AbortSignal) => Promise<boolean>;
@@ -50,25 +50,25 @@ const inherits = z.boolean().optional();
 const hookResult = z.object({ warnings: z.array(z.string()), warningDetails: warningDetailsSchema });
 
 /** Returns the failed `pre_stop` hooks in the result of a step that stops containers. */
-export const hookWarnings = (result: unknown, node: string): Problem[] =>
+export const preStopWarningsOf = (result: unknown, node: string): Problem[] =>
   readWarnings(hookResult.safeParse(result).data ?? {}).map((warning) => warningOnNode(node, warning));
 
 /** Stops the app's containers without removing them. Undo: starts them if they were running. */
-export const stop = onNode({
+export const stopStep = defineNodeStep({
   schema: z.object({
     kind: z.literal('stop'),
-    ...deployment,
+    ...releaseLocationFields,
     /** The running images by name. A peer of version 0.1.0 restores these names before the undo. */
-    images,
+    images: imageIdsSchema,
     running: z.boolean(),
     underscores,
-    services,
+    services: serviceSubsetSchema,
   }),
   run: async ({ engine }: StartDeps, { project }, options) => {
     const warnings = await stopContainers(engine, project, options);
     return warnings.length > 0 ? warningFields(warnings) : undefined;
   },
-  warnings: hookWarnings,
+  warnings: preStopWarningsOf,
   undo: async (deps, { folder, project, running, underscores, services }, _result, { signal, report }) => {
     if (!running) return;
     const { engine } = deps;
@@ -76,9 +76,9 @@ export const stop = onNode({
     const stoppingIds = await engine.stoppingContainers(project, { signal });
     const containers = stoppingIds.length === 0 ? [] : await engine.containers({ project, signal });
     const stopping = containers.filter(({ id }) => stoppingIds.includes(id));
-    await stopAll(engine, stopping, { signal });
+    await stopInDependencyOrder(engine, stopping, { signal });
     const release = { folder, project, underscores, services };
-    await bringUp(deps, release, { signal, onLine: lines(report) });
+    await startRelease(deps, release, { signal, onLine: createLineReporter(report) });
   },
 });
 
@@ -86,14 +86,14 @@ export const stop = onNode({
  * Starts a release, and removes the containers of services that it no longer has. Undo: removes the
  * containers and the new volumes.
  */
-export const start = onNode({
+export const startStep = defineNodeStep({
   schema: z.object({
     kind: z.literal('start'),
-    ...deployment,
+    ...releaseLocationFields,
     newVolumes: z.array(z.string()),
     inherits,
     underscores,
-    services,
+    services: serviceSubsetSchema,
   }),
   app: 'starts',
   run: async (
@@ -102,18 +102,18 @@ export const start = onNode({
     { signal, report },
   ) => {
     await removeDroppedServices(deps, release, signal);
-    await bringUp(deps, release, { signal, onLine: lines(report) });
+    await startRelease(deps, release, { signal, onLine: createLineReporter(report) });
   },
-  undo: async (deps, action, _result, { signal }) => takeBack(deps, action, signal),
+  undo: async (deps, action, _result, { signal }) => undoReleaseStart(deps, action, signal),
 });
 
 /**
  * Runs a release's script if it exists. Undo: removes the containers and the new volumes. The
  * snapshots undo everything else.
  */
-export const script = onNode({
+export const scriptStep = defineNodeStep({
   schema: z.object({
-    ...deployment,
+    ...releaseLocationFields,
     kind: z.literal('script'),
     script: z.string(),
     args: z.array(z.string()),
@@ -127,19 +127,27 @@ export const script = onNode({
     { signal, report },
   ) => {
     if (!(await exists(join(folder, name)))) return;
-    const call = { folder, script: name, args, project, dockerConfig, signal, onLine: lines(report) };
-    await compose.withSecrets(folder, project, () => runScript(call), { signal });
+    const call = {
+      folder,
+      script: name,
+      args,
+      project,
+      dockerConfig,
+      signal,
+      onLine: createLineReporter(report),
+    };
+    await compose.withSecrets(folder, project, () => runReleaseScript(call), { signal });
   },
-  undo: async (deps, action, _result, { signal }) => takeBack(deps, action, signal),
+  undo: async (deps, action, _result, { signal }) => undoReleaseStart(deps, action, signal),
 });
 
 /**
  * Runs a tenant's script, if it exists, in a container of the release that has just started. The
  * undo of the `start` step terminates the script, and the snapshots revert its changes.
  */
-export const inside = onNode({
+export const insideStep = defineNodeStep({
   schema: z.object({
-    ...deployment,
+    ...releaseLocationFields,
     kind: z.literal('inside'),
     script: z.string(),
     args: z.array(z.string()),
@@ -151,7 +159,7 @@ export const inside = onNode({
   ) => {
     const text = await readReleaseFile(folder, name);
     if (text === undefined) return;
-    const service = scriptService(await readSealed(folder));
+    const service = findScriptService(await readPinnedModel(folder));
     const containers = await engine.containers({ project, signal });
     const container = containers.find(
       (each) => each.service === service && !each.oneOff && each.state === 'running',
@@ -161,8 +169,8 @@ export const inside = onNode({
         hint: 'Make the service keep running even if its data is not updated yet, or choose another service with `x-covey: { scripts: SERVICE }`.',
       });
     }
-    const scriptRun = { script: name, text, args, timeoutMs: SCRIPT_WITHIN };
-    await runInside(container.id, scriptRun, { signal, onLine: lines(report) });
+    const scriptRun = { script: name, text, args, timeoutMs: SCRIPT_TIMEOUT_MS };
+    await runScriptInContainer(container.id, scriptRun, { signal, onLine: createLineReporter(report) });
   },
   undo: null,
 });
@@ -176,7 +184,7 @@ async function removeDroppedServices(
   { folder, project }: { folder: string; project: string },
   signal: AbortSignal,
 ): Promise<void> {
-  const alwaysStarted = unconditional(await readSealed(folder));
+  const alwaysStarted = servicesWithoutProfile(await readPinnedModel(folder));
   const others = (await engine.containers({ project, signal })).filter(
     ({ workingDir, service }) => workingDir !== folder && !alwaysStarted.includes(service),
   );
@@ -199,7 +207,7 @@ export async function stopContainers(
     report(-1, `stopping ${container.name}`);
     warnings.push(...(await runPreStopHooks(engine, container, { signal, report })));
   };
-  await stopAll(engine, containers, { signal, beforeStop });
+  await stopInDependencyOrder(engine, containers, { signal, beforeStop });
   return warnings;
 }
 
@@ -229,7 +237,7 @@ const UNDO_GRACE_SECONDS = 2;
  * container's replacement. So if the previous release returns to this node (`inherits`), such a
  * container is only stopped.
  */
-export async function takeBack(
+export async function undoReleaseStart(
   deps: VolumeDeps,
   {
     project,
@@ -245,9 +253,9 @@ export async function takeBack(
   const mountsNewVolume = ({ mounts }: Container) =>
     mounts.some(({ name = '' }) => newVolumes.includes(name));
   const carriesAnonymousVolume = (container: Container) =>
-    unnamedVolumes([container]).length > 0 && !mountsNewVolume(container);
+    writableAnonymousVolumes([container]).length > 0 && !mountsNewVolume(container);
   await removeContainers(engine, project, signal, inherits ? carriesAnonymousVolume : undefined);
-  return removeAdded(deps, newVolumes, await engine.volumes({ signal }), signal);
+  return removeAddedVolumes(deps, newVolumes, await engine.volumes({ signal }), signal);
 }
 
 /** Stops all containers of a project and removes them, except those for which `stays` is true. */
@@ -258,7 +266,7 @@ export async function removeContainers(
   stays: (container: Container) => boolean = () => false,
 ): Promise<void> {
   const containers = await engine.containers({ project, signal });
-  await stopAll(engine, containers, { signal });
+  await stopInDependencyOrder(engine, containers, { signal });
   for (const container of containers)
     if (!stays(container)) await engine.removeContainer(container.id, { signal });
 }
@@ -286,7 +294,7 @@ interface FetchedRelease {
  * Releases of version 0.1.0 refer to images by name, and those names may point to other images by
  * now. Their existing containers are therefore started as they are, unless one is missing.
  */
-export async function bringUp(
+export async function startRelease(
   deps: StartReleaseDeps,
   release: FetchedRelease,
   options: { signal: AbortSignal; onLine?: (line: string) => void },
@@ -295,7 +303,7 @@ export async function bringUp(
   const { folder, project, services, underscores } = release;
   const { signal } = options;
   const reusesContainers =
-    !(await isSealed(folder)) && (await hasAllContainers({ compose, engine }, release, signal));
+    !(await isPinnedRelease(folder)) && (await hasAllContainers({ compose, engine }, release, signal));
   const forceRecreate = await hasContainersOfOtherRelease(engine, release, signal);
   await withFailedContainerLogs(engine, { project, signal }, async () => {
     if (reusesContainers) return compose.start(folder, project, { ...options, services });
@@ -307,7 +315,7 @@ export async function bringUp(
       await up();
     });
   });
-  await settleNames(engine, project, signal);
+  await normalizeContainerNames(engine, project, signal);
 }
 
 /**
@@ -344,8 +352,8 @@ async function regainImages(
     wasLost = true;
     // The image may still exist and have lost only its tag.
     const isRetagged = await engine
-      .tagImage(keptId(name) ?? name, name, { signal })
-      .then(() => true, isMissing);
+      .tagImage(retainedImageId(name) ?? name, name, { signal })
+      .then(() => true, falseIfNotFound);
     if (isRetagged || (await regainImage(name, signal))) continue;
     const message = `Image ${name} of service ${service} is missing on this node, and no other node can send it.`;
     const hint =
@@ -374,7 +382,7 @@ async function hasAllContainers(
  * completes a stop even if its caller has gone, so an undo would find the container still running,
  * and it would exit afterwards.
  */
-export async function stopAll(
+export async function stopInDependencyOrder(
   engine: Pick<Engine, 'stopContainer'>,
   containers: readonly Container[],
   { signal, beforeStop }: { signal: AbortSignal; beforeStop?: (container: Container) => Promise<void> },

@@ -1,11 +1,11 @@
 import { z } from 'zod';
-import { byCoordinator } from './kind.ts';
+import { defineCoordinatorStep } from './kind.ts';
 
 /**
  * Holds requests on the node `to`, instead of sending them to the step's node, which serves them
  * now. Undo: releases them to the step's node, which runs the previous release again by then.
  */
-export const hold = byCoordinator({
+export const holdStep = defineCoordinatorStep({
   schema: z.object({
     kind: z.literal('hold'),
     to: z.string(),
@@ -25,9 +25,10 @@ export const hold = byCoordinator({
  * Starts maintenance unless the app is already in maintenance, or ends the maintenance that
  * `operation` started. Undo: ends it. The step's node is the one whose undo must finish first.
  */
-export const maintenance = byCoordinator({
+export const maintenanceStep = defineCoordinatorStep({
   schema: z.object({ kind: z.literal('maintenance'), on: z.boolean(), operation: z.string() }),
-  run: ({ maintenanceOf: maintained }, { on, operation }, { signal }) => maintained(operation)[on ? 'begin' : 'end'](signal),
+  run: ({ maintenanceOf: maintained }, { on, operation }, { signal }) =>
+    maintained(operation)[on ? 'begin' : 'end'](signal),
   undo: ({ maintenanceOf: maintained }, { operation }, signal) => maintained(operation).end(signal),
 });
 
@@ -35,7 +36,7 @@ export const maintenance = byCoordinator({
  * Revokes the lease of a lost master, unless it was renewed in the meantime. The master's peer can
  * then no longer renew it, and learns on its return that it must not run its apps.
  */
-export const fence = byCoordinator({
+export const fenceStep = defineCoordinatorStep({
   schema: z.object({
     kind: z.literal('fence'),
     /** The node that holds the lease. */
@@ -44,7 +45,7 @@ export const fence = byCoordinator({
     incarnation: z.string(),
     counter: z.number(),
     /**
-     * The time on the coordinator's `whileAwake` clock by which the master has stopped its apps.
+     * The time on the coordinator's `whileAwakeClock` clock by which the master has stopped its apps.
      * The step waits until then.
      */
     notBefore: z.number(),
@@ -52,24 +53,24 @@ export const fence = byCoordinator({
   run: ({ takeLease }, lease, { signal }) => takeLease(lease, signal),
   undo: null,
 });
-export type FenceAction = z.output<typeof fence.schema>;
+export type FenceAction = z.output<typeof fenceStep.schema>;
 
 /** Releases the lock of another app, whose data this operation has copied. */
-export const unlock = byCoordinator({
+export const unlockStep = defineCoordinatorStep({
   schema: z.object({ kind: z.literal('unlock'), app: z.string() }),
   run: ({ unlock }) => unlock(),
   undo: null,
 });
 
 /** Updates the journal, and the record if the operation changes it, with compare-and-set. */
-export const commit = byCoordinator({
+export const commitStep = defineCoordinatorStep({
   schema: z.object({ kind: z.literal('commit') }),
   run: ({ commit }, _action, options) => commit(options),
   undo: null, // A failed commit has changed nothing.
 });
 
 /** Waits until every live node serves the new generation. */
-export const acknowledge = byCoordinator({
+export const acknowledgeStep = defineCoordinatorStep({
   schema: z.object({ kind: z.literal('acknowledge') }),
   run: ({ acknowledge }, _action, { signal }) => acknowledge(signal),
   undo: null,

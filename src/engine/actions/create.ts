@@ -1,10 +1,10 @@
 import { z } from 'zod';
 import type { Compose } from '../../docker/compose/compose.ts';
 import { asCoveyError } from '../../lib/errors.ts';
-import { lines } from './action.ts';
-import { takeBack } from './containers.ts';
+import { createLineReporter } from './action.ts';
+import { undoReleaseStart } from './containers.ts';
 import type { VolumeDeps } from './given-up.ts';
-import { deployment, onNode, withSnapshots } from './kind.ts';
+import { defineNodeStep, fillSnapshots, releaseLocationFields } from './kind.ts';
 import type { IncomingVolumeDeps } from './restore.ts';
 
 /**
@@ -14,10 +14,10 @@ import type { IncomingVolumeDeps } from './restore.ts';
  *
  * Undo: removes the containers, the volumes that are still provisional, and the new volumes.
  */
-export const create = onNode({
+export const createStep = defineNodeStep({
   schema: z.object({
     kind: z.literal('create'),
-    ...deployment,
+    ...releaseLocationFields,
     /** The volumes that will arrive. None of them exists on the node yet. */
     volumes: z.array(z.string()),
     /** Volume -> the snapshot to create it from. Filled in from the step `from`, if that is set. */
@@ -27,7 +27,7 @@ export const create = onNode({
     /** update.sh may still create missing files, so a failure is only reported. */
     scripted: z.boolean(),
   }),
-  fill: withSnapshots,
+  fill: fillSnapshots,
   run: async (
     { compose, engine, store, mounts }: IncomingVolumeDeps & { compose: Compose },
     action,
@@ -42,7 +42,7 @@ export const create = onNode({
     }
     mounts.allow(volumes);
     try {
-      await compose.create(folder, project, { signal, onLine: lines(report) });
+      await compose.create(folder, project, { signal, onLine: createLineReporter(report) });
     } catch (thrown) {
       const { code, message } = asCoveyError(thrown);
       if (!scripted || code !== 'failed') throw thrown;
@@ -69,5 +69,9 @@ async function removeCreated(
   signal: AbortSignal,
 ): Promise<string[]> {
   const provisional = (await store.provisional()).filter((volume) => volumes.includes(volume));
-  return takeBack({ engine, store }, { project, newVolumes: [...provisional, ...newVolumes] }, signal);
+  return undoReleaseStart(
+    { engine, store },
+    { project, newVolumes: [...provisional, ...newVolumes] },
+    signal,
+  );
 }

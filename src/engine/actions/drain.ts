@@ -1,16 +1,16 @@
 import { z } from 'zod';
-import { CLUSTER_NETWORK, proxiedOn } from '../../access/people.ts';
+import { CLUSTER_NETWORK, proxyNetworkOf } from '../../access/people.ts';
 import { upstreamName } from '../../app/stand-ins.ts';
-import { connectionsTo } from '../../docker/connections.ts';
+import { countConnectionsTo } from '../../docker/connections.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { sleepOrThrow } from '../../lib/sleep.ts';
-import type { Requests } from '../../proxy/caddy/requests.ts';
-import type { Store } from '../../volumes/store.ts';
+import type { UpstreamRequests } from '../../proxy/caddy/requests.ts';
+import type { VolumeStore } from '../../volumes/store.ts';
 import type { ActionOptions } from './action.ts';
-import { type CutoverTimes, type HealthDeps, sites, untilUp } from './health.ts';
-import { onNode } from './kind.ts';
+import { type CutoverTimes, type HealthDeps, siteUpstreamsSchema, waitUntilUp } from './health.ts';
+import { defineNodeStep } from './kind.ts';
 
 /** Dependencies for waiting until Caddy has no requests in flight to an app. */
 export interface InFlightDeps {
@@ -21,7 +21,7 @@ export interface InFlightDeps {
   /** Resolves once Caddy has released its previous configuration. */
   proxiesIdle(): Promise<void>;
   /** Returns Caddy's in-flight requests. @throws CoveyError `unavailable` */
-  caddyRequests(signal: AbortSignal): Promise<Requests[]>;
+  caddyRequests(signal: AbortSignal): Promise<UpstreamRequests[]>;
 }
 
 const POLL_INTERVAL_MS = 50;
@@ -36,12 +36,12 @@ const POLL_INTERVAL_MS = 50;
 const QUIET_MS = { held: 200, closing: 300 };
 
 /** Creates the `drain` step. Tests change `network`, on which Caddy reaches the containers. */
-export const drainOn = (network: string) =>
-  onNode({
+export const createDrainStep = (network: string) =>
+  defineNodeStep({
     schema: z.object({
       kind: z.literal('drain'),
       project: z.string(),
-      sites,
+      sites: siteUpstreamsSchema,
       /**
        * Flush the volumes to disk meanwhile, or the snapshot after the stop would wait for that.
        */
@@ -53,7 +53,7 @@ export const drainOn = (network: string) =>
     // Without a hold, new requests keep arriving, and waiting would only waste time.
     fill: (action, { heldFor }) => (heldFor === undefined ? undefined : { ...action, aside: heldFor }),
     run: async (
-      deps: InFlightDeps & HealthDeps & { store: Store },
+      deps: InFlightDeps & HealthDeps & { store: VolumeStore },
       { project, flush, aside: heldFor = 0 },
       options,
     ) => {
@@ -68,7 +68,7 @@ export const drainOn = (network: string) =>
     undo: async (deps, action, _result, options) => {
       try {
         // These same containers were running before.
-        await untilUp(deps, { ...action, isKnown: () => true, isUrgent: true }, options, network);
+        await waitUntilUp(deps, { ...action, isKnown: () => true, isUrgent: true }, options, network);
       } catch (thrown) {
         options.signal.throwIfAborted();
         // The held requests must be released even if the app is down.
@@ -84,11 +84,11 @@ export const drainOn = (network: string) =>
  * Undo: waits until the previous release responds on its `sites` again, so that the held requests
  * do not arrive too early.
  */
-export const drain = drainOn(CLUSTER_NETWORK);
+export const drainStep = createDrainStep(CLUSTER_NETWORK);
 
 /** Starts a flush without waiting for it. Even a partial flush leaves less to write at the stop. */
 function flushInBackground(
-  store: Store,
+  store: VolumeStore,
   { signal, report }: Pick<ActionOptions, 'signal' | 'report'>,
   finished: AbortSignal,
 ): void {
@@ -111,8 +111,10 @@ async function waitForRequests(
   const since = performance.now() - heldFor;
   let hosts: string[] | undefined;
   const countInFlight = async (signal: AbortSignal) => {
-    hosts ??= (await engine.containers({ project, signal })).flatMap((each) => namesOf(each, network));
-    return requestsFor(hosts, await caddyRequests(signal));
+    hosts ??= (await engine.containers({ project, signal })).flatMap((each) =>
+      containerHostNames(each, network),
+    );
+    return countInFlightRequests(hosts, await caddyRequests(signal));
   };
   await pollUntilZero(countInFlight, { within: cutover.drain, quiet: QUIET_MS.held, since }, options);
 }
@@ -122,7 +124,7 @@ async function waitForRequests(
  * Caddy has no connections to the containers: those in `only`, or all of them. Caddy closes its
  * idle connections when it releases the previous configuration.
  */
-export async function untilQuiet(
+export async function waitUntilDrained(
   { engine, caddyContainer, proxiesIdle, caddyRequests, cutover }: InFlightDeps,
   target: { project: string; network?: string; only?: readonly string[] },
   options: Pick<ActionOptions, 'signal' | 'report'>,
@@ -131,15 +133,15 @@ export async function untilQuiet(
   const countInFlight = async (signal: AbortSignal): Promise<number> => {
     const all = await engine.containers({ project, signal });
     const containers = all.filter(({ id }) => only?.includes(id) ?? true);
-    const addresses = containers.flatMap(({ networks }) => networks[proxiedOn(networks, network)] ?? []);
+    const addresses = containers.flatMap(({ networks }) => networks[proxyNetworkOf(networks, network)] ?? []);
     // The IPv6 file is missing if the kernel has no IPv6.
     const argv = ['cat', '/proc/net/tcp', '/proc/net/tcp6'];
     const { stdout } = await engine.exec(caddyContainer, argv, { signal });
-    const connections = connectionsTo(stdout, addresses);
+    const connections = countConnectionsTo(stdout, addresses);
     if (connections === 0) return 0;
     const requests = await caddyRequests(signal).catch(() => []); // On failure, wait for streams too.
     const hosts = containers.flatMap(({ id, name }) => [name, upstreamName(id)]);
-    return withoutStreams(connections, requests, hosts);
+    return countNonStreamTraffic(connections, requests, hosts);
   };
   // The servers of the previous configuration still forward the requests that reach them.
   await pollUntilZero(
@@ -195,11 +197,11 @@ async function pollUntilZero(
 }
 
 /** Returns a container's DNS names and its address on the common network or on its tenant's. */
-export function namesOf(
+export function containerHostNames(
   { id, name, service, networks, aliases }: NamedContainer,
   commonNetwork: string,
 ): string[] {
-  const network = proxiedOn(networks, commonNetwork);
+  const network = proxyNetworkOf(networks, commonNetwork);
   const address = networks[network];
   return [name, upstreamName(id), service, ...(aliases[network] ?? []), ...(address ? [address] : [])];
 }
@@ -207,7 +209,10 @@ export function namesOf(
 type NamedContainer = Pick<Container, 'id' | 'name' | 'service' | 'networks' | 'aliases'>;
 
 /** Returns the number of requests in flight to these hosts according to Caddy, without streams. */
-export function requestsFor(hosts: readonly string[], requests: readonly Requests[]): number {
+export function countInFlightRequests(
+  hosts: readonly string[],
+  requests: readonly UpstreamRequests[],
+): number {
   const { plain, streams, both } = countsOf(hosts, requests);
   return Math.max(plain, both - streams);
 }
@@ -220,19 +225,19 @@ export function requestsFor(hosts: readonly string[], requests: readonly Request
  * @param connections the number of connections to the containers
  * @param hosts the names by which Caddy may address the containers
  */
-export function withoutStreams(
+export function countNonStreamTraffic(
   connections: number,
-  requests: readonly Requests[],
+  requests: readonly UpstreamRequests[],
   hosts: readonly string[],
 ): number {
   const { plain, streams } = countsOf(hosts, requests);
   return Math.max(plain, connections - streams);
 }
 
-function countsOf(hosts: readonly string[], requests: readonly Requests[]) {
+function countsOf(hosts: readonly string[], requests: readonly UpstreamRequests[]) {
   const names = new Set(hosts.map((host) => host.toLowerCase()));
   const own = requests.filter(({ host }) => host === undefined || names.has(host));
-  const sum = (counted: Requests['kind']) =>
+  const sum = (counted: UpstreamRequests['kind']) =>
     own.filter(({ kind }) => kind === counted).reduce((total, { count }) => total + count, 0);
   return { plain: sum('requests'), streams: sum('streams'), both: sum('both') };
 }

@@ -2,20 +2,20 @@ import { chmod, mkdir, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { z } from 'zod';
 import { isRepositoryAllowed } from '../../access/repositories.ts';
-import { dropOwnLines, isSealed } from '../../docker/compose/release-files.ts';
-import { markTrial } from '../../docker/compose/trial.ts';
-import { exists, placeDeployment } from '../../docker/folder.ts';
+import { isPinnedRelease, unpinRelease } from '../../docker/compose/release-files.ts';
+import { markAsPreview } from '../../docker/compose/trial.ts';
+import { createReleaseDir, exists } from '../../docker/folder.ts';
 import type { Git } from '../../git/git.ts';
-import { removeGivenUp } from '../../git/put-away.ts';
+import { removeAbandonedRelease } from '../../git/put-away.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import { type ActionOptions, percents } from './action.ts';
-import { deployment, onNode } from './kind.ts';
+import { type ActionOptions, createGitProgressReporter } from './action.ts';
+import { defineNodeStep, releaseLocationFields } from './kind.ts';
 
 /**
  * Copies the `.git` directory of another node's release into the new directory `into`. A peer of
  * version 0.1.0 sends the complete release. Fails if it is missing or the transfer is interrupted.
  */
-export type TakeRelease = (
+export type CopyReleaseFromNode = (
   node: string,
   release: { app: string; folder: string },
   into: string,
@@ -24,12 +24,12 @@ export type TakeRelease = (
 
 interface FetchDeps {
   git: Git;
-  takeRelease: TakeRelease;
+  takeRelease: CopyReleaseFromNode;
   deployRoot: string;
 }
 
 const schema = z.object({
-  ...deployment,
+  ...releaseLocationFields,
   kind: z.literal('fetch'),
   repo: z.string(),
   branch: z.string(),
@@ -63,17 +63,17 @@ type FetchResult = z.output<typeof fetchResult>;
  * Fetches a commit into a release directory, from another node or from the repository. Undo:
  * removes the directory, but saves the files that the release wrote there. Result: `fetchResult`.
  */
-export const fetch = onNode({
+export const fetchStep = defineNodeStep({
   schema,
   beforePlan: true,
   run: async (deps: FetchDeps, action, options): Promise<FetchResult> => {
     const fetched = await fetchRelease(deps, action, options);
-    if (action.hosts) await markTrial(action.folder, action.hosts);
+    if (action.hosts) await markAsPreview(action.folder, action.hosts);
     return { ...fetched, ...(action.bounds && { isBounded: true }) };
   },
 
   undo: async ({ deployRoot }, { folder }, _result, { signal }) => {
-    const leftovers = await removeGivenUp(deployRoot, folder, signal);
+    const leftovers = await removeAbandonedRelease(deployRoot, folder, signal);
     if (leftovers === undefined) return [];
     const { place, mounted } = leftovers;
     return [
@@ -99,10 +99,14 @@ async function fetchRelease(
   const isRestricted = bounds !== undefined && !bounds.ran.includes(commit);
   const allows = isRestricted ? (url: string) => isRepositoryAllowed(url, bounds.repositories) : undefined;
   const wasCheckedOut = await isCheckedOutAt(deps.git, folder, commit);
-  await deps.git.checkout(repo, branch, commit, folder, { signal, onLine: percents(report), allows });
+  await deps.git.checkout(repo, branch, commit, folder, {
+    signal,
+    onLine: createGitProgressReporter(report),
+    allows,
+  });
   // An existing pinned release may be running. In a new checkout, a pinned file can only come from
   // the repository, and must not be trusted.
-  if (!wasCheckedOut || !(await isSealed(folder))) await dropOwnLines(folder);
+  if (!wasCheckedOut || !(await isPinnedRelease(folder))) await unpinRelease(folder);
   return { commit };
 }
 
@@ -141,7 +145,7 @@ async function copyFromNode(
   if (commit === '')
     throw new CoveyError('invalid', `Cannot copy a release from ${from}: no commit was specified.`);
   if (await isCheckedOutAt(git, folder, commit)) return { commit };
-  await placeDeployment(folder, async (staging) => {
+  await createReleaseDir(folder, async (staging) => {
     const gitDir = join(staging, '.git');
     for (const each of [staging, gitDir]) {
       await mkdir(each);
@@ -164,7 +168,7 @@ async function copyFromNode(
       );
     });
     await rm(received, { recursive: true });
-    await dropOwnLines(staging);
+    await unpinRelease(staging);
   });
   return { commit };
 }

@@ -2,24 +2,24 @@ import { z } from 'zod';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { UNDONE } from '../../volumes/snapshot-name.ts';
-import type { Store } from '../../volumes/store.ts';
-import { keepOnlyCopy, removeKept } from '../../volumes/unchanged.ts';
+import { UNDONE_LABEL } from '../../volumes/snapshot-name.ts';
+import type { VolumeStore } from '../../volumes/store.ts';
+import { removeSavedVolume, snapshotIfOnlyCopy } from '../../volumes/unchanged.ts';
 
 /** Docker and the volume store: enough to find, replace and remove a node's volumes. */
 export interface VolumeDeps {
   engine: Engine;
-  store: Store;
+  store: VolumeStore;
 }
 
 /** Returns the remarks for the user in an undo's result. Each is printed after the node's name. */
-export const remarksOf = (result: unknown): string[] => z.array(z.string()).safeParse(result).data ?? [];
+export const undoRemarksOf = (result: unknown): string[] => z.array(z.string()).safeParse(result).data ?? [];
 
 /**
  * Checks that no running container uses the volumes, because it would keep writing to the data that
  * is replaced. Errors: `refused`.
  */
-export async function assertUnused(
+export async function assertVolumesUnused(
   deps: VolumeDeps,
   volumes: readonly string[],
   signal: AbortSignal,
@@ -61,7 +61,7 @@ async function checkUsersBeforeUndo(
  * Errors: `refused` while another container writes to one of the volumes.
  * @param app the app, if this node is its master, so that `covey restore` can use the saved data
  */
-export async function putBack(
+export async function revertVolumes(
   deps: VolumeDeps,
   snapshots: readonly (readonly [volume: string, snapshot: string])[],
   { signal, app }: { signal: AbortSignal; app?: string },
@@ -69,7 +69,7 @@ export async function putBack(
   const volumes = snapshots.map(([volume]) => volume);
   const remarks = await checkUsersBeforeUndo(deps, volumes, { signal, readersToo: false });
   for (const [volume, snapshot] of snapshots) {
-    const saved = await keepOnlyCopy(deps.store, volume, UNDONE, { signal });
+    const saved = await snapshotIfOnlyCopy(deps.store, volume, UNDONE_LABEL, { signal });
     await deps.store.restore(volume, snapshot, { keep: false, signal });
     if (saved === null) continue;
     remarks.push(
@@ -86,7 +86,7 @@ export async function putBack(
  * user. Errors: `refused` while another container has one of them mounted.
  * @param dockerVolumes volumes to remove from Docker too, which no container may still reference
  */
-export async function removeAdded(
+export async function removeAddedVolumes(
   deps: VolumeDeps,
   volumes: readonly string[],
   dockerVolumes: readonly string[],
@@ -95,10 +95,10 @@ export async function removeAdded(
   const { engine, store } = deps;
   const remarks = await checkUsersBeforeUndo(deps, volumes, { signal, readersToo: true });
   for (const volume of volumes) {
-    const saved = await keepOnlyCopy(store, volume, UNDONE, { signal });
+    const saved = await snapshotIfOnlyCopy(store, volume, UNDONE_LABEL, { signal });
     if (saved !== null) remarks.push(savedRemark(volume, saved));
     if (dockerVolumes.includes(volume))
-      await removeKept(volume, () => engine.removeVolume(volume, { signal }));
+      await removeSavedVolume(volume, () => engine.removeVolume(volume, { signal }));
     await store.remove(volume, { signal });
   }
   return remarks;
@@ -111,7 +111,7 @@ const savedRemark = (volume: string, snapshot: string) =>
  * Returns the running containers that can write to each volume. An undo waits for those that do not
  * belong to the app.
  */
-export async function writersOf(
+export async function findVolumeWriters(
   deps: VolumeDeps,
   volumes: readonly string[],
   signal: AbortSignal,

@@ -1,4 +1,4 @@
-import type { ActionSchema, NodeKind } from './kind.ts';
+import type { ActionSchema, NodeStepKind } from './kind.ts';
 
 /** Step kinds, together with the dependencies that they run with on this node. */
 export interface BoundSteps {
@@ -12,7 +12,7 @@ interface StepGroup<Kinds extends readonly AnyNodeKind[]> {
   bind: (deps: DepsOf<Kinds>) => BoundSteps;
 }
 
-type AnyNodeKind = { schema: ActionSchema; run: NodeKind<never, never>['run'] };
+type AnyNodeKind = { schema: ActionSchema; run: NodeStepKind<never, never>['run'] };
 
 /** The intersection of the dependencies that the kinds declare. */
 type DepsOf<Kinds extends readonly AnyNodeKind[]> = Kinds[number]['run'] extends (

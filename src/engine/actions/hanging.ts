@@ -1,5 +1,5 @@
 import type { Container } from '../../docker/containers.ts';
-import type { Used } from '../../docker/controls.ts';
+import type { ContainerUsage } from '../../docker/controls.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { sleepOrThrow } from '../../lib/sleep.ts';
 
@@ -28,7 +28,7 @@ const MAX_IDLE_BYTES_PER_SECOND = 50_000;
  * @param holdMs the maximum time for which a request is held
  * @param waitedMs the time for which the first request has been held
  */
-export function patienceOf(holdMs: number, waitedMs: number | undefined): number | undefined {
+export function hangTimeoutOf(holdMs: number, waitedMs: number | undefined): number | undefined {
   if (waitedMs === undefined) return undefined;
   const remainingMs = holdMs - waitedMs - UNDO_DURATION_MS;
   // If `IDLE_MS` is too late for the first requests, the later ones are still served.
@@ -43,7 +43,7 @@ export function patienceOf(holdMs: number, waitedMs: number | undefined): number
  * @param options.isSilent returns whether a container fails to respond on the port of a site
  * @param idle like `poll`, a duration in milliseconds that tests shorten
  */
-export async function untilHanging(
+export async function waitUntilHanging(
   engine: Pick<Engine, 'containers' | 'usage'>,
   options: { project: string; except: readonly string[]; patience: number; isSilent: () => boolean },
   signal: AbortSignal,
@@ -54,7 +54,10 @@ export async function untilHanging(
   for (;;) {
     // The `health` step also queries Docker, and reports any error.
     const sample = await measure(engine, options, signal).catch(() => undefined);
-    samples = sample === undefined ? [] : [...samples.filter(({ containersKey: of }) => of === sample.containersKey), sample];
+    samples =
+      sample === undefined
+        ? []
+        : [...samples.filter(({ containersKey: of }) => of === sample.containersKey), sample];
     // Compare with the newest sample that is old enough.
     const baseline = samples.findLast(({ at }) => sample !== undefined && sample.at - at >= idle);
     if (sample !== undefined && baseline !== undefined) {
@@ -70,7 +73,7 @@ export async function untilHanging(
 }
 
 /** The total usage of a set of containers at the time `at`, in milliseconds. */
-interface Sample extends Omit<Used, 'memory'> {
+interface Sample extends Omit<ContainerUsage, 'memory'> {
   containersKey: string;
   at: number;
 }

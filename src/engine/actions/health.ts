@@ -2,18 +2,18 @@ import { once } from 'node:events';
 import { request } from 'node:http';
 import { connect } from 'node:net';
 import { z } from 'zod';
-import { CLUSTER_NETWORK, proxiedOn } from '../../access/people.ts';
+import { CLUSTER_NETWORK, proxyNetworkOf } from '../../access/people.ts';
 import { type Upstream, upstreamSchema } from '../../app/definition/sites.ts';
-import { unnamedVolumes } from '../../docker/containers.ts';
+import { writableAnonymousVolumes } from '../../docker/containers.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { healthCheckReport, logTail } from '../../docker/start-failure.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences, withOutput } from '../../lib/output-block.ts';
 import { sleepOrThrow } from '../../lib/sleep.ts';
 import type { ActionOptions } from './action.ts';
-import { patienceOf, untilHanging } from './hanging.ts';
-import { deployment, onNode } from './kind.ts';
-import { firstName } from './names.ts';
+import { hangTimeoutOf, waitUntilHanging } from './hanging.ts';
+import { defineNodeStep, releaseLocationFields } from './kind.ts';
+import { canonicalContainerName } from './names.ts';
 
 /** The durations for readiness checks, in milliseconds. */
 export interface HealthTimes {
@@ -46,11 +46,11 @@ const MAX_RESTARTS = 5;
 const KNOWN_STEADY_MS = 300;
 
 /** The containers and ports to which the app's sites send requests. */
-export const sites = z.array(upstreamSchema);
+export const siteUpstreamsSchema = z.array(upstreamSchema);
 
 /** Service -> the ID of the image with which it is known to run. Null matches any image. */
 const knownImagesSchema = z.record(z.string(), z.string().nullable());
-export type Known = z.output<typeof knownImagesSchema>;
+export type KnownServiceImages = z.output<typeof knownImagesSchema>;
 
 /** `unnamed` lists the containers' writable anonymous volumes, as `service:/path`. */
 export const healthResult = z.object({ unnamed: z.array(z.string()) });
@@ -60,11 +60,11 @@ export const healthResult = z.object({ unnamed: z.array(z.string()) });
  * If the release hangs while requests are held, the step fails early enough for the previous
  * release to serve them. Result: `healthResult`.
  */
-export const health = onNode({
+export const healthStep = defineNodeStep({
   schema: z.object({
     kind: z.literal('health'),
-    ...deployment,
-    sites,
+    ...releaseLocationFields,
+    sites: siteUpstreamsSchema,
     /** The IDs of containers to ignore. */
     except: z.array(z.string()).optional(),
     /** Services that have run before. Without a healthcheck, they get a shorter wait. */
@@ -80,12 +80,12 @@ export const health = onNode({
     options,
   ) => {
     const { hold } = deps.cutover;
-    const hangTimeoutMs = patienceOf(hold, waited);
+    const hangTimeoutMs = hangTimeoutOf(hold, waited);
     const holdEnds = waited === undefined ? undefined : performance.now() + hold - waited;
     const isKnown = ({ service, imageId }: Container) =>
       knownImages[service] === null || knownImages[service] === imageId;
-    const up = await untilUp(deps, { ...action, isKnown, patience: hangTimeoutMs, holdEnds }, options);
-    return { unnamed: unnamedVolumes(up) };
+    const up = await waitUntilUp(deps, { ...action, isKnown, patience: hangTimeoutMs, holdEnds }, options);
+    return { unnamed: writableAnonymousVolumes(up) };
   },
   undo: null,
 });
@@ -100,7 +100,7 @@ export const health = onNode({
  * @param network the network on which Caddy reaches the containers; tests change it
  * @throws CoveyError `failed` if a container exits, times out, or hangs while requests are held
  */
-export async function untilUp(
+export async function waitUntilUp(
   { engine, health: { timeout, steady } }: HealthDeps,
   target: ReadinessTarget,
   { signal, report }: Pick<ActionOptions, 'signal' | 'report'>,
@@ -118,7 +118,7 @@ export async function untilUp(
   const unresponsive = new Set<string>();
   if (hangTimeoutMs !== undefined) {
     const options = { project, except, patience: hangTimeoutMs, isSilent: () => unresponsive.size > 0 };
-    untilHanging(engine, options, AbortSignal.any([signal, finished.signal])).then(
+    waitUntilHanging(engine, options, AbortSignal.any([signal, finished.signal])).then(
       () => hanging.abort(),
       () => undefined, // The watch is aborted when this function returns.
     );
@@ -209,7 +209,7 @@ async function checkReadiness(
   if (healthStatus !== 'none') return healthStatus === 'healthy' ? undefined : pending;
   if (ownSites.length === 0)
     return Date.now() - startedAt.getTime() >= options.steadyOf(container) ? undefined : pending;
-  const address = networks[proxiedOn(networks, options.network)];
+  const address = networks[proxyNetworkOf(networks, options.network)];
   options.silent.add(id);
   for (const { port, http } of ownSites) {
     const isUp = address !== undefined && (await responds({ address, port, http }, options.signal));
@@ -221,7 +221,7 @@ async function checkReadiness(
 
 /** Returns the sites that send requests to the container. */
 function sitesOf(container: Container, sites: readonly Upstream[]): Upstream[] {
-  return sites.filter((site) => site.container === firstName(container));
+  return sites.filter((site) => site.container === canonicalContainerName(container));
 }
 
 function isBroken(container: Container, sites: readonly Upstream[]): boolean {
@@ -292,7 +292,10 @@ function createDeadline(timeoutMs: number): ReadinessDeadline {
       const elapsedMs = performance.now() - waitStartedAt;
       const healthDeadlines = containers
         .filter(({ state, health }) => state === 'running' && health === 'starting')
-        .map(({ startedAt, healthTimeoutMs: healthWithin }) => elapsedMs + startedAt.getTime() + healthWithin - Date.now())
+        .map(
+          ({ startedAt, healthTimeoutMs: healthWithin }) =>
+            elapsedMs + startedAt.getTime() + healthWithin - Date.now(),
+        )
         .filter((due) => due > elapsedMs);
       if (healthDeadlines.length > 0) extendTo(Math.max(...healthDeadlines));
       else if (isStarting && containers.every(({ health }) => ['healthy', 'none'].includes(health)))
@@ -332,7 +335,7 @@ async function containerFailedError(
 }
 
 /**
- * Returns the error for containers that are not up after `after` milliseconds. `isEarly` is true if
+ * Returns the error for containers that are not up after `after` milliseconds. `isHoldAheadOfRecord` is true if
  * the release hangs while requests are held.
  */
 function timeoutError(

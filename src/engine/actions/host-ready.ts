@@ -1,15 +1,15 @@
-import { withoutUsers } from '../../access/repositories.ts';
+import { withoutUrlCredentials } from '../../access/repositories.ts';
 import { type HostNeeds, isSamePort, type PublishedPort } from '../../app/definition/host-needs.ts';
-import { isInTheWay, type Listener } from '../../docker/connections.ts';
+import { blocksBindAddress, type KernelListener } from '../../docker/connections.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { quoted } from '../../lib/command.ts';
+import { shellQuote } from '../../lib/command.ts';
 import { CoveyError, type ErrorReason } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 
 /** Information about the node that does not come from the Docker API. */
-export interface Host {
+export interface HostProbe {
   /** Returns the sockets on which the host's programs listen. */
-  listeners(): Promise<readonly Listener[]>;
+  listeners(): Promise<readonly KernelListener[]>;
   /** Returns the inodes of the sockets of covey's HAProxy. */
   haproxySockets(signal: AbortSignal): Promise<ReadonlySet<string>>;
   /** Returns Docker's data directory, free bytes and free inodes (undefined if unlimited). */
@@ -39,7 +39,7 @@ interface HostReadyDeps {
     Engine,
     'containers' | 'isInSwarm' | 'networks' | 'networkProblem' | 'publishedPorts' | 'volumes'
   >;
-  host: Host;
+  host: HostProbe;
 }
 
 /** The minimum free bytes and inodes: a container needs a few small files and Docker's metadata. */
@@ -80,7 +80,7 @@ interface Obstacle {
   reason?: ErrorReason;
 }
 
-async function fullDisk(host: Host): Promise<Obstacle[]> {
+async function fullDisk(host: HostProbe): Promise<Obstacle[]> {
   const { root, free, files = Number.POSITIVE_INFINITY } = await host.dockerDisk();
   if (free >= MIN_DISK.free && files >= MIN_DISK.files) return [];
   const fix =
@@ -116,7 +116,7 @@ async function portsInUse(
       // The kernel's table does not show whether a socket is IPv6-only.
       if (address.includes(':')) return undefined;
       return listeners.find(
-        (each) => each.port === port && each.protocol === protocol && isInTheWay(each, address),
+        (each) => each.port === port && each.protocol === protocol && blocksBindAddress(each, address),
       );
     });
     const [holder] = holders;
@@ -138,7 +138,7 @@ async function portsInUse(
 }
 
 async function missingSecrets(
-  host: Host,
+  host: HostProbe,
   { name: app, first }: Pick<AppIdentity, 'name' | 'first'>,
   external: HostNeeds['external'],
   signal: AbortSignal,
@@ -147,11 +147,11 @@ async function missingSecrets(
   const absent = names.length === 0 ? [] : await host.missingSecrets(app, names, signal, first);
   // The user in the URL does not affect the app's identity, and a password would be masked.
   const [appArgument, branch] = first
-    ? [withoutUsers(first.repo), ` --branch ${quoted(first.branch)}`]
+    ? [withoutUrlCredentials(first.repo), ` --branch ${shellQuote(first.branch)}`]
     : [app, ''];
   return absent.map((name) => ({
     what: `external secret ${name} is not set`,
-    cure: `Run \`covey secret set ${quoted(appArgument)} ${quoted(name)}${branch}\`.`,
+    cure: `Run \`covey secret set ${shellQuote(appArgument)} ${shellQuote(name)}${branch}\`.`,
     reason: 'missing-secret',
   }));
 }
@@ -175,7 +175,7 @@ async function missingExternals(
     .filter(({ kind }) => !(kind === 'network' && mayBeSwarmNetwork))
     .map(({ kind, name }) => ({
       what: `external ${kind} ${name} does not exist`,
-      cure: `Run \`docker ${kind} create ${quoted(name)}\` on the node, or remove \`external\` from the compose file.`,
+      cure: `Run \`docker ${kind} create ${shellQuote(name)}\` on the node, or remove \`external\` from the compose file.`,
     }));
 }
 
@@ -191,9 +191,9 @@ async function networkObstacles(
   const problem = await engine.networkProblem(absent, { signal });
   if (problem === undefined) return [];
   const names = absent.map(({ name }) => name).join(', ');
-  return [{ what: `Docker cannot create network ${names}: ${problem}`, cure: NO_POOL }];
+  return [{ what: `Docker cannot create network ${names}: ${problem}`, cure: ADDRESS_POOL_HINT }];
 }
 
-export const NO_POOL =
+export const ADDRESS_POOL_HINT =
   'Run `docker network prune` to remove unused networks, or allow more networks with `default-address-pools` in /etc/docker/daemon.json. ' +
   'In that file, also set `bip` to the current address of docker0 (usually 172.17.0.1/16), or that address will change.';

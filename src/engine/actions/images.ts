@@ -1,26 +1,31 @@
 import { z } from 'zod';
-import { type Origins, originsSchema } from '../../app/origins.ts';
+import { type ImageOrigins, originsSchema } from '../../app/origins.ts';
 import type { Compose } from '../../docker/compose/compose.ts';
-import type { Members } from '../../docker/compose/members.ts';
-import { dropOwnLines, isSealed, readSealed } from '../../docker/compose/release-files.ts';
-import { type LogBounds, tenantOf } from '../../docker/compose/sealed.ts';
+import type { MemberPlacement } from '../../docker/compose/members.ts';
+import { isPinnedRelease, readPinnedModel, unpinRelease } from '../../docker/compose/release-files.ts';
+import { type ContainerLogLimits, tenantOfPinnedModel } from '../../docker/compose/sealed.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { foreignArchitecture } from '../../docker/images/architecture.ts';
-import { builtName, digestsIn, keptName, keptRepository } from '../../docker/images/image-name.ts';
+import {
+  builtImageName,
+  repositoryDigestsOf,
+  retainedImageName,
+  retainedImageRepository,
+} from '../../docker/images/image-name.ts';
 import { isOtherArchitecture, NODE_ARCHITECTURE } from '../../lib/architecture.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
-import { images } from '../results.ts';
-import { type ActionOptions, lines } from './action.ts';
-import type { Tenants } from './admit.ts';
-import { deployment, onNode, services } from './kind.ts';
+import { imageIdsSchema } from '../results.ts';
+import { type ActionOptions, createLineReporter } from './action.ts';
+import type { NodeTenants } from './admit.ts';
+import { defineNodeStep, releaseLocationFields, serviceSubsetSchema } from './kind.ts';
 
 /**
  * Copies images from another node, by their names on that node. Only the layers that this node does
  * not have are transferred. Returns the number of bytes received. Errors: `not-found` if the other
  * node does not have an image, `refused` if Docker's disk is too full, `unavailable`, `failed`.
  */
-export type TakeImages = (
+export type CopyImagesFromNode = (
   node: string,
   names: readonly string[],
   options: Pick<ActionOptions, 'signal' | 'report'>,
@@ -33,17 +38,17 @@ interface BuildDeps {
   address(node: string): Promise<string | undefined>;
   compose: Compose;
   engine: Engine;
-  tenants: Pick<Tenants, 'ownerOf' | 'tenancy' | 'cgroup'>;
+  tenants: Pick<NodeTenants, 'ownerOf' | 'tenancy' | 'cgroup'>;
   /** Undefined if the peers have no certificates, which image transfers require. */
-  takeImages: TakeImages | undefined;
+  takeImages: CopyImagesFromNode | undefined;
   /** Log limits for containers whose compose file sets none. Undefined keeps Docker's defaults. */
-  logBounds: LogBounds | undefined;
+  logBounds: ContainerLogLimits | undefined;
 }
 
 /** The image IDs of a release, by name in the compose files (`images`) and by service. */
 export const buildResult = z.object({
-  images,
-  services: images,
+  images: imageIdsSchema,
+  services: imageIdsSchema,
   /** The sources of the images that were pulled or built. See `ImageOrigins`. */
   origins: originsSchema.optional(),
   /** The node's CPU architecture. Absent before version 0.3.0. */
@@ -61,13 +66,13 @@ type ImageIds = Readonly<Record<string, string>>;
 
 const schema = z.object({
   kind: z.literal('build'),
-  ...deployment,
+  ...releaseLocationFields,
   /** The running images, by name. They are retained even if the release reuses their names. */
-  images,
+  images: imageIdsSchema,
   /** The images that the release should use, by name. All others are pulled or built. */
-  reuse: images,
+  reuse: imageIdsSchema,
   /** Like `reuse`, but by service, and with priority. Filled in from the step `from`, if set. */
-  ids: images.optional(),
+  ids: imageIdsSchema.optional(),
   from: z.string().optional(),
   /** The CPU architecture of the node that ran the images of `reuse` and `ids`, if known. */
   sourceArchitecture: z.string().optional(),
@@ -79,7 +84,7 @@ const schema = z.object({
   missing: z.boolean().optional(),
   /** Pull base images and all other images, even if they are already on the node. */
   newest: z.boolean().optional(),
-  services,
+  services: serviceSubsetSchema,
   /** The tenant who owns the app. Absent means the owner in the record, if any. */
   owner: z.string().optional(),
   /** The services whose members must reach each other, and the nodes that run them. */
@@ -92,7 +97,7 @@ const schema = z.object({
  *
  * Result: `buildResult`. A peer of version 0.1.0 returns no result and supports only `reuse`.
  */
-export const build = onNode({
+export const buildStep = defineNodeStep({
   schema,
   leftToOthers: true, // A slave gets any missing images when it takes over.
   fill: (action, { results }) => {
@@ -109,9 +114,9 @@ export const build = onNode({
     const added: string[] = [];
     /** Tags the image so that it is retained. Returns false if it is not on this node. */
     const retainImage = async (id: string): Promise<boolean> => {
-      const name = keptName(project, id);
+      const name = retainedImageName(project, id);
       if ((await engine.imageId(name, { signal })) !== undefined) return true;
-      const isTagged = await engine.tagImage(id, name, { signal }).then(() => true, isMissing);
+      const isTagged = await engine.tagImage(id, name, { signal }).then(() => true, falseIfNotFound);
       if (isTagged) added.push(name);
       return isTagged;
     };
@@ -134,14 +139,14 @@ export const build = onNode({
     }
     const copied = await copyFromSource(deps, action, absent, options);
     for (const [service, id] of copied) ids[service] = id;
-    added.push(...new Set(copied.map(([, id]) => keptName(project, id))));
+    added.push(...new Set(copied.map(([, id]) => retainedImageName(project, id))));
     const unusable = await unusableServices(engine, action, { declared, ids }, options);
     for (const service of unusable) delete ids[service];
     const others = Object.keys(declared).filter(
       (service) => isSelected(service) && ids[service] === undefined,
     );
 
-    let origins: Origins = {};
+    let origins: ImageOrigins = {};
     const result = () => {
       const named = Object.entries(ids).map(([service, id]) => [declared[service]?.name ?? service, id]);
       const from = Object.keys(origins).length > 0 && { origins };
@@ -153,20 +158,20 @@ export const build = onNode({
         added,
       };
     };
-    const nameOf = (service: string) => ids[service] && keptName(project, ids[service]);
+    const nameOf = (service: string) => ids[service] && retainedImageName(project, ids[service]);
     const owner = action.owner ?? deps.tenants.ownerOf(project);
     // Do not pin again if nothing has changed, because the app may be running from this directory.
     if (
       others.length === 0 &&
       Object.entries(declared).every(([service, { pinned: sealed }]) => sealed === nameOf(service)) &&
       // An older peer may have pinned a tenant's release as if it were an operator's.
-      tenantOf(await readSealed(folder)) === owner
+      tenantOfPinnedModel(await readPinnedModel(folder)) === owner
     )
       return result();
     if (action.giverOnly) assertNamedByDigest(declared, others);
     // Any other logging driver was chosen by the node's admin, along with its log retention.
     const hasDefaultLogging = (await engine.loggingDriver({ signal })) === 'json-file';
-    await dropOwnLines(folder);
+    await unpinRelease(folder);
     const request = { declared, others, tenant: owner };
     const fresh = await pullOrBuild(deps, action, request, options);
     origins = fresh.origins;
@@ -174,10 +179,10 @@ export const build = onNode({
       ids[service] = id;
       await retainImage(id);
       // A multi-platform image can have the same ID, and so the same name, as the unusable one.
-      if (unusable.includes(service)) await engine.tagImage(id, keptName(project, id), { signal });
+      if (unusable.includes(service)) await engine.tagImage(id, retainedImageName(project, id), { signal });
     }
     const named = Object.fromEntries(
-      Object.entries(ids).map(([service, id]) => [service, keptName(project, id)]),
+      Object.entries(ids).map(([service, id]) => [service, retainedImageName(project, id)]),
     );
     // Pinning takes no signal. If it were aborted, an app that runs from this directory would be
     // started by image names again.
@@ -197,9 +202,9 @@ export const build = onNode({
       await engine.untagImage(name, { signal });
     // A failed or aborted build leaves tags for the services that it had completed.
     const isNeeded = await hasUnpinnedContainers(await engine.containers({ project, signal }));
-    for (const alias of await engine.imageNames(keptRepository(project), { signal })) {
+    for (const alias of await engine.imageNames(retainedImageRepository(project), { signal })) {
       if (!alias.startsWith(aliasOf(project, ''))) continue;
-      const name = builtName(project, alias.slice(aliasOf(project, '').length));
+      const name = builtImageName(project, alias.slice(aliasOf(project, '').length));
       const id = await engine.imageId(alias, { signal });
       if (!isNeeded && (await engine.imageId(name, { signal })) === id)
         await engine.untagImage(name, { signal });
@@ -212,7 +217,7 @@ export const build = onNode({
 async function locateMembers(
   { node, address }: BuildDeps,
   { services, nodes }: { services: string[]; nodes: string[] },
-): Promise<Members> {
+): Promise<MemberPlacement> {
   const lookups = await Promise.all(nodes.map(async (each) => [each, await address(each)] as const));
   const addresses = Object.fromEntries(
     lookups.flatMap(([each, ip]) => (ip === undefined ? [] : [[each, ip]])),
@@ -238,12 +243,12 @@ async function findRedundantTags(
 }
 
 /** Returns a built image's temporary tag, until it is retained. No other app can reassign it. */
-const aliasOf = (project: string, service: string) => `${keptRepository(project)}:built-${service}`;
+const aliasOf = (project: string, service: string) => `${retainedImageRepository(project)}:built-${service}`;
 
 /** Returns whether any container is from version 0.1.0, which recreates it by its image's name. */
 async function hasUnpinnedContainers(containers: readonly Pick<Container, 'workingDir'>[]): Promise<boolean> {
   for (const { workingDir } of containers)
-    if (workingDir !== '' && !(await isSealed(workingDir))) return true;
+    if (workingDir !== '' && !(await isPinnedRelease(workingDir))) return true;
   return false;
 }
 
@@ -255,7 +260,7 @@ async function copyFromSource(
   options: ActionOptions,
 ): Promise<typeof requested> {
   if (takeImages === undefined || giver === undefined || requested.length === 0) return [];
-  const names = new Set(requested.map(([, id]) => keptName(project, id)));
+  const names = new Set(requested.map(([, id]) => retainedImageName(project, id)));
   try {
     await takeImages(giver, [...names], options);
     return requested;
@@ -282,7 +287,10 @@ async function unusableServices(
   const unusable: string[] = [];
   for (const [service, id] of Object.entries(ids)) {
     const platform = declared[service]?.platform;
-    const architecture = await foreignArchitecture(engine, keptName(project, id), { platform, signal });
+    const architecture = await foreignArchitecture(engine, retainedImageName(project, id), {
+      platform,
+      signal,
+    });
     if (architecture === undefined) continue;
     const message = `The image of service ${service} is for ${architecture}, and this node is ${NODE_ARCHITECTURE}.`;
     if (giverOnly) {
@@ -318,7 +326,7 @@ async function pullOrBuild(
     tenant,
   }: { declared: DeclaredImages; others: readonly string[]; tenant: string | undefined },
   { signal, report }: ActionOptions,
-): Promise<{ ids: ImageIds; origins: Origins }> {
+): Promise<{ ids: ImageIds; origins: ImageOrigins }> {
   if (others.length === 0) return { ids: {}, origins: {} };
   let cgroup: string | undefined;
   if (tenant !== undefined && others.some((service) => declared[service]?.isBuilt)) {
@@ -330,14 +338,14 @@ async function pullOrBuild(
         'This node cannot limit the resources that RUN instructions use. See docs/reference/tenants.md.',
       );
   }
-  const options = { signal, onLine: lines(report), services: others, tenant, newest };
+  const options = { signal, onLine: createLineReporter(report), services: others, tenant, newest };
   const alias = (service: string) => aliasOf(project, service);
   await compose.pull(folder, project, { ...options, missing });
   const bases = await compose.build(folder, project, { ...options, alias, cgroup });
   const digestOf = async (name: string) =>
-    digestsIn(name, (await engine.image(name, { signal }))?.digests)[0] ?? '';
+    repositoryDigestsOf(name, (await engine.image(name, { signal }))?.digests)[0] ?? '';
   const ids: Record<string, string> = {};
-  const origins: Record<string, Origins[string]> = {};
+  const origins: Record<string, ImageOrigins[string]> = {};
   for (const service of others) {
     const { name = '', isBuilt = false } = declared[service] ?? {};
     const id = await engine.imageId(isBuilt ? alias(service) : name, { signal });
@@ -368,7 +376,7 @@ async function assertBuildPolicySupported(engine: Engine, signal: AbortSignal): 
 }
 
 /** A rejection handler that returns false for a `not-found` error and rethrows any other. */
-export function isMissing(thrown: unknown): false {
+export function falseIfNotFound(thrown: unknown): false {
   if (asCoveyError(thrown).code === 'not-found') return false;
   throw thrown;
 }
@@ -376,11 +384,11 @@ export function isMissing(thrown: unknown): false {
 /**
  * Returns the images of the project's containers. Only peers of version 0.1.0 request this step.
  */
-export const retain = onNode({
+export const retainStep = defineNodeStep({
   schema: z.object({
     kind: z.literal('retain'),
     project: z.string(),
-    images,
+    images: imageIdsSchema,
     /** The IDs of containers to ignore. */
     except: z.array(z.string()).optional(),
     names: z.array(z.string()).optional(),
@@ -401,7 +409,7 @@ export const retain = onNode({
  * deletes the images that have no other tag. An image that another app may use as a base still has
  * its repository's tag, and stays.
  */
-export const prune = onNode({
+export const pruneStep = defineNodeStep({
   schema: z.object({
     kind: z.literal('prune'),
     project: z.string(),
@@ -431,9 +439,9 @@ export const prune = onNode({
     { signal, report },
   ) => {
     const used = (await engine.containers({ project, signal })).map(({ imageId }) => imageId);
-    const retained = new Set([...keep, ...used].map((id) => keptName(project, id)));
+    const retained = new Set([...keep, ...used].map((id) => retainedImageName(project, id)));
     const built = everything ? Object.values(await engine.builtNames(project, { signal })) : [];
-    const all = await engine.imageNames(keptRepository(project), { signal });
+    const all = await engine.imageNames(retainedImageRepository(project), { signal });
     for (const name of [...all.filter((each) => !retained.has(each)), ...names, ...built]) {
       const isRemoved = await engine.untagImage(name, { signal });
       report(-1, isRemoved ? `removed ${name}` : `${name} is in use`);

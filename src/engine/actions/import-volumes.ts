@@ -2,10 +2,10 @@ import { dirname } from 'node:path';
 import { z } from 'zod';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { mountPoints } from '../../lib/files.ts';
-import { originsOf } from '../../volumes/unchanged.ts';
+import { readVolumeOrigins } from '../../volumes/unchanged.ts';
 import { assertCopyable } from '../../volumes/whole.ts';
-import { assertUnused, type VolumeDeps } from './given-up.ts';
-import { onNode } from './kind.ts';
+import { assertVolumesUnused, type VolumeDeps } from './given-up.ts';
+import { defineNodeStep } from './kind.ts';
 
 const schema = z.object({
   kind: z.literal('import'),
@@ -30,7 +30,7 @@ type ImportAction = z.output<typeof schema>;
  * the local one may be partly deleted. Docker finds it by its name, whichever driver the previous
  * release declares.
  */
-export const importVolumes = onNode({
+export const importStep = defineNodeStep({
   schema,
   run: async (deps: VolumeDeps, action, { signal, report }) => {
     const { engine, store } = deps;
@@ -51,9 +51,13 @@ export const importVolumes = onNode({
           );
         });
         if (action.checkOnly) continue;
-        await assertUnused(deps, [name], signal);
+        await assertVolumesUnused(deps, [name], signal);
         report(-1, name);
-        const copy = await store.snapshotDirectory(name, local.folder, { label: action.label, copyOnWrite, signal });
+        const copy = await store.snapshotDirectory(name, local.folder, {
+          label: action.label,
+          copyOnWrite,
+          signal,
+        });
         for (const { id } of containers) await engine.removeContainer(id, { signal });
         if (!action.snapshotOnly) {
           if (copy === null) await store.create(name, { copyOnWrite, signal });
@@ -91,7 +95,7 @@ async function isImported(
   { label, snapshotOnly }: ImportAction,
 ): Promise<boolean> {
   if (snapshotOnly) return false;
-  const origins = await originsOf(store, [volume]);
+  const origins = await readVolumeOrigins(store, [volume]);
   const snapshots = await store.snapshots(volume);
   return snapshots.some(({ mark, subvolume }) => mark === label && origins.has(subvolume.uuid));
 }

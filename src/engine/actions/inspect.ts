@@ -1,28 +1,28 @@
 import { join } from 'node:path';
 import { z } from 'zod';
-import { type Limits, limitsSchema } from '../../access/people.ts';
+import { limitsSchema, type TenantLimits } from '../../access/people.ts';
 import { engineRequirements } from '../../app/definition/compose-keys.ts';
 import { describeRelease, noLongerAllowedWarning } from '../../app/definition/describe.ts';
 import { mountedPaths } from '../../app/outside.ts';
-import { examineOwned } from '../../app/tenant/examine.ts';
-import { formatRefusal, refusedTo } from '../../app/tenant/refusal.ts';
-import { takesOf } from '../../app/tenant/takes.ts';
+import { validateTenantRelease } from '../../app/tenant/examine.ts';
+import { formatPolicyViolation, policyViolationError } from '../../app/tenant/refusal.ts';
+import { resourceTotalsOf } from '../../app/tenant/takes.ts';
 import { assertServiceJson } from '../../consul/service-rules.ts';
 import { openCheckout } from '../../docker/compose/checkout.ts';
 import type { Compose } from '../../docker/compose/compose.ts';
 import {
-  dropOwnLines,
-  filesAmong,
+  findFilePaths,
   readReleaseFile,
   readServiceJson,
+  unpinRelease,
 } from '../../docker/compose/release-files.ts';
-import { scriptService } from '../../docker/compose/script-inside.ts';
+import { findScriptService } from '../../docker/compose/script-inside.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { exists } from '../../docker/folder.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning, readWarnings, warningFields } from '../../lib/warnings.ts';
-import { deployment, onNode } from './kind.ts';
+import { defineNodeStep, releaseLocationFields } from './kind.ts';
 import { checkPreview } from './preview-check.ts';
 
 interface InspectDeps {
@@ -36,9 +36,9 @@ interface InspectDeps {
  * Reads and validates the fetched release. If `before` is set, the release is also compared with
  * the running release in that directory. Result: `releaseSchema`.
  */
-export const inspect = onNode({
+export const inspectStep = defineNodeStep({
   schema: z.object({
-    ...deployment,
+    ...releaseLocationFields,
     kind: z.literal('inspect'),
     commit: z.string(),
     before: z.string().optional(),
@@ -72,7 +72,7 @@ export const inspect = onNode({
       project,
       commit,
       folder,
-      files: await filesAmong(mountedPaths(config)),
+      files: await findFilePaths(mountedPaths(config)),
       driver,
       hasUpdateScript: await exists(join(folder, 'update.sh')),
       hasPostMigrateScript: await exists(join(folder, 'post_migrate.sh')),
@@ -85,11 +85,11 @@ export const inspect = onNode({
     warnings.push(...(await checkEngineVersion(engine, config, { isOld, signal })));
     const inspected = { ...release, ...warningFields([...readWarnings(release), ...warnings]) };
     if (!owned) return inspected;
-    if (await hasScript(folder)) scriptService(config);
+    if (await hasScript(folder)) findScriptService(config);
     return {
       ...inspected,
-      takes: takesOf(config),
-      takesBeside: takesOf(config, release.balanced?.services ?? []),
+      takes: resourceTotalsOf(config),
+      takesBeside: resourceTotalsOf(config, release.balanced?.services ?? []),
     };
   },
   undo: null,
@@ -131,18 +131,18 @@ async function checkTenantPolicy(
     folder: string;
     project: string;
     driver: string;
-    owned: { name: string; limits: Limits; taken: string[]; ran: boolean };
+    owned: { name: string; limits: TenantLimits; taken: string[]; ran: boolean };
     signal: AbortSignal;
   },
 ): Promise<Problem[]> {
   const { folder, project, driver, owned, signal } = options;
   const { name, limits, taken, ran } = owned;
   // Otherwise a repository could supply the pinned file, which Compose reads instead of all others.
-  await dropOwnLines(folder);
+  await unpinRelease(folder);
   const checkout = openCheckout(folder, () => compose.config(folder, project, { signal, allProfiles: true }));
-  const { refusals } = await examineOwned(checkout, { limits, project, folder, driver, taken });
-  if (refusals.length > 0 && !ran) throw refusedTo(name, refusals);
-  return refusals.map((refusal) => noLongerAllowedWarning(formatRefusal(refusal)));
+  const { refusals } = await validateTenantRelease(checkout, { limits, project, folder, driver, taken });
+  if (refusals.length > 0 && !ran) throw policyViolationError(name, refusals);
+  return refusals.map((refusal) => noLongerAllowedWarning(formatPolicyViolation(refusal)));
 }
 
 /**

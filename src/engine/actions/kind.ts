@@ -1,16 +1,16 @@
 import { z } from 'zod';
 import type { Problem } from '../../lib/problem.ts';
-import { type Results, snapshotsOf } from '../results.ts';
+import { type StepResults, snapshotsFromStep } from '../results.ts';
 import type { ActionOptions, CoordinatorDeps, CoordinatorOptions } from './action.ts';
 
 /** The fields that locate a release on a node: its directory and its Compose project. */
-export const deployment = { folder: z.string(), project: z.string() };
+export const releaseLocationFields = { folder: z.string(), project: z.string() };
 
 /**
  * The services that run on a node other than the master, or that a deploy replaces. Absent means
  * all.
  */
-export const services = z.array(z.string()).optional();
+export const serviceSubsetSchema = z.array(z.string()).optional();
 
 /** The schema of an action, which is plain data with a `kind` as its discriminator. */
 export type ActionSchema = z.ZodObject<{ kind: z.ZodLiteral<string> }>;
@@ -42,7 +42,7 @@ interface Traits<A> {
 }
 
 /** A step kind that runs on a node. `run` and `undo` must be idempotent. */
-export interface NodeKind<A, Deps = unknown> extends Traits<A> {
+export interface NodeStepKind<A, Deps = unknown> extends Traits<A> {
   by: 'node';
   /** Returns plain data, which is stored in the journal and used to fill in later steps. */
   run: (deps: Deps, action: A, options: ActionOptions) => Promise<unknown>;
@@ -52,21 +52,21 @@ export interface NodeKind<A, Deps = unknown> extends Traits<A> {
    */
   undo: ((deps: Deps, action: A, result: unknown, options: ActionOptions) => Promise<unknown>) | null;
   /** Completes the action just before it runs. Returns undefined to skip it. Errors: `failed`. */
-  fill?(action: A, given: Given): A | undefined;
+  fill?(action: A, given: FillContext): A | undefined;
   /** The app works without this step, so it is skipped if an older peer does not support it. */
   optional?: true;
 }
 
 /** A step kind that runs on the coordinator. */
-export interface CoordinatorKind<A> extends Traits<A> {
+export interface CoordinatorStepKind<A> extends Traits<A> {
   by: 'coordinator';
   run(deps: CoordinatorDeps, action: A, options: CoordinatorOptions): Promise<void>;
   undo: ((deps: CoordinatorDeps, action: A, signal: AbortSignal) => Promise<void>) | null;
 }
 
 /** The information that is available only when a step is about to run. */
-export interface Given {
-  results: Results;
+export interface FillContext {
+  results: StepResults;
   /** How long requests have been held, in milliseconds. Undefined if there is no hold. */
   waited: number | undefined;
   /** How long both nodes have been holding new requests, in ms. Undefined if there is no hold. */
@@ -80,20 +80,23 @@ type WithSchema<S, K> = { schema: S } & K;
 /**
  * Defines a step kind that runs on a node. `run` declares the dependencies in its first parameter.
  */
-export function onNode<S extends ActionSchema, Deps>(
-  kind: WithSchema<S, Omit<NodeKind<z.output<S>, Deps>, 'by'>>,
-): WithSchema<S, NodeKind<z.output<S>, Deps>> {
+export function defineNodeStep<S extends ActionSchema, Deps>(
+  kind: WithSchema<S, Omit<NodeStepKind<z.output<S>, Deps>, 'by'>>,
+): WithSchema<S, NodeStepKind<z.output<S>, Deps>> {
   return { by: 'node', ...kind };
 }
 
 /** Defines a step kind that runs on the coordinator. */
-export function byCoordinator<S extends ActionSchema>(
-  kind: WithSchema<S, Omit<CoordinatorKind<z.output<S>>, 'by'>>,
-): WithSchema<S, CoordinatorKind<z.output<S>>> {
+export function defineCoordinatorStep<S extends ActionSchema>(
+  kind: WithSchema<S, Omit<CoordinatorStepKind<z.output<S>>, 'by'>>,
+): WithSchema<S, CoordinatorStepKind<z.output<S>>> {
   return { by: 'coordinator', ...kind };
 }
 
 /** A `fill` function that copies `snapshots` from the result of the step `from`, if that is set. */
-export function withSnapshots<A extends { from?: string | undefined }>(action: A, { results }: Given): A {
-  return action.from ? { ...action, snapshots: snapshotsOf(results, action.from) } : action;
+export function fillSnapshots<A extends { from?: string | undefined }>(
+  action: A,
+  { results }: FillContext,
+): A {
+  return action.from ? { ...action, snapshots: snapshotsFromStep(results, action.from) } : action;
 }

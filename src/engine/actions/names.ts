@@ -5,7 +5,7 @@ import type { Engine } from '../../docker/engine.ts';
  * Returns the name that a container would have as the only one of its service. Compose gives higher
  * numbers to additional containers.
  */
-export function firstName({ name, number }: Pick<Container, 'name' | 'number'>): string {
+export function canonicalContainerName({ name, number }: Pick<Container, 'name' | 'number'>): string {
   return isNumbered({ name, number }) ? `${name.slice(0, -`${number}`.length)}1` : name;
 }
 
@@ -14,14 +14,14 @@ export function firstName({ name, number }: Pick<Container, 'name' | 'number'>):
  * expect. A start-first container has a higher number, and Compose passes that number on to the
  * container's replacement.
  */
-export async function settleNames(
+export async function normalizeContainerNames(
   engine: Pick<Engine, 'containers' | 'renameContainer'>,
   project: string,
   signal: AbortSignal,
 ): Promise<void> {
   const containers = await engine.containers({ project, signal });
   for (const container of containers) {
-    const name = firstName(container);
+    const name = canonicalContainerName(container);
     // Containers of `docker compose run` are not numbered. Several replicas keep their own numbers.
     const others = containers.filter((each) => each !== container && each.service === container.service);
     const isAlone = !others.some((other) => other.name === name || isNumbered(other));

@@ -1,9 +1,9 @@
 import { foreignUpstreams } from '../../app/definition/preview-upstreams.ts';
 import type { Release } from '../../app/release.ts';
-import { pathsNamed } from '../../app/tenant/judge.ts';
-import { leavingPaths } from '../../docker/compose/checkout.ts';
+import { referencedHostPaths } from '../../app/tenant/judge.ts';
+import { findEscapingPaths } from '../../docker/compose/checkout.ts';
 import { readReleaseFile } from '../../docker/compose/release-files.ts';
-import { readTrial } from '../../docker/compose/trial.ts';
+import { readPreviewHosts } from '../../docker/compose/trial.ts';
 import { liveEndpoints } from '../../docker/preview/endpoints.ts';
 import { PREVIEW_NOTES, previewModelSchema, previewNotesSchema } from '../../docker/preview/model.ts';
 import { CoveyError } from '../../lib/errors.ts';
@@ -23,11 +23,11 @@ export async function checkPreview(options: {
   nodes: readonly string[] | undefined;
 }): Promise<Problem[]> {
   const { folder, config, release, nodes = [] } = options;
-  if ((await readTrial(folder)) === undefined) return [];
+  if ((await readPreviewHosts(folder)) === undefined) return [];
   const model = previewModelSchema.parse(await config());
   if (model[PREVIEW_NOTES] === undefined) return [];
   const notes = previewNotesSchema.parse(model[PREVIEW_NOTES]);
-  const links = await leavingPaths(folder, pathsNamed(model));
+  const links = await findEscapingPaths(folder, referencedHostPaths(model));
   const refusals = [
     ...notes.refusals,
     ...[...links].map((path) => `.${path.slice(folder.length)} is a symbolic link out of the repository`),

@@ -1,12 +1,12 @@
 import { z } from 'zod';
-import { assertSnapshotName, REMOVED } from '../../volumes/snapshot-name.ts';
-import type { Store } from '../../volumes/store.ts';
-import { isUnchangedSince } from '../../volumes/unchanged.ts';
+import { assertSnapshotName, REMOVED_LABEL } from '../../volumes/snapshot-name.ts';
+import type { VolumeStore } from '../../volumes/store.ts';
+import { isVolumeUnchangedSince } from '../../volumes/unchanged.ts';
 import type { MountGuard } from '../guards/mounts.ts';
-import { snapshotsOf } from '../results.ts';
+import { snapshotsFromStep } from '../results.ts';
 import { removeContainers, stopContainers } from './containers.ts';
-import { assertUnused, putBack, removeAdded, type VolumeDeps } from './given-up.ts';
-import { onNode, withSnapshots } from './kind.ts';
+import { assertVolumesUnused, removeAddedVolumes, revertVolumes, type VolumeDeps } from './given-up.ts';
+import { defineNodeStep, fillSnapshots } from './kind.ts';
 
 export interface IncomingVolumeDeps extends VolumeDeps {
   /** Allows mounting volumes here before the record names this node as their master. */
@@ -22,7 +22,7 @@ const snapshots = z.record(z.string(), z.string());
  *
  * Undo: stops the project and removes the volumes that did not exist before.
  */
-export const restore = onNode({
+export const restoreStep = defineNodeStep({
   schema: z.object({
     kind: z.literal('restore'),
     /** Empty if the volumes belong to no app. */
@@ -41,22 +41,22 @@ export const restore = onNode({
   }),
   fill: (action, { results }) => {
     const { from, of } = action;
-    const filled = from ? { ...action, kept: snapshotsOf(results, from) } : action;
+    const filled = from ? { ...action, kept: snapshotsFromStep(results, from) } : action;
     if (of === undefined) return filled;
-    const sourceSnapshots = snapshotsOf(results, of.from);
+    const sourceSnapshots = snapshotsFromStep(results, of.from);
     // An empty name is rejected when the step runs.
     const pairs = Object.entries(of.volumes).map(([volume, other]) => [volume, sourceSnapshots[other] ?? '']);
     return { ...filled, snapshots: Object.fromEntries(pairs) };
   },
   run: async (deps: VolumeDeps, { snapshots, kept }, { signal, report }) => {
     const { store } = deps;
-    await assertUnused(deps, Object.keys(snapshots), signal);
+    await assertVolumesUnused(deps, Object.keys(snapshots), signal);
     for (const [volume, snapshot] of Object.entries(snapshots)) {
       const before = kept[volume];
       const isSaved =
         before !== undefined &&
         (await store.exists(volume)) &&
-        (await isUnchangedSince(store, volume, before, { signal }));
+        (await isVolumeUnchangedSince(store, volume, before, { signal }));
       const sourceVolume = assertSnapshotName(snapshot).volume;
       const restored = await store.restore(sourceVolume, snapshot, { to: volume, keep: !isSaved, signal });
       const saved = restored.kept ? `; the previous data is in safety snapshot ${restored.kept}` : '';
@@ -69,7 +69,7 @@ export const restore = onNode({
     const added = targets.filter((volume) => !present.includes(volume));
     if (added.length > 0 && project) await stopContainers(deps.engine, project, { signal, report });
     // The containers stay, and Docker cannot remove a volume that they reference.
-    return removeAdded(deps, added, [], signal);
+    return removeAddedVolumes(deps, added, [], signal);
   },
 });
 
@@ -83,7 +83,7 @@ const adoptResult = z.object({
  * Makes received snapshots the live volumes of this node. Undo: removes the containers of
  * `project`, then removes the volumes, or restores their previous data (`present`).
  */
-export const adopt = onNode({
+export const adoptStep = defineNodeStep({
   schema: z.object({
     kind: z.literal('adopt'),
     volumes: z.array(z.string()),
@@ -95,17 +95,17 @@ export const adopt = onNode({
     /** Set if the project's containers are created beforehand, and so reference the volumes. */
     project: z.string().optional(),
   }),
-  fill: withSnapshots,
+  fill: fillSnapshots,
   run: async (deps: IncomingVolumeDeps, { volumes, snapshots }, { signal, report }) => {
     const { store, mounts } = deps;
-    await assertUnused(deps, Object.keys(snapshots), signal);
+    await assertVolumesUnused(deps, Object.keys(snapshots), signal);
     const kept: Record<string, string> = {};
     const provisional = await store.provisional();
     for (const [volume, snapshot] of Object.entries(snapshots)) {
       report(-1, volume);
       // This data is unexpected, so save it in a safety snapshot, where the user will notice it.
       if ((await store.exists(volume)) && !provisional.includes(volume))
-        kept[volume] = await store.snapshot(volume, { label: REMOVED, signal });
+        kept[volume] = await store.snapshot(volume, { label: REMOVED_LABEL, signal });
       await store.restore(volume, snapshot, { keep: false, signal });
     }
     mounts.allow(volumes);
@@ -115,16 +115,17 @@ export const adopt = onNode({
     deps.mounts.revoke(volumes);
     if (project !== undefined) await removeContainers(deps.engine, project, signal);
     const kept = adoptResult.safeParse(result).data?.kept ?? {};
-    const remarks = await putBack(deps, Object.entries(kept), { signal });
+    const remarks = await revertVolumes(deps, Object.entries(kept), { signal });
     const added = volumes.filter((volume) => !present.includes(volume) && !(volume in kept));
     const dockerVolumes = await deps.engine.volumes({ signal });
-    return [...remarks, ...(await removeAdded(deps, added, dockerVolumes, signal))];
+    return [...remarks, ...(await removeAddedVolumes(deps, added, dockerVolumes, signal))];
   },
 });
 
 /** Creates a writable copy of a volume. */
-export const clone = onNode({
+export const cloneStep = defineNodeStep({
   schema: z.object({ kind: z.literal('clone'), volume: z.string(), to: z.string() }),
-  run: async ({ store }: { store: Store }, { volume, to }, { signal }) => store.clone(volume, to, { signal }),
+  run: async ({ store }: { store: VolumeStore }, { volume, to }, { signal }) =>
+    store.clone(volume, to, { signal }),
   undo: null, // The copy is atomic, and an existing volume may belong to someone else.
 });

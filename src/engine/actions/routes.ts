@@ -1,10 +1,10 @@
 import { z } from 'zod';
 import { type AppRecord, parseRecord } from '../../app/record.ts';
-import { fromServiceJson, ownedBy, type Registration } from '../../consul/registration.ts';
+import { parseServiceJson, type ServiceRegistry, scopeServiceToApp } from '../../consul/registration.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { createWarning } from '../../lib/warnings.ts';
-import { onNode } from './kind.ts';
+import { defineNodeStep } from './kind.ts';
 
 interface CheckDeps {
   /** Validates an app's routes with this node's proxies. Errors: `invalid`. */
@@ -15,14 +15,14 @@ interface CheckDeps {
  * Copies another node's certificates for the hosts, and returns the outcome for each one that it
  * has. Errors: `failed`, `refused` if the node does not share certificates, `unavailable`.
  */
-export type TakeCertificates = (
+export type CopyCertificatesFromNode = (
   node: string,
   hosts: readonly string[],
   signal: AbortSignal,
 ) => Promise<{ host: string; issuer: string; outcome: string }[]>;
 
 interface RegisterDeps {
-  registration: Registration;
+  registration: ServiceRegistry;
   /** Sites use certificates of the cluster's own CA, which the Consul agent does not trust. */
   internalCertificates: boolean;
 }
@@ -31,7 +31,7 @@ interface RegisterDeps {
 const CHECK_INTERVAL_SECONDS = 60;
 
 /** Validates the app's routes with this node's Caddy and HAProxy. */
-export const check = onNode({
+export const checkStep = defineNodeStep({
   schema: z.object({ kind: z.literal('check'), name: z.string(), record: z.string() }),
   run: async ({ checkRoutes }: CheckDeps, { name, record }, { signal }) =>
     checkRoutes(name, parseRecord(name, record), signal),
@@ -43,12 +43,12 @@ export const check = onNode({
  * any, the move continues, because Caddy obtains new ones. The step fails if the node is
  * unreachable, because the next steps need it too.
  */
-export const certificates = onNode({
+export const certificatesStep = defineNodeStep({
   schema: z.object({ kind: z.literal('certificates'), node: z.string(), hosts: z.array(z.string()) }),
   light: true,
   optional: true,
   run: async (
-    { takeCertificates }: { takeCertificates: TakeCertificates },
+    { takeCertificates }: { takeCertificates: CopyCertificatesFromNode },
     { node, hosts },
     { signal, report },
   ) => {
@@ -75,7 +75,7 @@ const registerResult = z.object({ refused: z.string().optional() });
  *
  * Undo: does the same with `before`. Result: `registerResult`.
  */
-export const register = onNode({
+export const registerStep = defineNodeStep({
   schema: z.object({
     kind: z.literal('register'),
     name: z.string(),
@@ -118,7 +118,7 @@ export async function registerChecks(
   let refused: string | undefined;
   if (definition !== '') {
     try {
-      await registration.register(ownedBy(fromServiceJson(definition), name), name, signal);
+      await registration.register(scopeServiceToApp(parseServiceJson(definition), name), name, signal);
       return undefined;
     } catch (thrown) {
       const { code, message } = asCoveyError(thrown);
@@ -146,7 +146,7 @@ async function removeLegacyService(
   signal: AbortSignal,
 ): Promise<void> {
   if (definition === '') return;
-  const { id } = fromServiceJson(definition);
+  const { id } = parseServiceJson(definition);
   const services = await registration.registered(signal);
   const isLegacy = id !== name && services.some((each) => each.id === id && each.app === undefined);
   if (isLegacy) await registration.deregister(id, signal);

@@ -1,19 +1,19 @@
 import { z } from 'zod';
-import type { Store } from '../../volumes/store.ts';
-import { worthAnotherRound } from '../planner/rounds.ts';
+import type { VolumeStore } from '../../volumes/store.ts';
+import { isWorthAnotherRound } from '../planner/rounds.ts';
 import { snapshotResult } from '../results.ts';
-import type { ActionOptions, Report } from './action.ts';
-import { onNode, withSnapshots } from './kind.ts';
+import type { ActionOptions, ReportStepProgress } from './action.ts';
+import { defineNodeStep, fillSnapshots } from './kind.ts';
 
 /** Sends a volume, or a snapshot of it. Resolves once the other node has stored it. */
-export type HandOff = (
+export type SendVolumeToNode = (
   volume: string,
   to: string,
   options: ActionOptions & { snapshot?: string | undefined; passing?: boolean | undefined },
 ) => Promise<{ snapshot: string; bytes: number }>;
 
 interface DropDeps {
-  store: Store;
+  store: VolumeStore;
   /** Returns whether a running or future transfer needs the snapshot. */
   isPinned(snapshot: string): boolean;
 }
@@ -43,16 +43,16 @@ const schema = z.object({
  *
  * Result: the last round's snapshots, as in `snapshotResult`, and the total `bytes`.
  */
-export const send = onNode({
+export const sendStep = defineNodeStep({
   schema,
   leftToOthers: true, // The next replication sends the data.
   bytes: (result) => z.object({ bytes: z.number() }).safeParse(result).data?.bytes ?? 0,
   fill: (action, context) => {
     const { landsFor } = context;
-    return { ...withSnapshots(action, context), ...(landsFor && { landsFor }) };
+    return { ...fillSnapshots(action, context), ...(landsFor && { landsFor }) };
   },
   run: async (
-    { handOff }: { handOff: HandOff },
+    { handOff }: { handOff: SendVolumeToNode },
     { volumes, to, rounds, snapshots: sourceSnapshots = {}, passing, landsFor = {} },
     options,
   ) => {
@@ -61,7 +61,7 @@ export const send = onNode({
     const sent: number[] = [];
     do {
       const round = rounds === 1 ? '' : `round ${sent.length + 1}, `;
-      const report: Report = (percent, detail) => options.report(percent, `${round}${detail}`);
+      const report: ReportStepProgress = (percent, detail) => options.report(percent, `${round}${detail}`);
       let bytes = 0;
       for (const volume of volumes) {
         const overrides = { report, mandate, passing, snapshot: sourceSnapshots[volume] };
@@ -71,7 +71,7 @@ export const send = onNode({
       }
       sent.push(bytes);
       report(-1, `${(bytes / 1_000_000).toFixed(1)} MB sent`);
-    } while (worthAnotherRound(sent, rounds));
+    } while (isWorthAnotherRound(sent, rounds));
     return { snapshots, bytes: sent.reduce((sum, bytes) => sum + bytes, 0) };
   },
   undo: null, // The target only receives snapshots, which are harmless.
@@ -81,14 +81,14 @@ export const send = onNode({
  * Records that another app's snapshots will arrive. Undo: removes those that did. Result:
  * `snapshotResult`.
  */
-export const expect = onNode({
+export const expectStep = defineNodeStep({
   schema: z.object({
     kind: z.literal('expect'),
     /** Filled in from the result of the step `from`. */
     snapshots,
     from: z.string(),
   }),
-  fill: withSnapshots,
+  fill: fillSnapshots,
   run: async (_deps: DropDeps, { snapshots }) => ({ snapshots }),
   undo: async (deps, _action, result, options) => {
     // If there is no result, nothing has been sent yet.
@@ -97,9 +97,9 @@ export const expect = onNode({
 });
 
 /** Removes the snapshots that were sent only for this operation. It is filled in like `expect`. */
-export const drop = onNode({
+export const dropStep = defineNodeStep({
   schema: z.object({ kind: z.literal('drop'), snapshots, from: z.string() }),
-  fill: withSnapshots,
+  fill: fillSnapshots,
   run: async (deps: DropDeps, { snapshots }, options) => removeSnapshots(deps, snapshots, options),
   undo: null, // The step runs after the commit.
 });

@@ -1,11 +1,11 @@
 import { z } from 'zod';
 import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
-import type { Store } from '../../volumes/store.ts';
-import { isMadeOf, isStillAt } from '../../volumes/unchanged.ts';
+import type { VolumeStore } from '../../volumes/store.ts';
+import { isSnapshotOfCurrentVolume, isVolumeAtSnapshot } from '../../volumes/unchanged.ts';
 import { snapshotResult } from '../results.ts';
 import { stopContainers } from './containers.ts';
-import { putBack, type VolumeDeps } from './given-up.ts';
-import { onNode } from './kind.ts';
+import { revertVolumes, type VolumeDeps } from './given-up.ts';
+import { defineNodeStep } from './kind.ts';
 
 /**
  * Takes a snapshot of each existing volume, or a safety snapshot if `label` is set. The app is
@@ -15,7 +15,7 @@ import { onNode } from './kind.ts';
  * reverts only volumes that have been replaced. It first stops the project's containers, because a
  * restarted peer may have started them, and waits for any other containers that write.
  */
-export const snapshot = onNode({
+export const snapshotStep = defineNodeStep({
   schema: z.object({
     kind: z.literal('snapshot'),
     volumes: z.array(z.string()),
@@ -42,19 +42,23 @@ export const snapshot = onNode({
     const changed: [string, string][] = [];
     for (const [volume, name] of Object.entries(snapshots)) {
       // A volume with a safety snapshot that was not replaced still has the newest data.
-      if (label && (await store.exists(volume)) && (await isMadeOf(store, volume, name, { signal })))
+      if (
+        label &&
+        (await store.exists(volume)) &&
+        (await isSnapshotOfCurrentVolume(store, volume, name, { signal }))
+      )
         continue;
-      if (!(await isStillAt(store, volume, name, { signal }))) changed.push([volume, name]);
+      if (!(await isVolumeAtSnapshot(store, volume, name, { signal }))) changed.push([volume, name]);
     }
-    return putBack(deps, changed, { signal, app: mandate.app });
+    return revertVolumes(deps, changed, { signal, app: mandate.app });
   },
 });
 
 /** Takes a snapshot of each volume at a user's request. Result: `snapshotResult`. */
-export const keep = onNode({
+export const keepStep = defineNodeStep({
   schema: z.object({ kind: z.literal('keep'), volumes: z.array(z.string()) }),
   names: () => true,
-  run: async ({ store }: { store: Store }, { volumes }, { signal, report }) => {
+  run: async ({ store }: { store: VolumeStore }, { volumes }, { signal, report }) => {
     const snapshots: Record<string, string> = {};
     for (const volume of volumes) {
       const name = await store.snapshot(volume, { signal });
@@ -70,9 +74,9 @@ export const keep = onNode({
  * Makes restored snapshots the newest of their volumes by name, because replication and failover
  * use the snapshot with the newest name. Result: `snapshotResult`.
  */
-export const promote = onNode({
+export const promoteStep = defineNodeStep({
   schema: z.object({ kind: z.literal('promote'), snapshots: z.array(z.string()) }),
-  run: async ({ store }: { store: Store }, action, { signal, report }) => {
+  run: async ({ store }: { store: VolumeStore }, action, { signal, report }) => {
     const snapshots: Record<string, string> = {};
     for (const snapshot of action.snapshots) {
       const name = await store.promote(snapshot, { signal });

@@ -1,21 +1,21 @@
 import { z } from 'zod';
 import { hasUpstreamName, upstreamName } from '../../app/stand-ins.ts';
-import type { StandIns } from '../../cluster/view.ts';
+import type { ContainerReplacements } from '../../cluster/view.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { withFailedContainerLogs } from '../../docker/start-failure.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { warningFields } from '../../lib/warnings.ts';
-import type { StandIn } from '../../proxy/stand-ins.ts';
-import { lines } from './action.ts';
-import { tellCaddy } from './balance.ts';
-import { type ComposeDeps, hookWarnings, runPreStopHooks } from './containers.ts';
-import { type InFlightDeps, untilQuiet } from './drain.ts';
+import type { SetReplacements } from '../../proxy/stand-ins.ts';
+import { createLineReporter } from './action.ts';
+import { updateCaddyWithTimeout } from './balance.ts';
+import { type ComposeDeps, preStopWarningsOf, runPreStopHooks } from './containers.ts';
+import { type InFlightDeps, waitUntilDrained } from './drain.ts';
 import type { HealthDeps } from './health.ts';
-import { deployment, onNode } from './kind.ts';
-import { settleNames } from './names.ts';
+import { defineNodeStep, releaseLocationFields } from './kind.ts';
+import { normalizeContainerNames } from './names.ts';
 
 interface StandInDeps extends HealthDeps {
-  standIn: StandIn;
+  standIn: SetReplacements;
 }
 
 /** The IDs of the containers that are replaced. */
@@ -38,8 +38,13 @@ type Replacement = z.output<z.ZodObject<typeof replacementFields>>;
  * Starts a release next to the `old` containers. `scale` is the number of containers for each
  * service. Undo: removes the new containers.
  */
-export const startFirst = onNode({
-  schema: z.object({ kind: z.literal('beside'), ...deployment, old, scale: z.record(z.string(), z.int()) }),
+export const startFirstStep = defineNodeStep({
+  schema: z.object({
+    kind: z.literal('beside'),
+    ...releaseLocationFields,
+    old,
+    scale: z.record(z.string(), z.int()),
+  }),
   run: async ({ compose, engine }: ComposeDeps, { folder, project, old, scale }, { signal, report }) => {
     const existing = await engine.containers({ project, signal });
     const staying = existing.filter(({ id, service }) => old.includes(id) && !(service in scale));
@@ -47,7 +52,12 @@ export const startFirst = onNode({
     do {
       await removeMatching(engine, project, hasUnusableId, signal);
       await withFailedContainerLogs(engine, { project, signal }, () =>
-        compose.scaleUp(folder, project, { signal, onLine: lines(report), scale, retained: staying }),
+        compose.scaleUp(folder, project, {
+          signal,
+          onLine: createLineReporter(report),
+          scale,
+          retained: staying,
+        }),
       );
     } while ((await engine.containers({ project, signal })).some(hasUnusableId));
   },
@@ -60,7 +70,7 @@ export const startFirst = onNode({
  * first record after generation `index`. The replacement gets the old container's name once that
  * container is removed.
  */
-export const standIn = onNode({
+export const standInStep = defineNodeStep({
   schema: z.object({ kind: z.literal('stand-in'), ...replacementFields }),
   run: async (deps: StandInDeps, action, { signal }) => routeToReplacements(deps, action, signal),
   undo: async (deps, { name }, _result, { signal }) => setReplacements(deps, name, undefined, signal),
@@ -70,24 +80,24 @@ export const standIn = onNode({
  * Drains and removes the `old` containers, gives their names to the new ones, and ends the
  * `stand-in`. It repeats the `stand-in` first, because a restarted peer has lost that state.
  */
-export const retire = onNode({
+export const retireStep = defineNodeStep({
   schema: z.object({ kind: z.literal('retire'), ...replacementFields }),
   run: async (deps: StandInDeps & InFlightDeps, action, options) => {
     const { engine } = deps;
     const { name, project, old } = action;
     const { signal } = options;
     await routeToReplacements(deps, action, signal);
-    await untilQuiet(deps, { project, only: old }, options);
+    await waitUntilDrained(deps, { project, only: old }, options);
     const warnings: Problem[] = [];
     const beforeStop = async (container: Container) => {
       warnings.push(...(await runPreStopHooks(engine, container, options)));
     };
     await removeMatching(engine, project, ({ id }) => old.includes(id), signal, beforeStop);
-    await settleNames(engine, project, signal);
+    await normalizeContainerNames(engine, project, signal);
     await setReplacements(deps, name, undefined, signal);
     return warnings.length > 0 ? warningFields(warnings) : undefined;
   },
-  warnings: hookWarnings,
+  warnings: preStopWarningsOf,
   undo: null, // The step runs after the commit.
 });
 
@@ -108,9 +118,10 @@ async function routeToReplacements(
 const setReplacements = (
   { standIn, health }: StandInDeps,
   app: string,
-  standIns: StandIns | undefined,
+  standIns: ContainerReplacements | undefined,
   signal: AbortSignal,
-): Promise<void> => tellCaddy(app, health, signal, (withDeadline) => standIn(app, standIns, withDeadline));
+): Promise<void> =>
+  updateCaddyWithTimeout(app, health, signal, (withDeadline) => standIn(app, standIns, withDeadline));
 
 const isNew =
   (old: readonly string[]) =>

@@ -1,23 +1,23 @@
 import { z } from 'zod';
 import { hostNeedsSchema } from '../../app/definition/host-needs.ts';
 import { volumeOptionsDigest } from '../../app/definition/volume-options.ts';
-import { type Container, unnamedVolumes } from '../../docker/containers.ts';
-import { ownName } from '../../docker/own-names.ts';
-import { slowStop } from '../../docker/stop-order.ts';
+import { type Container, writableAnonymousVolumes } from '../../docker/containers.ts';
+import { scopedName } from '../../docker/own-names.ts';
+import { extraStopSeconds } from '../../docker/stop-order.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { problemText } from '../../lib/problem.ts';
 import { warningDetailsSchema } from '../../lib/warning-schema.ts';
 import { createWarning, readWarnings, warningOnNode } from '../../lib/warnings.ts';
 import type { BalanceControl } from '../../proxy/balance.ts';
-import type { Store } from '../../volumes/store.ts';
-import type { Trouble } from '../../volumes/tell.ts';
-import { estimateLacking, statesOf } from '../../volumes/transfer/estimate.ts';
-import { images } from '../results.ts';
-import { type VolumeDeps, writersOf } from './given-up.ts';
+import type { VolumeStore } from '../../volumes/store.ts';
+import type { VolumeLeftover } from '../../volumes/tell.ts';
+import { estimateMissingBytes, listSnapshotIdentities } from '../../volumes/transfer/estimate.ts';
+import { imageIdsSchema } from '../results.ts';
+import { findVolumeWriters, type VolumeDeps } from './given-up.ts';
 import type { CutoverTimes } from './health.ts';
-import { assertHostReady, type Host } from './host-ready.ts';
-import { onNode } from './kind.ts';
+import { assertHostReady, type HostProbe } from './host-ready.ts';
+import { defineNodeStep } from './kind.ts';
 
 /** The state of an app on a node. A peer of version 0.1.0 omits the optional fields. */
 export const surveyResult = z.object({
@@ -36,7 +36,7 @@ export const surveyResult = z.object({
   /** The extra seconds that the containers may need to stop, given their stop grace periods. */
   slowStop: z.number().optional(),
   /** The images of the existing containers. */
-  images,
+  images: imageIdsSchema,
   /** Whether any of the app's containers is running. */
   running: z.boolean(),
   /**
@@ -99,10 +99,10 @@ export const surveyResult = z.object({
   lacking: z.number().optional(),
 });
 
-export type Survey = z.output<typeof surveyResult>;
+export type NodeSurvey = z.output<typeof surveyResult>;
 
 interface SurveyDeps extends VolumeDeps {
-  host: Host;
+  host: HostProbe;
   balance: Pick<BalanceControl, 'isServing'>;
   cutover: CutoverTimes;
   deployRoot: string;
@@ -114,7 +114,7 @@ interface SurveyDeps extends VolumeDeps {
  * Inspects an app's containers and volumes on a node. Result: `surveyResult`. Errors: `refused` if
  * a release could not start here.
  */
-export const survey = onNode({
+export const surveyStep = defineNodeStep({
   schema: z.object({
     kind: z.literal('survey'),
     name: z.string(),
@@ -164,7 +164,7 @@ export const survey = onNode({
         role: container.health === 'healthy' ? container.member?.role : undefined,
       })),
       running: containers.some(({ state }) => state === 'running' || state === 'restarting'),
-      slowStop: slowStop(containers.filter(({ state }) => state === 'running')),
+      slowStop: extraStopSeconds(containers.filter(({ state }) => state === 'running')),
       // An image that is named by its digest or ID cannot change, whatever is built later.
       images: Object.fromEntries(
         containers
@@ -180,15 +180,15 @@ export const survey = onNode({
       }),
       holds: cutover.hold > 0,
       creates: containers.length === 0,
-      unnamed: unnamedVolumes(containers),
+      unnamed: writableAnonymousVolumes(containers),
       ...(names && { others: await findOtherUsers(deps, { project, ...names }, signal) }),
       troubles: blocked.map(problemText),
       warningDetails: blocked,
       subvolumes: Object.fromEntries(
         [...(await store.subvolumes())].filter(([volume]) => volumes.includes(volume)),
       ),
-      ...(states && { states: await statesOf(store, volumes) }),
-      ...(lacks && { lacking: await estimateLacking(store, lacks, signal) }),
+      ...(states && { states: await listSnapshotIdentities(store, volumes) }),
+      ...(lacks && { lacking: await estimateMissingBytes(store, lacks, signal) }),
     };
   },
   undo: null,
@@ -201,7 +201,7 @@ export const survey = onNode({
   },
 });
 
-const blockedWarning = ({ volume, path, error }: Trouble): Problem =>
+const blockedWarning = ({ volume, path, error }: VolumeLeftover): Problem =>
   createWarning('volume-blocked', {
     volume,
     subject: path,
@@ -225,8 +225,8 @@ async function volumesOutsideStore(
   { engine, driver: storeDriver }: SurveyDeps,
   volumes: readonly string[],
   signal: AbortSignal,
-): Promise<Survey['outsideStore']> {
-  const found: NonNullable<Survey['outsideStore']> = {};
+): Promise<NodeSurvey['outsideStore']> {
+  const found: NonNullable<NodeSurvey['outsideStore']> = {};
   if (volumes.length === 0) return found;
   // Query Docker, not the store: a local volume hides a store volume of the same name.
   const inStore = await engine.volumes({ driver: storeDriver, signal });
@@ -243,10 +243,10 @@ async function findOtherUsers(
   deps: VolumeDeps,
   { project, volumes, containers }: { project: string; volumes: string[]; containers: string[] },
   signal: AbortSignal,
-): Promise<Survey['others']> {
+): Promise<NodeSurvey['others']> {
   const { engine } = deps;
-  const found: NonNullable<Survey['others']> = [];
-  const writers = await writersOf(deps, volumes, signal);
+  const found: NonNullable<NodeSurvey['others']> = [];
+  const writers = await findVolumeWriters(deps, volumes, signal);
   for (const value of volumes) {
     const writing = writers.get(value) ?? [];
     const all = await engine.containers({ volume: value, signal });
@@ -285,14 +285,17 @@ function isSpare({ state, mounts }: Container, deployRoot: string): boolean {
 function isLasting(container: Container, deployRoot: string): boolean {
   const { state, mounts, aliases, service, project, oneOff } = container;
   const isResolvable =
-    oneOff || Object.values(aliases).every((names) => names.includes(ownName(project, service)));
+    oneOff || Object.values(aliases).every((names) => names.includes(scopedName(project, service)));
   return (
     state === 'running' && isResolvable && !mounts.some(({ source }) => source.startsWith(`${deployRoot}/`))
   );
 }
 
-async function findNewestSnapshots(store: Store, volumes: readonly string[]): Promise<Survey['replicas']> {
-  const found: Survey['replicas'] = {};
+async function findNewestSnapshots(
+  store: VolumeStore,
+  volumes: readonly string[],
+): Promise<NodeSurvey['replicas']> {
+  const found: NodeSurvey['replicas'] = {};
   for (const volume of volumes) {
     const newest = await store.newest(volume);
     if (newest?.at) found[volume] = { snapshot: newest.name, at: newest.at / 1000 };

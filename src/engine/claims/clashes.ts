@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
-  type Course,
-  hasAlready,
-  ownVolumes,
-  pairWarning,
-  type Taken,
-  takenNames,
-  whyApart,
+  findMoveObstacle,
+  findNameConflicts,
+  isExistingClaim,
+  type NameConflict,
+  type OperationCourse,
+  ownedVolumes,
+  sharedVolumeWarning,
 } from '../../app/claims.ts';
 import { projectOf } from '../../app/identity.ts';
 import { SWARM_PREFIX } from '../../app/keys.ts';
@@ -15,10 +15,10 @@ import { parseSwarm, swarmKeyOf } from '../../app/swarm.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
-import { type Claimant, findClashes } from '../../render/haproxy/clashes.ts';
+import { findProxyConflicts, type ProxyClaimant } from '../../render/haproxy/clashes.ts';
 import { readHaproxy } from '../../render/haproxy/definition.ts';
-import { hostsOf } from '../../render/haproxy/domains.ts';
-import type { Survey } from '../actions/survey.ts';
+import { hostsOfDomains } from '../../render/haproxy/domains.ts';
+import type { NodeSurvey } from '../actions/survey.ts';
 
 interface App {
   name: string;
@@ -33,16 +33,17 @@ interface App {
  * @throws CoveyError `conflict` listing each claim and its owner; `refused` if two apps that share
  * a volume would be separated
  */
-export function refuseClashes(
+export function checkClaimConflicts(
   app: App,
   others: readonly App[],
-  seen: Survey['others'] = [],
-  course: Course = { before: undefined, isTakeover: false },
+  seen: NodeSurvey['others'] = [],
+  course: OperationCourse = { before: undefined, isTakeover: false },
 ): Problem[] {
-  const claims = others.flatMap((other) => claimsOf(other) ?? []);
-  const proxyConflicts = describeProxyConflicts(claimant(app), claims);
-  const recorded = takenNames(app, others, course.before);
-  const isAlreadyShared = ({ kind, value }: Taken) => kind === 'volume' && hasAlready(app, course, value);
+  const claims = others.flatMap((other) => tryProxyClaimsOf(other) ?? []);
+  const proxyConflicts = describeProxyConflicts(proxyClaimsOf(app), claims);
+  const recorded = findNameConflicts(app, others, course.before);
+  const isAlreadyShared = ({ kind, value }: NameConflict) =>
+    kind === 'volume' && isExistingClaim(app, course, value);
   const fresh = recorded.filter((each) => !isAlreadyShared(each));
   const names = describeNameConflicts(app, others, { fresh, seen, course });
   const conflicts = [...proxyConflicts, ...names];
@@ -58,7 +59,7 @@ export function refuseClashes(
 }
 
 /** Returns whether a record may claim anything that the previous record does not. */
-export function claimsAnew(record: AppRecord, old: AppRecord | undefined): boolean {
+export function mayHaveNewClaims(record: AppRecord, old: AppRecord | undefined): boolean {
   const claims = ({ master, balanced, domains, urls, haproxy, ct, volumes, outside }: AppRecord) =>
     [master, balanced?.nodes, domains, urls, haproxy, ct, volumes, outside].map((each) => each ?? null);
   return old === undefined || !isDeepStrictEqual(claims(record), claims(old));
@@ -68,9 +69,9 @@ export function claimsAnew(record: AppRecord, old: AppRecord | undefined): boole
  * Returns warnings about volumes that the app already shares with other apps.
  * @throws CoveyError `refused` if the apps cannot keep sharing them
  */
-function checkSharedVolumes(app: App, shared: readonly Taken[], course: Course): Problem[] {
-  const obstacles = shared.flatMap(({ value, other }) => whyApart(app, other, value, course) ?? []);
-  if (obstacles.length === 0) return shared.flatMap((conflict) => pairWarning(app, conflict, course));
+function checkSharedVolumes(app: App, shared: readonly NameConflict[], course: OperationCourse): Problem[] {
+  const obstacles = shared.flatMap(({ value, other }) => findMoveObstacle(app, other, value, course) ?? []);
+  if (obstacles.length === 0) return shared.flatMap((conflict) => sharedVolumeWarning(app, conflict, course));
   const message = `${app.name} cannot run on ${app.record.master}: ${obstacles.map(({ what }) => what).join('; ')}.`;
   throw new CoveyError('refused', message, {
     hint: [...new Set(obstacles.map(({ cure }) => cure))].join(' '),
@@ -84,14 +85,18 @@ function checkSharedVolumes(app: App, shared: readonly Taken[], course: Course):
 function describeNameConflicts(
   app: App,
   others: readonly App[],
-  options: { fresh: readonly Taken[]; seen: NonNullable<Survey['others']>; course: Course },
+  options: {
+    fresh: readonly NameConflict[];
+    seen: NonNullable<NodeSurvey['others']>;
+    course: OperationCourse;
+  },
 ): string[] {
   const { fresh, seen, course } = options;
   const recorded = fresh.map(({ kind, value, other }) => `${kind} ${value} belongs to ${other.name}`);
   // An app's own volume moves with it, and would replace the volume of that name on the new node.
   const isAlreadyShared = (volume: string) =>
-    hasAlready(app, course, volume) &&
-    (course.before?.master === app.record.master || !ownVolumes(app).includes(volume));
+    isExistingClaim(app, course, volume) &&
+    (course.before?.master === app.record.master || !ownedVolumes(app).includes(volume));
   const found = seen.flatMap(({ kind, value, project }) => {
     const other = others.find(({ name }) => projectOf(name) === project);
     // A user's manual container is not an app, and a newer record lists its shared volumes itself.
@@ -106,10 +111,10 @@ function describeNameConflicts(
  * Returns the proxy claims of a record.
  * @throws CoveyError `invalid` if its HAPROXY or domains are unreadable
  */
-export function claimant({ name, record }: App): Claimant {
+export function proxyClaimsOf({ name, record }: App): ProxyClaimant {
   return {
     name,
-    hosts: hostsOf(name, record.domains),
+    hosts: hostsOfDomains(name, record.domains),
     urls: siteUrls(record),
     haproxy: readHaproxy(record.haproxy),
   };
@@ -119,9 +124,9 @@ export function claimant({ name, record }: App): Claimant {
  * Returns undefined for a broken record, which that app's status reports and which must not block
  * other apps.
  */
-export function claimsOf(app: App): Claimant | undefined {
+export function tryProxyClaimsOf(app: App): ProxyClaimant | undefined {
   try {
-    return claimant(app);
+    return proxyClaimsOf(app);
   } catch (thrown) {
     if (thrown instanceof CoveyError && thrown.code === 'invalid') return undefined;
     throw thrown;
@@ -129,14 +134,14 @@ export function claimsOf(app: App): Claimant | undefined {
 }
 
 /** Returns the claims of the swarm keys. Skips unreadable keys, which `covey status` reports. */
-export async function loadSwarm(kv: Kv, signal: AbortSignal): Promise<Claimant[]> {
+export async function loadSwarmClaims(kv: Kv, signal: AbortSignal): Promise<ProxyClaimant[]> {
   const entries = await kv.list(SWARM_PREFIX, { signal, consistent: true });
   return entries.flatMap(({ key: path, value }) => {
     const key = swarmKeyOf(path);
     if (key === undefined) return [];
     try {
       const { domains, haproxy } = parseSwarm(key, value);
-      return [{ name: path, urls: [], hosts: hostsOf(path, domains), haproxy, swarm: true }];
+      return [{ name: path, urls: [], hosts: hostsOfDomains(path, domains), haproxy, swarm: true }];
     } catch (thrown) {
       if (asCoveyError(thrown).code === 'invalid') return [];
       throw thrown;
@@ -149,10 +154,10 @@ export async function loadSwarm(kv: Kv, signal: AbortSignal): Promise<Claimant[]
  * had before is the swarm key's fault, and must not block a redeploy.
  * @throws CoveyError `conflict` listing each claim and the key that has it
  */
-export function refuseSwarmClashes(
-  app: Claimant,
-  before: Claimant | undefined,
-  swarm: readonly Claimant[],
+export function assertNoSwarmConflicts(
+  app: ProxyClaimant,
+  before: ProxyClaimant | undefined,
+  swarm: readonly ProxyClaimant[],
 ): void {
   const existing = new Set(before ? describeProxyConflicts(before, swarm) : []);
   const conflicts = describeProxyConflicts(app, swarm).filter((conflict) => !existing.has(conflict));
@@ -163,8 +168,8 @@ export function refuseSwarmClashes(
 }
 
 /** Describes each of the app's proxy claims that others have too, and names the owners. */
-function describeProxyConflicts(app: Claimant, others: readonly Claimant[]): string[] {
-  return findClashes([app, ...others])
+function describeProxyConflicts(app: ProxyClaimant, others: readonly ProxyClaimant[]): string[] {
+  return findProxyConflicts([app, ...others])
     .filter(({ apps }) => apps.includes(app.name))
     .map(({ kind, value, apps }) => {
       const owners = apps.filter((name) => name !== app.name);

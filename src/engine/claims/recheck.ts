@@ -1,21 +1,21 @@
-import type { Course } from '../../app/claims.ts';
+import type { OperationCourse } from '../../app/claims.ts';
 import { type AppRecord, parseRecord } from '../../app/record.ts';
-import { type Existing, loadRecords, type Records } from '../../cluster/records.ts';
-import { seenError, sightOf, type TenantViewer } from '../../cluster/tenant-sight.ts';
+import { type AppRecords, type ExistingRecord, loadRecords } from '../../cluster/records.ts';
+import { redactError, type TenantViewer, tenantViewOf } from '../../cluster/tenant-sight.ts';
 import type { Kv } from '../../consul/kv.ts';
-import { comingRecords } from '../journal.ts';
+import { loadUncommittedRecords } from '../journal.ts';
 import type { Performer } from '../runner.ts';
-import { refuseClashes } from './clashes.ts';
-import { refuseSplitHosts } from './split-hosts.ts';
+import { checkClaimConflicts } from './clashes.ts';
+import { checkSplitHosts } from './split-hosts.ts';
 
 /** The claims of a new record, and the state that they were first checked against. */
 export interface ClaimsRecheck {
   /** The step that announces the record to other operations once it is in the journal. */
   stepId: string;
   app: { name: string; record: AppRecord };
-  course: Course;
+  course: OperationCourse;
   /** The records at the time of the first check. */
-  records: Records;
+  records: AppRecords;
   /** Names of the live members. */
   live: readonly string[];
   /** Set if errors must be redacted for a tenant. */
@@ -44,18 +44,22 @@ async function assertStillUnclaimed(
 ): Promise<void> {
   const others = (await changedApps(kv, records.readable, signal)).filter(({ name }) => name !== app.name);
   try {
-    for (const other of others) refuseClashes(app, [other], [], course);
-    await refuseSplitHosts(app, others, { kv, course, live, signal });
+    for (const other of others) checkClaimConflicts(app, [other], [], course);
+    await checkSplitHosts(app, others, { kv, course, live, signal });
   } catch (thrown) {
     const apps = [...records.readable, ...records.unreadable, ...others];
-    throw viewer ? seenError(thrown, sightOf(viewer, apps).redact) : thrown;
+    throw viewer ? redactError(thrown, tenantViewOf(viewer, apps).redact) : thrown;
   }
 }
 
 /** Returns the records that changed since `known` was read, and those about to be committed. */
-async function changedApps(kv: Kv, known: readonly Existing[], signal: AbortSignal): Promise<Existing[]> {
+async function changedApps(
+  kv: Kv,
+  known: readonly ExistingRecord[],
+  signal: AbortSignal,
+): Promise<ExistingRecord[]> {
   // Journals first: an operation that commits between the two reads is then among the records.
-  const coming = [...(await comingRecords(kv, signal))].map(([name, text]) => ({
+  const coming = [...(await loadUncommittedRecords(kv, signal))].map(([name, text]) => ({
     name,
     record: parseRecord(name, text),
     index: 0,

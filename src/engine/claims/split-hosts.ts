@@ -1,11 +1,11 @@
-import type { Course } from '../../app/claims.ts';
+import type { OperationCourse } from '../../app/claims.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { isSplit, siteHosts } from '../../app/shared-hosts.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
-import { isMaintained } from '../operations/maintenance.ts';
+import { isInMaintenance } from '../operations/maintenance.ts';
 
 interface App {
   name: string;
@@ -14,7 +14,7 @@ interface App {
 
 interface SplitHostContext {
   kv: Pick<Kv, 'get'>;
-  course: Course;
+  course: OperationCourse;
   /** Names of the nodes that are alive. */
   live: readonly string[];
   signal: AbortSignal;
@@ -26,7 +26,7 @@ interface SplitHostContext {
  * is down, or if one of the two apps is in maintenance. Returns a warning for each allowed split.
  * @throws CoveyError `refused`
  */
-export async function refuseSplitHosts(
+export async function checkSplitHosts(
   app: App,
   others: readonly App[],
   { kv, course, live, signal }: SplitHostContext,
@@ -39,7 +39,8 @@ export async function refuseSplitHosts(
   const blocking: typeof splits = [];
   for (const { host, other } of course.isTakeover ? [] : splits) {
     if ((before && isSplit(host, before, other)) || !live.includes(other.record.master)) continue;
-    if ((await isMaintained(kv, name, signal)) || (await isMaintained(kv, other.name, signal))) continue;
+    if ((await isInMaintenance(kv, name, signal)) || (await isInMaintenance(kv, other.name, signal)))
+      continue;
     blocking.push({ host, other });
   }
   const describe = ({ host, other }: (typeof splits)[number]) =>

@@ -1,4 +1,4 @@
-import type { View } from '../../cluster/view.ts';
+import type { ClusterView } from '../../cluster/view.ts';
 
 /**
  * Allows a replicated volume to be mounted only on the master in the last known record. A move
@@ -24,7 +24,7 @@ export interface MountGuard {
 /** @param forbids returns whether an app must not run here, because it may have failed over */
 export function createMountGuard(
   node: string,
-  view: () => View | undefined,
+  view: () => ClusterView | undefined,
   forbids: (app: string) => boolean,
 ): MountGuard {
   /**

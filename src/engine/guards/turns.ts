@@ -15,7 +15,7 @@ interface Turn {
  * detected, which takes longer than the expiry of the lock. An undo during that time would start
  * the previous release while the step is still starting the new one.
  */
-export interface Turns {
+export interface StepTurns {
   /**
    * Aborts the app's steps with a lower fencing number, waits for them to finish, and runs `work`.
    * An undo also aborts the steps with the same number. Errors: those of `work`, and the reason of
@@ -29,7 +29,7 @@ interface RunningTurn extends Turn {
   finished: Promise<void>;
 }
 
-export function createTurns(): Turns {
+export function createStepTurns(): StepTurns {
   const running = new Set<RunningTurn>();
 
   return {

@@ -1,22 +1,28 @@
-import { APP_PREFIX, KNOWN_PREFIX, RELEASES_PREFIX } from '../../app/keys.ts';
-import { formatKnown, lastRevision, nextRevision } from '../../app/known.ts';
-import { unnamedWarnings } from '../../app/outside.ts';
+import { APP_PREFIX, LAST_KNOWN_PREFIX, RELEASES_PREFIX } from '../../app/keys.ts';
+import { formatLastKnown, lastRevision, nextRevision } from '../../app/known.ts';
+import { anonymousVolumeWarnings } from '../../app/outside.ts';
 import { type AppRecord, formatRecord } from '../../app/record.ts';
-import { formatReleases, idsOf, originsOf, type PastRelease, withRelease } from '../../app/releases.ts';
-import type { Existing } from '../../cluster/records.ts';
+import {
+  formatReleases,
+  mergeImageOrigins,
+  type PastRelease,
+  releaseImageIds,
+  withRelease,
+} from '../../app/releases.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
 import type { KvOp } from '../../consul/kv.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { healthResult } from '../actions/health.ts';
 import { buildResult } from '../actions/images.ts';
-import type { Survey } from '../actions/survey.ts';
+import type { NodeSurvey } from '../actions/survey.ts';
 import type { ClaimsRecheck } from '../claims/recheck.ts';
 import type { ReleaseSources } from '../plan.ts';
-import { runningOn } from '../planner/release-steps.ts';
-import { type Results, snapshotResult } from '../results.ts';
+import { runningImagesOf } from '../planner/release-steps.ts';
+import { type StepResults, snapshotResult } from '../results.ts';
 import { formerOwnerWrite, type QuotaUse } from './ownership.ts';
 
 /** An operation's effect on the app's record: an update, a deletion (null), or none. */
-export type Change = RecordUpdate | null | 'unchanged';
+export type RecordChange = RecordUpdate | null | 'unchanged';
 
 export interface RecordUpdate {
   record: AppRecord;
@@ -37,7 +43,7 @@ export interface NewRelease {
   /** The steps whose results contain the new images and the previous release's snapshots. */
   sources: ReleaseSources;
   /** The containers of the previous release. */
-  survey: Pick<Survey, 'images' | 'containers'>;
+  survey: Pick<NodeSurvey, 'images' | 'containers'>;
 }
 
 /** An image's anonymous volumes only show once its container exists. */
@@ -51,13 +57,13 @@ export interface UnnamedVolumes {
 }
 
 /** Returns the update, or undefined if the change does not write a record. */
-export const updateOf = (change: Change): RecordUpdate | undefined =>
+export const recordUpdateOf = (change: RecordChange): RecordUpdate | undefined =>
   change === null || change === 'unchanged' ? undefined : change;
 
 interface CommitInput {
   app: string;
-  change: Change;
-  existing: Existing | undefined;
+  change: RecordChange;
+  existing: ExistingRecord | undefined;
   /** The last revision of a destroyed app of the same name. */
   destroyed?: number;
 }
@@ -65,7 +71,7 @@ interface CommitInput {
 /** Returns the writes that commit a change. They fail if the record is no longer `existing`. */
 export function commitWrites(
   { app, change, existing, destroyed }: CommitInput,
-  results: Results,
+  results: StepResults,
   appKeyPrefixes: readonly string[],
 ): KvOp[] {
   const { index = 0, record } = existing ?? {};
@@ -82,7 +88,7 @@ export function commitWrites(
     change.release && releasesAfter(change.release, { from: record, to: change.record }, results);
   return [
     { op: 'cas', key, index, value: formatRecord(next) },
-    { op: 'delete', key: `${KNOWN_PREFIX}${app}` },
+    { op: 'delete', key: `${LAST_KNOWN_PREFIX}${app}` },
     // No index is compared: the lock's guard ensures that the list has not changed.
     ...(releases
       ? [{ op: 'set', key: `${RELEASES_PREFIX}${app}`, value: formatReleases(releases) } as const]
@@ -101,8 +107,8 @@ export function removalWrites(
     // Without this marker, nodes would assume that Consul has lost the record.
     {
       op: 'set',
-      key: `${KNOWN_PREFIX}${app}`,
-      value: formatKnown({ destroyed: record ? lastRevision(record) : 0 }),
+      key: `${LAST_KNOWN_PREFIX}${app}`,
+      value: formatLastKnown({ destroyed: record ? lastRevision(record) : 0 }),
     },
     formerOwnerWrite(app, record),
   ];
@@ -112,7 +118,7 @@ export function removalWrites(
 export function releasesAfter(
   { releases, sources, survey }: NewRelease,
   { from, to }: { from: AppRecord | undefined; to: AppRecord },
-  results: Results,
+  results: StepResults,
 ): PastRelease[] {
   // A master of version 0.1.0 reports no images, so a rollback builds them again.
   const built = buildResult.safeParse(results.get(sources.images)).data;
@@ -123,12 +129,12 @@ export function releasesAfter(
     ...(services && { services }),
     ...(architecture && { architecture }),
   };
-  const origins = originsOf(idsOf(images), built?.origins ?? {}, releases);
+  const origins = mergeImageOrigins(releaseImageIds(images), built?.origins ?? {}, releases);
   const snapshots = snapshotResult.safeParse(results.get(sources.data.from)).data?.snapshots;
   return withRelease(releases, {
     leaving: from && {
       record: from,
-      images: { node: from.master, ids: survey.images, services: runningOn(survey) },
+      images: { node: from.master, ids: survey.images, services: runningImagesOf(survey) },
       ended: { at: Date.now(), snapshots: { ...sources.data.snapshots, ...snapshots } },
     },
     arriving: { record: to, images: { ...images, ...(Object.keys(origins).length > 0 && { origins }) } },
@@ -141,9 +147,9 @@ export function releasesAfter(
  */
 export function findUnnamedVolumes(
   { stepId, known, driver }: UnnamedVolumes,
-  results: Results,
+  results: StepResults,
 ): { all: string[] | null; warnings: Problem[] } {
   const all = healthResult.safeParse(results.get(stepId)).data?.unnamed ?? null;
   const added = (all ?? []).filter((volume) => !known.includes(volume));
-  return { all, warnings: unnamedWarnings(added, driver) };
+  return { all, warnings: anonymousVolumeWarnings(added, driver) };
 }

@@ -1,23 +1,23 @@
 import { APP_PREFIX } from '../../app/keys.ts';
-import type { Existing } from '../../cluster/records.ts';
-import { liveNames } from '../../cluster/view.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
+import { liveMemberNames } from '../../cluster/view.ts';
 import type { KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
-import { UNGUARDED_AFTER } from '../../lease/bounds.ts';
+import { LEASE_UNGUARDED_AFTER_MS } from '../../lease/bounds.ts';
 import { formatLease, leaseKey, parseLease } from '../../lease/value.ts';
-import { type Clock, whileAwake } from '../../lib/clock.ts';
+import { type Clock, whileAwakeClock } from '../../lib/clock.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { sleepOrThrow } from '../../lib/sleep.ts';
-import type { CoordinatorDeps, CoordinatorOptions, Report } from '../actions/action.ts';
+import type { CoordinatorDeps, CoordinatorOptions, ReportStepProgress } from '../actions/action.ts';
 import type { FenceAction } from '../actions/coordinator.ts';
-import { kindOf } from '../actions/table.ts';
+import { stepKindOf } from '../actions/table.ts';
 import type { EngineContext } from '../context.ts';
-import { type Journal, lost } from '../journal.ts';
+import { type Journal, lockLostError } from '../journal.ts';
 import type { Performer } from '../runner.ts';
-import { type Change, commitWrites, updateOf } from './change.ts';
-import { newHold, problemsOf, unserved } from './hold.ts';
-import { maintained } from './maintenance.ts';
+import { commitWrites, type RecordChange, recordUpdateOf } from './change.ts';
+import { createRequestHold, describeUnconfirmedNodes, findUnconfirmedNodes } from './hold.ts';
+import { createMaintenanceSwitch } from './maintenance.ts';
 import { recheckQuota } from './ownership.ts';
 
 /** The generation that nodes acknowledge when the record is gone. */
@@ -31,8 +31,8 @@ export interface CoordinatedOperation {
   app: string;
   requestId: string;
   lock: Lock;
-  existing: Existing | undefined;
-  change: Change;
+  existing: ExistingRecord | undefined;
+  change: RecordChange;
   /** Runs the steps that belong to nodes. */
   performer: Performer;
   journal: Journal;
@@ -48,16 +48,16 @@ export interface CoordinatedOperation {
  * Returns a performer that runs the coordinator's own steps and delegates all others, together with
  * accessors for the outcome.
  */
-export function coordinate(deps: EngineContext, context: CoordinatedOperation) {
+export function createCoordinator(deps: EngineContext, context: CoordinatedOperation) {
   const { app, lock, existing, change, performer, journal } = context;
   const key = `${APP_PREFIX}${app}`;
-  const quota = updateOf(change)?.quota;
+  const quota = recordUpdateOf(change)?.quota;
   let generation = context.generation ?? NO_RECORD_GENERATION;
   let heldForMs: number | undefined;
   let unreachable: string[] = [];
   const warnings: Problem[] = [];
   const warn = (warning: Problem) => void warnings.push(warning);
-  const hold = newHold(deps, { app, lock, requestId: context.requestId, warn });
+  const hold = createRequestHold(deps, { app, lock, requestId: context.requestId, warn });
 
   const commit = async ({ step, signal, results }: CoordinatorOptions): Promise<void> => {
     const writes = commitWrites(context, results, deps.appKeyPrefixes);
@@ -119,10 +119,10 @@ export function coordinate(deps: EngineContext, context: CoordinatedOperation) {
 
   const acknowledge = async (signal: AbortSignal): Promise<void> => {
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(deps.bounds.acknowledge)]);
-    const expected = { app, generation, nodes: liveNames(await deps.members()) };
-    const unconfirmed = await unserved(deps, expected, () => deadline);
+    const expected = { app, generation, nodes: liveMemberNames(await deps.members()) };
+    const unconfirmed = await findUnconfirmedNodes(deps, expected, () => deadline);
     unreachable = unconfirmed.flatMap(({ node, isUnreachable: isSilent }) => (isSilent ? [node] : []));
-    const problems = problemsOf(unconfirmed);
+    const problems = describeUnconfirmedNodes(unconfirmed);
     // The message lists the nodes that do not serve the new generation yet, each with its reason.
     if (problems !== '') throw new CoveyError('unavailable', problems);
   };
@@ -140,8 +140,8 @@ export function coordinate(deps: EngineContext, context: CoordinatedOperation) {
   const coordinatorDeps: CoordinatorDeps = {
     hold: (ends, signal) => hold.begin(ends, existing?.index ?? NO_RECORD_GENERATION, signal),
     releaseHold: hold.returnRequests,
-    maintenanceOf: (operation) => maintained(deps.kv, lock, app, operation),
-    takeLease: (lease, signal) => takeLease(deps, lock, lease, signal),
+    maintenanceOf: (operation) => createMaintenanceSwitch(deps.kv, lock, app, operation),
+    takeLease: (lease, signal) => revokeLease(deps, lock, lease, signal),
     unlock,
     commit,
     acknowledge,
@@ -150,7 +150,7 @@ export function coordinate(deps: EngineContext, context: CoordinatedOperation) {
   const run: Performer['run'] = async (step, options) => {
     const { action } = step;
     const { signal, results, report } = options;
-    const kind = kindOf(action);
+    const kind = stepKindOf(action);
     if (kind.by === 'coordinator') return kind.run(coordinatorDeps, action, { step, signal, results });
     const landsFor = step.app === undefined ? undefined : { app, fence: lock.fence };
     const fillContext = { results, waited: hold.waited(), heldFor: hold.heldFor(), landsFor };
@@ -174,7 +174,7 @@ export function coordinate(deps: EngineContext, context: CoordinatedOperation) {
         return result;
       },
       undo: async (step, result, options) => {
-        const kind = kindOf(step.action);
+        const kind = stepKindOf(step.action);
         if (kind.by === 'coordinator') return kind.undo?.(coordinatorDeps, step.action, options.signal);
         // These steps leave nothing to undo, and the node may be down or may not support them.
         if (kind.optional || step.app !== undefined) return undefined;
@@ -197,7 +197,7 @@ function commitConflictError(app: string): CoveyError {
 /**
  * Tolerates the `invalid` error with which an older peer rejects an unknown step. Rethrows others.
  */
-async function skipIfUnsupported(running: Promise<unknown>, report: Report): Promise<unknown> {
+async function skipIfUnsupported(running: Promise<unknown>, report: ReportStepProgress): Promise<unknown> {
   try {
     return await running;
   } catch (thrown) {
@@ -215,19 +215,19 @@ async function skipIfUnsupported(running: Promise<unknown>, report: Report): Pro
  * Errors: `refused` if the lease was renewed or its holder was seen alive afterwards; `conflict` if
  * the app's lock is lost.
  */
-export async function takeLease(
+export async function revokeLease(
   deps: Pick<EngineContext, 'kv' | 'node' | 'memory'> & { time?: Clock },
   lock: Pick<Lock, 'guard' | 'key'>,
   { holder, incarnation, counter, notBefore }: Omit<FenceAction, 'kind'>,
   signal: AbortSignal,
 ): Promise<void> {
-  const { kv, node, memory, time = whileAwake } = deps;
+  const { kv, node, memory, time = whileAwakeClock } = deps;
   const key = leaseKey(holder);
   while (time.now() < notBefore) {
     signal.throwIfAborted();
     await time.sleep(notBefore - time.now(), signal);
   }
-  if ((memory.lease(holder)?.seenAfter ?? 0) > UNGUARDED_AFTER)
+  if ((memory.lease(holder)?.seenAfter ?? 0) > LEASE_UNGUARDED_AFTER_MS)
     throw new CoveyError(
       'refused',
       `${holder} has stopped renewing its lease but was seen alive afterwards, so the app may still be running there.`,
@@ -247,6 +247,6 @@ export async function takeLease(
     const write = { op: 'cas', key, value: formatLease(revoked), index: found.modifyIndex } as const;
     const written = await kv.transaction([lock.guard, write], signal);
     if (written.ok) return;
-    if (written.failures.some((failure) => failure.key !== key)) throw lost(lock.key);
+    if (written.failures.some((failure) => failure.key !== key)) throw lockLostError(lock.key);
   }
 }

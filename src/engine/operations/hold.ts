@@ -1,5 +1,5 @@
-import { formatHold, type Hold, type HoldState, hasEnded, holdKey, parseHold } from '../../app/hold.ts';
-import { liveNames } from '../../cluster/view.ts';
+import { formatHold, type Hold, type HoldState, holdKey, isHoldFinished, parseHold } from '../../app/hold.ts';
+import { liveMemberNames } from '../../cluster/view.ts';
 import type { KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
@@ -7,7 +7,7 @@ import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { EngineContext } from '../context.ts';
-import { lost } from '../journal.ts';
+import { lockLostError } from '../journal.ts';
 
 /** How long a node's proxies may take to serve a generation. */
 const GENERATION_DEADLINE_MS = 60_000;
@@ -48,7 +48,7 @@ export interface RequestHold {
  */
 type HoldEndpoints = Pick<Hold, 'node' | 'from' | 'longer'>;
 
-export function newHold(
+export function createRequestHold(
   deps: EngineContext,
   options: { app: string; lock: Lock; requestId: string; warn: (warning: Problem) => void },
 ): RequestHold {
@@ -60,7 +60,7 @@ export function newHold(
   const write = async (endpoints: HoldEndpoints, state: HoldState, signal: AbortSignal): Promise<number> => {
     const value = formatHold({ ...endpointsOf(endpoints), operation, state });
     const written = await deps.kv.transaction([lock.guard, { op: 'set', key, value }], signal);
-    if (!written.ok) throw lost(app);
+    if (!written.ok) throw lockLostError(app);
     return written.indexes.get(key) ?? 0;
   };
 
@@ -75,7 +75,7 @@ export function newHold(
     signal: AbortSignal,
   ) => {
     const { acknowledge, hold } = deps.bounds;
-    const unconfirmed = await unserved(deps, { app, generation, nodes }, (node) =>
+    const unconfirmed = await findUnconfirmedNodes(deps, { app, generation, nodes }, (node) =>
       AbortSignal.any([signal, AbortSignal.timeout(required.includes(node) ? acknowledge : hold)]),
     );
     signal.throwIfAborted();
@@ -91,12 +91,12 @@ export function newHold(
       );
       if (failing.length > 0) {
         const message = joinSentences([
-          `Requests are not held during this operation: ${problemsOf(failing)}`,
+          `Requests are not held during this operation: ${describeUnconfirmedNodes(failing)}`,
         ]);
         return warn(createWarning('requests-not-held', { message }));
       }
       const assertApplied = async (index: number) => {
-        const problems = problemsOf(await findUnconfirmed(index, masters, masters, signal));
+        const problems = describeUnconfirmedNodes(await findUnconfirmed(index, masters, masters, signal));
         if (problems === '') return;
         throw new CoveyError('unavailable', `Cannot hold the requests for ${app}: ${problems}`, {
           hint: 'Run `covey doctor --all` to check that HAProxy and Caddy are running, then run the command again.',
@@ -106,7 +106,7 @@ export function newHold(
       // held.
       if (node !== from) await assertApplied(await write(endpoints, 'preparing', signal));
       // If the app stays on its node, nothing changes on the other nodes.
-      const reroutingNodes = node === from ? [] : liveNames(await deps.members());
+      const reroutingNodes = node === from ? [] : liveMemberNames(await deps.members());
       const since = performance.now();
       const index = await write(endpoints, 'held', signal);
       const applied = assertApplied(index);
@@ -136,7 +136,7 @@ export function newHold(
     returnRequests: async (signal) => {
       const found = await deps.kv.get(key, { signal, consistent: true });
       const hold = found && parseHold(found.value);
-      if (hold?.operation !== operation || hasEnded(hold)) return;
+      if (hold?.operation !== operation || isHoldFinished(hold)) return;
       const { node, from, state } = hold;
       // In the state `preparing`, only the receiving node has changed anything.
       const hasRerouted = node !== from && state !== 'preparing';
@@ -153,7 +153,7 @@ function endpointsOf({ node, from, longer }: HoldEndpoints): HoldEndpoints {
   return { node, from, ...(longer && { longer }) };
 }
 
-export const problemsOf = (unconfirmed: readonly UnconfirmedNode[]): string =>
+export const describeUnconfirmedNodes = (unconfirmed: readonly UnconfirmedNode[]): string =>
   joinSentences(unconfirmed.map(({ problem }) => problem));
 
 /** A node that does not serve the expected generation, with the reason. */
@@ -169,7 +169,7 @@ interface UnconfirmedNode {
  * Queries the nodes in parallel, and returns those that do not serve the app's generation, in the
  * given order.
  */
-export async function unserved(
+export async function findUnconfirmedNodes(
   { peer }: Pick<EngineContext, 'peer'>,
   options: { app: string; generation: number; nodes: readonly string[] },
   signalOf: (node: string) => AbortSignal,

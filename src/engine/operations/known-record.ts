@@ -1,11 +1,11 @@
 import { randomUUID } from 'node:crypto';
 import { projectOf } from '../../app/identity.ts';
-import { APP_PREFIX, JOURNAL_PREFIX, KNOWN_PREFIX, RELEASES_PREFIX } from '../../app/keys.ts';
-import { type Known, nextRevision, parseKnown } from '../../app/known.ts';
+import { APP_PREFIX, JOURNAL_PREFIX, LAST_KNOWN_PREFIX, RELEASES_PREFIX } from '../../app/keys.ts';
+import { type KnownAppState, nextRevision, parseLastKnown } from '../../app/known.ts';
 import { type AppRecord, formatRecord, parseDeployDate, parseRecord } from '../../app/record.ts';
 import { formatReleases, withRelease } from '../../app/releases.ts';
-import { releasesOrNew } from '../../cluster/releases.ts';
-import { type Dispute, liveNames, readApp } from '../../cluster/view.ts';
+import { loadReleasesOrEmpty } from '../../cluster/releases.ts';
+import { liveMemberNames, type RecordConflict, readApp } from '../../cluster/view.ts';
 import type { KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
@@ -14,34 +14,34 @@ import { surveyResult } from '../actions/survey.ts';
 import type { EngineContext } from '../context.ts';
 import { readJournal } from '../journal.ts';
 import type { Action } from '../plan.ts';
-import { runningOn } from '../planner/release-steps.ts';
-import { runStep, warningsOf } from '../runner.ts';
+import { runningImagesOf } from '../planner/release-steps.ts';
+import { runAndReportStep, stepWarningsOf } from '../runner.ts';
 import { removalWrites } from './change.ts';
 
-type StoredLastKnown = { value: Known | undefined; index: number };
+type StoredLastKnown = { value: KnownAppState | undefined; index: number };
 
 /** Returns the value of `covey/known/APP`, in which nodes store what Consul has lost. */
-export async function loadKnown(
+export async function loadLastKnown(
   { kv }: Pick<EngineContext, 'kv'>,
   app: string,
   signal: AbortSignal,
 ): Promise<StoredLastKnown | undefined> {
-  const found = await kv.get(`${KNOWN_PREFIX}${app}`, { signal, consistent: true });
-  return found && { value: parseKnown(found.value), index: found.modifyIndex };
+  const found = await kv.get(`${LAST_KNOWN_PREFIX}${app}`, { signal, consistent: true });
+  return found && { value: parseLastKnown(found.value), index: found.modifyIndex };
 }
 
 /** Returns the last revision of a destroyed app of that name, or 0 if there was none. */
-export async function lastDestroyed(
+export async function loadDestroyedRevision(
   deps: Pick<EngineContext, 'kv'>,
   app: string,
   signal: AbortSignal,
 ): Promise<number> {
-  const value = (await loadKnown(deps, app, signal))?.value;
+  const value = (await loadLastKnown(deps, app, signal))?.value;
   return value && 'destroyed' in value ? value.destroyed : 0;
 }
 
 /** Returns whether the app's keys in Consul, including its journal, come from an older backup. */
-export const isOfBackup = (lastKnown: StoredLastKnown | undefined): boolean =>
+export const isFromOlderBackup = (lastKnown: StoredLastKnown | undefined): boolean =>
   lastKnown?.value !== undefined && 'record' in lastKnown.value && lastKnown.value.instead !== 0;
 
 type RestoreDeps = Pick<EngineContext, 'kv' | 'members' | 'performerFor' | 'bounds' | 'logger'>;
@@ -54,14 +54,14 @@ export async function restoreKnownRecord(deps: RestoreDeps, app: string, lock: L
   const key = `${APP_PREFIX}${app}`;
   // Read the record first: that read publishes this node's known record if Consul lacks it.
   const authoritative = await deps.kv.get(key, { signal: lock.signal, consistent: true });
-  const lastKnown = await loadKnown(deps, app, lock.signal);
+  const lastKnown = await loadLastKnown(deps, app, lock.signal);
   if (!lastKnown?.value || !('record' in lastKnown.value) || authoritative?.modifyIndex !== lastKnown.index)
     return false;
   const { record, instead } = lastKnown.value;
   const releases = await releasesWith(deps, app, record, lock);
   await write(deps, app, lock, [
     { op: 'cas', key, value: record, index: instead },
-    { op: 'delete-cas', key: `${KNOWN_PREFIX}${app}`, index: lastKnown.index },
+    { op: 'delete-cas', key: `${LAST_KNOWN_PREFIX}${app}`, index: lastKnown.index },
     ...(releases === undefined
       ? []
       : [{ op: 'set', key: `${RELEASES_PREFIX}${app}`, value: releases } as const]),
@@ -80,7 +80,7 @@ async function releasesWith(
   value: string,
   lock: Lock,
 ): Promise<string | undefined> {
-  const record = readRecord(app, value);
+  const record = tryReadRecord(app, value);
   if (record?.commit === undefined) return undefined;
   const releases = await loadReleaseList(deps, app, lock);
   if (releases.some((each) => each.record.deploy_id === record.deploy_id)) return undefined;
@@ -94,12 +94,12 @@ async function releasesWith(
   const last = releases.at(-1);
   const at = parseDeployDate(record.deploy_date) ?? Date.now();
   const leaving = last && { ...last, ended: last.ended ?? { at, snapshots: {} } };
-  const images = { node: record.master, ids: survey.images, services: runningOn(survey) };
+  const images = { node: record.master, ids: survey.images, services: runningImagesOf(survey) };
   return formatReleases(withRelease(releases, { leaving, arriving: { record, images } }));
 }
 
 const loadReleaseList = ({ kv, logger }: Pick<RestoreDeps, 'kv' | 'logger'>, app: string, { signal }: Lock) =>
-  releasesOrNew(kv, app, { signal, warn: (warning) => logger.warn({ app }, problemText(warning)) });
+  loadReleasesOrEmpty(kv, app, { signal, warn: (warning) => logger.warn({ app }, problemText(warning)) });
 
 /** Runs a step on the app's master. Returns undefined if that fails: the next deploy catches up. */
 async function runOnMaster(
@@ -108,13 +108,13 @@ async function runOnMaster(
   title: string,
   action: Action,
 ): Promise<unknown> {
-  if (!liveNames(await members()).includes(master)) return undefined;
+  if (!liveMemberNames(await members()).includes(master)) return undefined;
   const step = { id: `${action.kind}@${master}`, node: master, title, afterCommit: false, action };
   const performer = performerFor({ app, id: randomUUID(), fence: lock.fence });
   const signal = AbortSignal.any([lock.signal, AbortSignal.timeout(timeouts.examine)]);
   try {
-    const result = await runStep(step, { performer, onChange: () => undefined, signal });
-    for (const warning of warningsOf(step, result)) logger.warn({ app }, problemText(warning));
+    const result = await runAndReportStep(step, { performer, onChange: () => undefined, signal });
+    for (const warning of stepWarningsOf(step, result)) logger.warn({ app }, problemText(warning));
     return result;
   } catch (thrown) {
     lock.signal.throwIfAborted();
@@ -126,11 +126,11 @@ async function runOnMaster(
 /** Makes Consul's record authoritative on all nodes. Needs the app's lock. Errors: `conflict` */
 export async function acceptConsulRecord(
   deps: Pick<EngineContext, 'kv' | 'appKeyPrefixes'>,
-  { app, known, said, index }: Dispute,
+  { app, known, said, index }: RecordConflict,
   lock: Lock,
 ): Promise<void> {
   const key = `${APP_PREFIX}${app}`;
-  const before = readRecord(app, known);
+  const before = tryReadRecord(app, known);
   if (said === null) {
     await write(deps, app, lock, [
       { op: 'check-not-exists', key },
@@ -141,7 +141,7 @@ export async function acceptConsulRecord(
   const revision = nextRevision(Date.now(), before);
   await write(deps, app, lock, [
     { op: 'cas', key, value: formatRecord({ ...parseRecord(app, said), revision }), index },
-    { op: 'delete', key: `${KNOWN_PREFIX}${app}` },
+    { op: 'delete', key: `${LAST_KNOWN_PREFIX}${app}` },
     ...(await staleJournalRemoval(deps, app, lock)),
   ]);
 }
@@ -175,7 +175,7 @@ export function recordChangedError(app: string): CoveyError {
 }
 
 /** Returns undefined if the value is not a valid record. */
-export function readRecord(app: string, value: string): AppRecord | undefined {
+export function tryReadRecord(app: string, value: string): AppRecord | undefined {
   const found = readApp(app, value, 0);
   return 'record' in found ? found.record : undefined;
 }

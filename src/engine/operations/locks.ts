@@ -1,12 +1,12 @@
 import { lockKey } from '../../app/keys.ts';
 import type { Lock } from '../../consul/lock.ts';
-import { describeHolder } from '../../consul/lock-holder.ts';
+import { describeLockHolder } from '../../consul/lock-holder.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning, warningProgress } from '../../lib/warnings.ts';
 import type { EngineContext } from '../context.ts';
 import type { Step } from '../plan.ts';
 import type { Performer } from '../runner.ts';
-import { heard } from './progress.ts';
+import { withHeartbeat } from './progress.ts';
 import type { OperationRequest } from './request.ts';
 
 /** An app's lock, with a performer that runs steps under the lock's fencing number. */
@@ -31,7 +31,10 @@ export interface OperationLocks {
  * Acquires the locks in name order, so that two operations that need the same apps cannot deadlock.
  * Errors: those of `acquire`, in which case no lock is held.
  */
-export async function takeLocks(deps: EngineContext, request: OperationRequest): Promise<OperationLocks> {
+export async function acquireOperationLocks(
+  deps: EngineContext,
+  request: OperationRequest,
+): Promise<OperationLocks> {
   const { app, source, alongside = [] } = request;
   const held = new Map<string, AppLock>();
   try {
@@ -63,7 +66,7 @@ async function acquireAppLock(deps: EngineContext, app: string, request: Operati
   const reportWaiting = () => {
     if (waiting) emit(warningProgress(app, waiting));
   };
-  const lock = await heard(reportWaiting, () =>
+  const lock = await withHeartbeat(reportWaiting, () =>
     deps.acquire(
       lockKey(app),
       {
@@ -79,7 +82,7 @@ async function acquireAppLock(deps: EngineContext, app: string, request: Operati
         wait: request.wait ?? false,
         signal: request.signal,
         onWaiting: (holder) => {
-          const message = `Waiting for ${app}, which is ${describeHolder(holder)}.`;
+          const message = `Waiting for ${app}, which is ${describeLockHolder(holder)}.`;
           waiting = createWarning('waiting-for-lock', { subject: holder?.requestId ?? '', message });
           reportWaiting();
         },

@@ -6,13 +6,13 @@ import {
   parseOperations,
   withOperation,
 } from '../../app/history.ts';
-import { APP_PREFIX, KNOWN_PREFIX, OPERATIONS_PREFIX } from '../../app/keys.ts';
+import { APP_PREFIX, LAST_KNOWN_PREFIX, OPERATIONS_PREFIX } from '../../app/keys.ts';
 import type { Kv, KvOp } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
 import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sleep.ts';
-import { type Journal, journalOf, lost, newEntry } from '../journal.ts';
+import { type Journal, lockLostError, newJournalEntry, openJournal } from '../journal.ts';
 import type { Plan } from '../plan.ts';
 import type { OperationRequest } from './request.ts';
 
@@ -42,7 +42,7 @@ export interface OperationLog {
 }
 
 /** @param begun when the operation was requested, in unix milliseconds, before it had the lock */
-export function openLog(
+export function openOperationLog(
   deps: { kv: Kv; node: string; observer: ReturnType<typeof joinObservers>; logger: Logger },
   request: Omit<OperationRequest, 'signal' | 'emit'>,
   { lock, begun }: { lock: Pick<Lock, 'key' | 'fence' | 'guard'>; begun: number },
@@ -70,8 +70,8 @@ export function openLog(
   let done: Pick<PastOperation, 'generation' | 'held'> = {};
   // Only deploys and rollbacks prepare steps. The name is only used in messages.
   const unplanned = { operation: 'deploy' as const, steps: [] };
-  const entry = newEntry({ requestId, coordinator: node, plan: unplanned, draft });
-  const journal = journalOf(kv, guard, app, { entry, index: 0 });
+  const entry = newJournalEntry({ requestId, coordinator: node, plan: unplanned, draft });
+  const journal = openJournal(kv, guard, app, { entry, index: 0 });
   const tryClose = () =>
     journal.close().then(
       () => true,
@@ -98,7 +98,7 @@ export function openLog(
       const outcome = failure === undefined ? 'done' : failure.code === 'cancelled' ? 'cancelled' : 'failed';
       // An operation with neither a plan nor an error repeats a request ID that is in the history
       // already.
-      const belongsInHistory = !dryRun && !isByItself(kind) && (isPlanned || failure !== undefined);
+      const belongsInHistory = !dryRun && !isAutomaticOperation(kind) && (isPlanned || failure !== undefined);
       const ended: PastOperation = {
         ...draft,
         id: requestId,
@@ -111,7 +111,7 @@ export function openLog(
       };
       const target = { kv, logger, app, guard };
       const isFirst =
-        belongsInHistory && (await noteOperation(target, (history) => withOperation(history, ended)));
+        belongsInHistory && (await updateHistory(target, (history) => withOperation(history, ended)));
       const { from, to } = draft;
       const isMove = eventKind === 'deploy' && from && to && from.master !== to.master;
       const durationMs = Date.now() - lockedAt;
@@ -172,7 +172,8 @@ type OperationKind = (typeof OPERATION_KINDS)[number];
  * Returns whether a node starts operations of this kind automatically. They are not listed in the
  * history, although `recover` adds the operation that it has undone or finished.
  */
-export const isByItself = (kind: OperationKind): boolean => ['recover', 'leave', 'follow'].includes(kind);
+export const isAutomaticOperation = (kind: OperationKind): boolean =>
+  ['recover', 'leave', 'follow'].includes(kind);
 
 /** An event that an operation emits on its coordinator. */
 export interface OperationEvent {
@@ -201,7 +202,7 @@ export interface OperationEvent {
 }
 
 /** A listener for operation events, such as the metrics. */
-export interface Observer {
+export interface OperationObserver {
   /** Called in the order of the events. The operation does not await the result. */
   operation(event: OperationEvent): void | Promise<void>;
 }
@@ -211,10 +212,10 @@ export interface Observer {
  * the operation.
  */
 export function joinObservers(
-  observers: readonly Observer[],
+  observers: readonly OperationObserver[],
   logger: Pick<Logger, 'warn'>,
 ): { operation(event: OperationEvent): void } {
-  const notify = async (observer: Observer, event: OperationEvent) => {
+  const notify = async (observer: OperationObserver, event: OperationEvent) => {
     try {
       await observer.operation(event);
     } catch (thrown) {
@@ -248,7 +249,7 @@ interface HistoryTarget {
  * Updates an app's history within a short timeout, and never rejects. Returns whether the app had
  * no history before.
  */
-export async function noteOperation(
+export async function updateHistory(
   { kv, logger, app, guard }: HistoryTarget,
   change: (history: readonly PastOperation[]) => PastOperation[],
 ): Promise<boolean> {
@@ -261,7 +262,7 @@ export async function noteOperation(
       const write: KvOp = { op: 'cas', key, value, index: found?.modifyIndex ?? 0 };
       const written = await kv.transaction(guard ? [guard, write] : [write], signal);
       if (written.ok) return found === undefined;
-      if (written.failures.some((failure) => failure.key !== key)) throw lost(app);
+      if (written.failures.some((failure) => failure.key !== key)) throw lockLostError(app);
     }
     logger.warn({ app }, `Cannot add the operation to the history: ${key} keeps changing`);
   } catch (thrown) {
@@ -285,7 +286,7 @@ function parseHistoryOrEmpty(key: string, value: string, logger: Logger): PastOp
  * created. It needs no lock, because it only removes keys that are unchanged since it read them.
  * Never rejects.
  */
-export async function forgetOldHistories({ kv, logger }: { kv: Kv; logger: Logger }): Promise<void> {
+export async function removeOldHistories({ kv, logger }: { kv: Kv; logger: Logger }): Promise<void> {
   const signal = AbortSignal.timeout(HISTORY_TIMEOUT_MS);
   try {
     const histories = (await kv.list(OPERATIONS_PREFIX, { signal })).map(({ key, modifyIndex }) => ({
@@ -299,8 +300,8 @@ export async function forgetOldHistories({ kv, logger }: { kv: Kv; logger: Logge
     // Keep `covey/known/APP` while the app has a record or a history, since a node with an outdated
     // record may still return.
     const retained = new Set([...apps, ...histories.map(({ app }) => app)]);
-    for (const { key, modifyIndex } of await kv.list(KNOWN_PREFIX, { signal }))
-      if (!retained.has(key.slice(KNOWN_PREFIX.length))) await kv.remove(key, modifyIndex, signal);
+    for (const { key, modifyIndex } of await kv.list(LAST_KNOWN_PREFIX, { signal }))
+      if (!retained.has(key.slice(LAST_KNOWN_PREFIX.length))) await kv.remove(key, modifyIndex, signal);
   } catch (thrown) {
     logger.warn(`Cannot remove old histories now, and will retry later: ${asCoveyError(thrown).message}`);
   }

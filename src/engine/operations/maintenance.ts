@@ -1,10 +1,10 @@
 import { MAINTENANCE_PREFIX } from '../../app/keys.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Lock } from '../../consul/lock.ts';
-import { lost } from '../journal.ts';
+import { lockLostError } from '../journal.ts';
 
 /** Turns maintenance mode on and off for an operation. A key that an operator has set stays. */
-export function maintained(kv: Kv, lock: Lock, app: string, operation: string) {
+export function createMaintenanceSwitch(kv: Kv, lock: Lock, app: string, operation: string) {
   const key = `${MAINTENANCE_PREFIX}${app}`;
 
   /** Whether only the key's condition failed. The first operation is the lock's guard. */
@@ -16,7 +16,7 @@ export function maintained(kv: Kv, lock: Lock, app: string, operation: string) {
       const value = JSON.stringify({ by: 'migrate', operation, since: new Date().toISOString() });
       const ops = [lock.guard, { op: 'check-not-exists', key }, { op: 'set', key, value }] as const;
       const written = await kv.transaction(ops, signal);
-      if (!written.ok && !isKeyConflict(written.failures)) throw lost(app);
+      if (!written.ok && !isKeyConflict(written.failures)) throw lockLostError(app);
     },
     /** Removes the key if this operation has set it. Errors: as `begin`. */
     end: async (signal: AbortSignal): Promise<void> => {
@@ -25,13 +25,17 @@ export function maintained(kv: Kv, lock: Lock, app: string, operation: string) {
       const ops = [lock.guard, { op: 'delete-cas', key, index: found.modifyIndex }] as const;
       const removed = await kv.transaction(ops, signal);
       // If the key has changed since it was read, an operator owns it now.
-      if (!removed.ok && !isKeyConflict(removed.failures)) throw lost(app);
+      if (!removed.ok && !isKeyConflict(removed.failures)) throw lockLostError(app);
     },
   };
 }
 
 /** Returns whether an app is in maintenance, by a consistent read. */
-export async function isMaintained(kv: Pick<Kv, 'get'>, app: string, signal: AbortSignal): Promise<boolean> {
+export async function isInMaintenance(
+  kv: Pick<Kv, 'get'>,
+  app: string,
+  signal: AbortSignal,
+): Promise<boolean> {
   return (await kv.get(`${MAINTENANCE_PREFIX}${app}`, { signal, consistent: true })) !== undefined;
 }
 

@@ -2,34 +2,34 @@ import { randomUUID } from 'node:crypto';
 import type { Tenant } from '../../access/people.ts';
 import type { OperationDraft } from '../../app/history.ts';
 import type { AppRecord } from '../../app/record.ts';
-import type { Existing } from '../../cluster/records.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
 import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { problemText } from '../../lib/problem.ts';
 import { createWarning, groupWarnings, warningProgress } from '../../lib/warnings.ts';
-import { remarksOf } from '../actions/given-up.ts';
+import { undoRemarksOf } from '../actions/given-up.ts';
 import { withClaimsRecheck } from '../claims/recheck.ts';
 import type { EngineContext } from '../context.ts';
 import type { Action, Plan, Step } from '../plan.ts';
-import { runPlan, runStep, sentBytes, snapshotsMade, warningsOf } from '../runner.ts';
-import { type Change, findUnnamedVolumes, updateOf } from './change.ts';
-import { coordinate } from './coordinate.ts';
-import { lastDestroyed, restoreKnownRecord } from './known-record.ts';
-import { takeLocks } from './locks.ts';
-import { forgetOldHistories, isByItself, openLog } from './log.ts';
-import { assertOwn } from './ownership.ts';
-import { type Emit, emitPlan, emitStep } from './progress.ts';
-import { recover } from './recover.ts';
+import { createdSnapshotsOf, runAndReportStep, runPlan, sentBytesOf, stepWarningsOf } from '../runner.ts';
+import { findUnnamedVolumes, type RecordChange, recordUpdateOf } from './change.ts';
+import { createCoordinator } from './coordinate.ts';
+import { loadDestroyedRevision, restoreKnownRecord } from './known-record.ts';
+import { acquireOperationLocks } from './locks.ts';
+import { isAutomaticOperation, openOperationLog, removeOldHistories } from './log.ts';
+import { assertTenantOwnsApp } from './ownership.ts';
+import { type EmitProgress, emitPlan, emitStep } from './progress.ts';
+import { recoverOperation } from './recover.ts';
 import type { OperationRequest } from './request.ts';
 
 /** One operation on one app, from acquiring the lock to the outcome. */
-export interface Operation {
+export interface AppOperation {
   app: string;
   requestId: string;
   /** Aborts if the caller disconnects or the lock is lost. */
   signal: AbortSignal;
-  emit: Emit;
+  emit: EmitProgress;
   /** True if only the plan was requested. */
   dryRun: boolean;
   /** The requester, as stored in the record. Absent if no user requested the operation. */
@@ -44,7 +44,12 @@ export interface Operation {
    * Emits the plan. Unless this is a dry run, also runs it, undoes it on failure, and emits the
    * outcome.
    */
-  execute(plan: Plan, existing: Existing | undefined, change: Change, deployId: string): Promise<void>;
+  execute(
+    plan: Plan,
+    existing: ExistingRecord | undefined,
+    change: RecordChange,
+    deployId: string,
+  ): Promise<void>;
   /** Emits the outcome of an earlier operation that had the same request ID. */
   repeated(deployId: string, generation: number): void;
 }
@@ -52,18 +57,18 @@ export interface Operation {
 /**
  * Runs `body` under the locks of the app and the source app. Losing a lock aborts the operation.
  */
-export async function operate(
+export async function runOperation(
   deps: EngineContext,
   request: OperationRequest,
-  body: (operation: Operation) => Promise<void>,
+  body: (operation: AppOperation) => Promise<void>,
 ): Promise<void> {
   const { app, kind, requestId, emit, dryRun = false, isMasterLost = false } = request;
   const requestedAt = Date.now();
   const logger = deps.logger.child({ app, operation: kind, request: requestId });
-  const locks = await takeLocks(deps, request);
+  const locks = await acquireOperationLocks(deps, request);
   const { own, source, performer: remote } = locks;
   const { lock } = own;
-  const log = openLog({ ...deps, logger }, request, { lock, begun: requestedAt });
+  const log = openOperationLog({ ...deps, logger }, request, { lock, begun: requestedAt });
   const { journal } = log;
   const signal = AbortSignal.any([request.signal, locks.signal]);
   const onChange = emitStep(emit);
@@ -89,7 +94,7 @@ export async function operate(
       const deadline = AbortSignal.timeout(deps.bounds.undo);
       const undone = await remote.undo(prepared, undefined, { signal: deadline, report: () => {} });
       const { node } = prepared;
-      const notes = remarksOf(undone).map((remark) => joinSentences([`${node} ${remark}`]));
+      const notes = undoRemarksOf(undone).map((remark) => joinSentences([`${node} ${remark}`]));
       reportWarnings(notes.map((message) => createWarning('undo-note', { node, message })));
       journal.dropPrepared(prepared);
     } catch (thrown) {
@@ -101,8 +106,8 @@ export async function operate(
   try {
     const waitsForAllNodes = kind === 'recover';
     for (const each of dryRun ? [] : [own, ...(source ? [source] : [])])
-      await recover(deps, { ...each, isMasterLost, waitsForAllNodes, onChange, logger });
-    if (!dryRun && !isByItself(kind) && (await restoreKnownRecord(deps, app, lock))) {
+      await recoverOperation(deps, { ...each, isMasterLost, waitsForAllNodes, onChange, logger });
+    if (!dryRun && !isAutomaticOperation(kind) && (await restoreKnownRecord(deps, app, lock))) {
       const message = `The record of ${app} in Consul was missing or outdated, so the last known record was restored first.`;
       reportWarnings([createWarning('record-restored', { message })]);
     }
@@ -110,8 +115,8 @@ export async function operate(
     // Another owner may have claimed the app while the tenant was waiting for the lock.
     if (tenant)
       for (const each of [own, ...(source ? [source] : [])])
-        await assertOwn(deps.kv, each.app, tenant, signal);
-    const destroyed = await lastDestroyed(deps, app, signal);
+        await assertTenantOwnsApp(deps.kv, each.app, tenant, signal);
+    const destroyed = await loadDestroyedRevision(deps, app, signal);
     logger.info(`The ${kind} operation started`);
     await body({
       app,
@@ -126,8 +131,8 @@ export async function operate(
         // `follow` is never undone: the record requires its state, which may have been running
         // before.
         if (!dryRun && kind !== 'follow') await journal.prepare(prepared);
-        const result = await runStep(prepared, { performer: remote, onChange, signal });
-        reportWarnings(warningsOf(prepared, result));
+        const result = await runAndReportStep(prepared, { performer: remote, onChange, signal });
+        reportWarnings(stepWarningsOf(prepared, result));
         return result;
       },
       forget: (node, title, action) => undoPrepared(step(node, title, action)),
@@ -139,9 +144,9 @@ export async function operate(
         log.plan(plan, placementOf(existing, change));
         const unlock = async () => source?.lock.release();
         const commitInput = { app, requestId, lock, existing, change, destroyed };
-        const { claims, unnamed } = updateOf(change) ?? {};
+        const { claims, unnamed } = recordUpdateOf(change) ?? {};
         const performer = claims ? withClaimsRecheck(remote, deps.kv, claims) : remote;
-        const coordinator = coordinate(deps, { ...commitInput, performer, journal, unlock });
+        const coordinator = createCoordinator(deps, { ...commitInput, performer, journal, unlock });
         const { warnings, results } = await runPlan(plan, {
           performer: coordinator.performer,
           onChange,
@@ -164,8 +169,8 @@ export async function operate(
           generation: coordinator.generation(),
           elapsedMs: Date.now() - requestedAt,
           silentNodes: coordinator.silentNodes(),
-          snapshots: snapshotsMade(plan, results),
-          sentBytes: sentBytes(plan, results),
+          snapshots: createdSnapshotsOf(plan, results),
+          sentBytes: sentBytesOf(plan, results),
           formerSlave: formerSlave(existing, change),
         };
         emit({ outcome });
@@ -182,7 +187,7 @@ export async function operate(
   } finally {
     const isFirst = await log.end(failure, hasLeftovers);
     await locks.release();
-    if (isFirst) await forgetOldHistories({ kv: deps.kv, logger });
+    if (isFirst) await removeOldHistories({ kv: deps.kv, logger });
   }
 }
 
@@ -190,13 +195,13 @@ export async function operate(
  * Runs an operation that no user requested. It does not wait for the lock and reports no progress.
  * Errors: `locked` if another operation is running on the app; those of `body`.
  */
-export function operateByItself(
+export function runAutomaticOperation(
   deps: EngineContext,
   request: Pick<OperationRequest, 'app' | 'kind' | 'signal'>,
-  body: (operation: Operation) => Promise<void>,
+  body: (operation: AppOperation) => Promise<void>,
 ): Promise<void> {
   const defaults = { requestId: randomUUID(), by: deps.node, emit: () => undefined };
-  return operate(deps, { ...request, ...defaults }, body);
+  return runOperation(deps, { ...request, ...defaults }, body);
 }
 
 /**
@@ -204,8 +209,8 @@ export function operateByItself(
  * unchanged.
  */
 function placementOf(
-  existing: Existing | undefined,
-  change: Change,
+  existing: ExistingRecord | undefined,
+  change: RecordChange,
 ): Pick<OperationDraft, 'from' | 'to' | 'commit'> {
   if (change === 'unchanged') return {};
   const nodesOf = ({ master, slave }: AppRecord) => ({ master, slave });
@@ -218,6 +223,6 @@ function placementOf(
 }
 
 /** Returns the previous slave if the app no longer has one, otherwise an empty string. */
-function formerSlave(existing: Existing | undefined, change: Change): string {
+function formerSlave(existing: ExistingRecord | undefined, change: RecordChange): string {
   return change && change !== 'unchanged' && !change.record.slave ? (existing?.record.slave ?? '') : '';
 }

@@ -1,9 +1,9 @@
 import type { Tenant } from '../../access/people.ts';
-import { assertRoom } from '../../access/rules.ts';
+import { assertBelowAppLimit } from '../../access/rules.ts';
 import { projectOf } from '../../app/identity.ts';
-import { APP_PREFIX, LEFT_PREFIX, TENANT_PREFIX } from '../../app/keys.ts';
+import { APP_PREFIX, FORMER_OWNER_PREFIX, TENANT_PREFIX } from '../../app/keys.ts';
 import type { AppRecord } from '../../app/record.ts';
-import { excess, type Takes } from '../../app/tenant/takes.ts';
+import { quotaExceededError, type ResourceTotals } from '../../app/tenant/takes.ts';
 import { loadRecord, loadRecords } from '../../cluster/records.ts';
 import type { Kv, KvOp } from '../../consul/kv.ts';
 import { CoveyError } from '../../lib/errors.ts';
@@ -14,7 +14,7 @@ export interface QuotaUse {
   /** The release creates the app. */
   isNewApp: boolean;
   deployId: string;
-  takes: Takes;
+  takes: ResourceTotals;
 }
 
 /**
@@ -33,8 +33,8 @@ export async function recheckQuota(
   const last = await kv.get(key, { signal, consistent: true });
   const { readable } = await loadRecords(kv, signal);
   const others = readable.filter(({ name, record }) => name !== app && record.owner === tenant.name);
-  if (isNewApp) assertRoom(tenant, others.length);
-  const fault = excess(
+  if (isNewApp) assertBelowAppLimit(tenant, others.length);
+  const fault = quotaExceededError(
     tenant,
     takes,
     others.map(({ record }) => record.takes),
@@ -44,7 +44,7 @@ export async function recheckQuota(
 }
 
 /** The error for a tenant who requests another owner's app. It does not reveal the owner. */
-export function appNameTaken(name: string): CoveyError {
+export function appNameTakenError(name: string): CoveyError {
   return new CoveyError('conflict', `The app name ${name} is already taken.`, {
     hint: "Deploy another branch or a repository with another path, or contact the cluster's admin.",
   });
@@ -53,7 +53,7 @@ export function appNameTaken(name: string): CoveyError {
 /** Returns the write that stores the owner of a destroyed app. An empty value means no tenant. */
 export const formerOwnerWrite = (app: string, { owner }: Pick<AppRecord, 'owner'> = {}): KvOp => ({
   op: 'set',
-  key: `${LEFT_PREFIX}${projectOf(app)}`,
+  key: `${FORMER_OWNER_PREFIX}${projectOf(app)}`,
   value: owner ?? '',
 });
 
@@ -62,7 +62,7 @@ export const formerOwnerWrite = (app: string, { owner }: Pick<AppRecord, 'owner'
  * the next owner of its name could restore.
  * @throws CoveyError `conflict` if the app has or had another owner
  */
-export async function assertOwn(
+export async function assertTenantOwnsApp(
   kv: Pick<Kv, 'get'>,
   app: string,
   tenant: Tenant,
@@ -70,9 +70,9 @@ export async function assertOwn(
 ): Promise<void> {
   const options = { signal, consistent: true };
   if ((await kv.get(`${APP_PREFIX}${app}`, options)) !== undefined) {
-    if ((await loadRecord(kv, app, signal))?.record.owner !== tenant.name) throw appNameTaken(app);
+    if ((await loadRecord(kv, app, signal))?.record.owner !== tenant.name) throw appNameTakenError(app);
     return;
   }
-  const formerOwner = await kv.get(`${LEFT_PREFIX}${projectOf(app)}`, options);
-  if (formerOwner && formerOwner.value !== tenant.name) throw appNameTaken(app);
+  const formerOwner = await kv.get(`${FORMER_OWNER_PREFIX}${projectOf(app)}`, options);
+  if (formerOwner && formerOwner.value !== tenant.name) throw appNameTakenError(app);
 }

@@ -3,10 +3,10 @@ import { lockKey } from '../../app/keys.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { EngineContext } from '../context.ts';
 import type { Action } from '../plan.ts';
-import { runStep } from '../runner.ts';
+import { runAndReportStep } from '../runner.ts';
 
 /** Runs one step on this node and returns its result. */
-export type StepHere = (title: string, action: Action) => Promise<unknown>;
+export type LocalStepRunner = (title: string, action: Action) => Promise<unknown>;
 
 /**
  * Runs preparatory steps that a node starts automatically, and that may take hours. It holds no
@@ -15,11 +15,15 @@ export type StepHere = (title: string, action: Action) => Promise<unknown>;
  * Errors: `locked` if an operation is running on the app; `cancelled` if one has started since;
  * those of `body`.
  */
-export async function prepareByItself<T>(
-  { node, fenceWithoutLock: fenceOfNobody, performerFor }: Pick<EngineContext, 'node' | 'fenceWithoutLock' | 'performerFor'>,
+export async function prepareInBackground<T>(
+  {
+    node,
+    fenceWithoutLock: fenceOfNobody,
+    performerFor,
+  }: Pick<EngineContext, 'node' | 'fenceWithoutLock' | 'performerFor'>,
   app: string,
   signal: AbortSignal,
-  body: (step: StepHere) => Promise<T>,
+  body: (step: LocalStepRunner) => Promise<T>,
 ): Promise<T> {
   const key = lockKey(app);
   const fence = await fenceOfNobody(key, signal);
@@ -28,7 +32,7 @@ export async function prepareByItself<T>(
   const options = { performer, onChange: () => undefined, signal };
   try {
     return await body((title, action) =>
-      runStep({ id: `${action.kind}@${node}`, node, title, afterCommit: false, action }, options),
+      runAndReportStep({ id: `${action.kind}@${node}`, node, title, afterCommit: false, action }, options),
     );
   } catch (thrown) {
     // If the lock cannot be read, the original error is more useful.

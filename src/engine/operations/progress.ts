@@ -5,9 +5,9 @@ import type { Plan } from '../plan.ts';
 import type { StepChange } from '../runner.ts';
 
 /** Receives the progress messages of an operation. */
-export type Emit = (progress: Progress) => void;
+export type EmitProgress = (progress: Progress) => void;
 
-export const emitPlan = (emit: Emit, plan: Plan): void =>
+export const emitPlan = (emit: EmitProgress, plan: Plan): void =>
   emit({
     plan: {
       app: plan.app,
@@ -24,7 +24,7 @@ export const emitPlan = (emit: Emit, plan: Plan): void =>
   });
 
 export const emitStep =
-  (emit: Emit) =>
+  (emit: EmitProgress) =>
   ({ step, state, percent, detail, elapsedMs }: StepChange): void =>
     emit({ step: { id: step.id, node: step.node, title: step.title, state, percent, detail, elapsedMs } });
 
@@ -32,7 +32,7 @@ export const emitStep =
  * Turns a callback's messages into a stream. If the reader stops, the operation continues: only its
  * signal aborts it.
  */
-export async function* streamed<T>(
+export async function* streamMessages<T>(
   operation: (emit: (message: T) => void) => Promise<void>,
 ): AsyncGenerator<T> {
   const queue: T[] = [];
@@ -56,7 +56,7 @@ const HEARTBEAT_INTERVAL_MS = 5 * 60_000;
  * print nothing for hours.
  * @param work receives a function to call whenever it has sent a message itself
  */
-export async function heard<T>(
+export async function withHeartbeat<T>(
   sendHeartbeat: () => void,
   work: (resetHeartbeat: () => void) => Promise<T>,
 ): Promise<T> {

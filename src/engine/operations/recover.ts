@@ -1,7 +1,7 @@
-import { withSettled } from '../../app/history.ts';
+import { withRecoveredOperation } from '../../app/history.ts';
 import { APP_PREFIX, JOURNAL_PREFIX, lockKey } from '../../app/keys.ts';
 import { parseRecord } from '../../app/record.ts';
-import { liveNames } from '../../cluster/view.ts';
+import { liveMemberNames } from '../../cluster/view.ts';
 import type { Lock, Locks } from '../../consul/lock.ts';
 import type { Member } from '../../consul/members.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
@@ -9,14 +9,20 @@ import type { Logger } from '../../lib/logger.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { problemText } from '../../lib/problem.ts';
 import { sleepOrThrow } from '../../lib/sleep.ts';
-import { kindOf } from '../actions/table.ts';
+import { stepKindOf } from '../actions/table.ts';
 import type { EngineContext } from '../context.ts';
-import { begunOf, journalOf, readJournal, unfinished } from '../journal.ts';
+import { openJournal, readJournal, startedStepsOf, unfinishedSteps } from '../journal.ts';
 import type { Step } from '../plan.ts';
-import { finishStep, isUndoneAlone, type Performer, type StepChange, undoAll } from '../runner.ts';
-import { coordinate } from './coordinate.ts';
-import { isOfBackup, loadKnown } from './known-record.ts';
-import { noteOperation } from './log.ts';
+import {
+  isUndoneIndependently,
+  type Performer,
+  runStepAfterCommit,
+  type StepChange,
+  undoSteps,
+} from '../runner.ts';
+import { createCoordinator } from './coordinate.ts';
+import { isFromOlderBackup, loadLastKnown } from './known-record.ts';
+import { updateHistory } from './log.ts';
 
 interface Recovery {
   app: string;
@@ -38,18 +44,18 @@ interface Recovery {
  * under the app's lock, before any new operation. Errors: `unavailable` if recovery is incomplete,
  * in which case it is retried later.
  */
-export async function recover(
+export async function recoverOperation(
   deps: EngineContext,
   { app, lock, waitsForAllNodes, isMasterLost, performer, onChange, logger }: Recovery,
 ): Promise<void> {
   const interrupted = await readJournal(deps.kv, app, lock.signal);
   if (!interrupted) return;
   const { entry } = interrupted;
-  const journal = journalOf(deps.kv, lock.guard, app, interrupted);
+  const journal = openJournal(deps.kv, lock.guard, app, interrupted);
   const { requestId, coordinator, committed } = entry;
   // Read the record first: that read publishes this node's last known record if Consul lacks it.
   const stored = await deps.kv.get(`${APP_PREFIX}${app}`, { signal: lock.signal, consistent: true });
-  if (!entry.anew && isOfBackup(await loadKnown(deps, app, lock.signal))) {
+  if (!entry.anew && isFromOlderBackup(await loadLastKnown(deps, app, lock.signal))) {
     // That operation ended before the current release was deployed.
     logger.warn(
       { request: requestId },
@@ -67,7 +73,7 @@ export async function recover(
   const hasLeft = departedNodeFilter(app, stored?.value, members);
   const context = { app, requestId, lock, existing: undefined, change: null, performer, journal, generation };
   const options = {
-    performer: coordinate(deps, context).performer,
+    performer: createCoordinator(deps, context).performer,
     onChange,
     undoTimeoutMs: deps.bounds.undo,
     journal,
@@ -77,10 +83,10 @@ export async function recover(
   if (committed) {
     let isFinished = true;
     const results = new Map(Object.entries(entry.results));
-    for (const step of unfinished(entry).filter(
+    for (const step of unfinishedSteps(entry).filter(
       (each) => isUndoneByCoordinator(each) || !hasLeft(each.node),
     )) {
-      const { failed, warnings } = await finishStep(step, options, results);
+      const { failed, warnings } = await runStepAfterCommit(step, options, results);
       for (const warning of warnings) logger.warn(problemText(warning));
       if (failed) isFinished = false;
     }
@@ -89,15 +95,17 @@ export async function recover(
         hint: "Check this peer's log for the remaining steps and their nodes. covey retries them automatically.",
       });
   } else {
-    const live = liveNames(members);
+    const live = liveMemberNames(members);
     const master = stored && masterOf(app, stored.value);
     const isAwaited = (node: string) =>
       !hasLeft(node) &&
       (waitsForAllNodes ||
         live.includes(node) ||
         (!isMasterLost && (master === undefined || node === master)));
-    const started = begunOf(entry).filter(({ step }) => isUndoneByCoordinator(step) || isAwaited(step.node));
-    const { problems, remarks } = await undoAll(started, options);
+    const started = startedStepsOf(entry).filter(
+      ({ step }) => isUndoneByCoordinator(step) || isAwaited(step.node),
+    );
+    const { problems, remarks } = await undoSteps(started, options);
     for (const remark of remarks) logger.warn(remark);
     undoRemarks = remarks;
     if (problems.length > 0) {
@@ -110,8 +118,8 @@ export async function recover(
   // writes the same entry.
   const { operation, draft = null } = entry;
   const ended = { id: requestId, coordinator, committed, operation, draft, remarks: undoRemarks };
-  await noteOperation({ kv: deps.kv, logger, app, guard: lock.guard }, (history) =>
-    withSettled(history, { ...ended, endedBy: deps.node, at: Date.now() }),
+  await updateHistory({ kv: deps.kv, logger, app, guard: lock.guard }, (history) =>
+    withRecoveredOperation(history, { ...ended, endedBy: deps.node, at: Date.now() }),
   );
   await journal.close();
 }
@@ -122,7 +130,7 @@ export async function recover(
  * recovery waits for the node, `undoSteps` decides which steps wait with it.
  */
 function isUndoneByCoordinator({ action }: Step): boolean {
-  const { by, undo } = kindOf(action);
+  const { by, undo } = stepKindOf(action);
   return by === 'coordinator' && undo !== null;
 }
 
@@ -161,7 +169,7 @@ const RECOVERY_INTERVALS = { pollMs: 1_000, retryMs: 5_000 };
  * app's lock decides which one recovers an operation.
  * @param intervals overridden by tests
  */
-export async function recoverAbandoned(
+export async function recoverAbandonedOperations(
   deps: Pick<EngineContext, 'kv' | 'members' | 'logger'> & { locks: Pick<Locks, 'holder'> },
   recoverApp: (app: string, signal: AbortSignal) => Promise<void>,
   signal: AbortSignal,
@@ -204,13 +212,13 @@ async function canMakeProgress(
   const interrupted = await readJournal(deps.kv, app, signal);
   if (!interrupted) return false;
   const { entry } = interrupted;
-  const steps = entry.committed ? unfinished(entry) : begunOf(entry).map(({ step }) => step);
+  const steps = entry.committed ? unfinishedSteps(entry) : startedStepsOf(entry).map(({ step }) => step);
   const members = await deps.members();
-  const live = liveNames(members);
+  const live = liveMemberNames(members);
   const stored = await deps.kv.get(`${APP_PREFIX}${app}`, { signal, consistent: true });
   const hasLeft = departedNodeFilter(app, stored?.value, members);
   return (
     steps.every(({ node }) => hasLeft(node)) ||
-    steps.some((step) => isUndoneAlone(step) || live.includes(step.node))
+    steps.some((step) => isUndoneIndependently(step) || live.includes(step.node))
   );
 }

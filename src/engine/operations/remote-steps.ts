@@ -1,6 +1,6 @@
 import type { StepEvent__Output } from '../../generated/covey/v1/StepEvent.ts';
 import type { PeerClients } from '../../rpc/peer-client.ts';
-import type { Report } from '../actions/action.ts';
+import type { ReportStepProgress } from '../actions/action.ts';
 import type { Step } from '../plan.ts';
 import type { Performer } from '../runner.ts';
 
@@ -20,7 +20,7 @@ export function remotePerformer(peer: PeerClients, { app, id, fence }: FencedOpe
     method: 'RunStep' | 'UndoStep',
     { node, action }: Step,
     result: unknown,
-    { signal, report }: { signal: AbortSignal; report: Report },
+    { signal, report }: { signal: AbortSignal; report: ReportStepProgress },
   ) => {
     const request = {
       app,
@@ -40,7 +40,7 @@ export function remotePerformer(peer: PeerClients, { app, id, fence }: FencedOpe
 /** Reports the progress in a stream of step events, and returns the last result in it. */
 export async function readStepResult(
   events: AsyncIterable<StepEvent__Output>,
-  report: Report,
+  report: ReportStepProgress,
 ): Promise<unknown> {
   let result: unknown;
   for await (const event of events) {

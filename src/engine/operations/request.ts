@@ -3,7 +3,7 @@ import type { Tenant } from '../../access/people.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { CallContext } from '../../rpc/handler.ts';
 import type { OperationName } from '../plan.ts';
-import type { Emit } from './progress.ts';
+import type { EmitProgress } from './progress.ts';
 
 /** The request for an operation. */
 export interface OperationRequest {
@@ -34,7 +34,7 @@ export interface OperationRequest {
   /** A deploy of the running commit, to get newer images. */
   isUpdate?: boolean;
   signal: AbortSignal;
-  emit: Emit;
+  emit: EmitProgress;
 }
 
 const REQUEST_ID = /^[A-Za-z0-9-]{1,64}$/;
@@ -52,10 +52,10 @@ export function requestIdOf(requestId: string): string {
  * Returns the fields that the requests of all callers have in common.
  * @throws CoveyError `invalid` if the request ID is not valid
  */
-export function askedBy(
+export function commonRequestFields(
   { caller, signal }: CallContext,
   { requestId = '', wait, planOnly }: { requestId?: string; wait: boolean; planOnly: boolean },
-  emit: Emit,
+  emit: EmitProgress,
 ): Pick<OperationRequest, 'requestId' | 'by' | 'caller' | 'tenant' | 'wait' | 'dryRun' | 'signal' | 'emit'> {
   const { name: by, user = by, role, tenant } = caller;
   const requester = { by, caller: { name: user, role } };

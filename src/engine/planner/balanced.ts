@@ -1,14 +1,14 @@
-import { furtherNodes, isBalancedWhole } from '../../app/definition/balanced.ts';
+import { additionalNodes, isFullyBalanced } from '../../app/definition/balanced.ts';
 import { upstreamsOf } from '../../app/definition/sites.ts';
 import { type AppRecord, deploymentOf } from '../../app/record.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
-import type { Survey } from '../actions/survey.ts';
-import type { Steps } from '../plan.ts';
+import type { NodeSurvey } from '../actions/survey.ts';
+import type { PlanBuilder } from '../plan.ts';
 import { addHold } from './cutover.ts';
 import type { DeployInput } from './deploy-input.ts';
-import { addAdmit, addCertificates, addClearOn, addFetch, addImages } from './release-steps.ts';
+import { addAdmit, addCertificates, addCleanupOn, addFetch, addImages } from './release-steps.ts';
 
 /** The roles that the nodes of a multi-node app have in a deploy. */
 interface Roles {
@@ -34,10 +34,12 @@ interface Roles {
 function rolesOf(input: DeployInput): Roles {
   const { existing, record, further, survey, oldSurvey = survey } = input;
   const old = existing?.record;
-  const stoppedLast = isStoppedLast(input) ? old?.master : undefined;
-  const oldNodes = (old ? furtherNodes(old) : []).filter((node) => further[node] !== undefined);
-  const newNodes = furtherNodes(record).filter((node) => further[node] !== undefined && node !== old?.master);
-  const rank = (nodeSurvey: Survey | undefined) => updateRankOf(record, nodeSurvey);
+  const stoppedLast = isOldMasterStoppedLast(input) ? old?.master : undefined;
+  const oldNodes = (old ? additionalNodes(old) : []).filter((node) => further[node] !== undefined);
+  const newNodes = additionalNodes(record).filter(
+    (node) => further[node] !== undefined && node !== old?.master,
+  );
+  const rank = (nodeSurvey: NodeSurvey | undefined) => updateRankOf(record, nodeSurvey);
   const targets = newNodes
     .filter((node) => node !== record.master)
     .toSorted((a, b) => rank(further[a]) - rank(further[b]));
@@ -47,8 +49,8 @@ function rolesOf(input: DeployInput): Roles {
   const isCovered =
     old !== undefined &&
     runningOld.some((node) => further[node]?.running && further[node].answers?.https) &&
-    isBalancedWhole(old) &&
-    isBalancedWhole(record);
+    isFullyBalanced(old) &&
+    isFullyBalanced(record);
   return {
     targets,
     runningOld,
@@ -68,7 +70,7 @@ function rolesOf(input: DeployInput): Roles {
  * all services are quorum members: none has to be a single instance, and two members must never be
  * down at once.
  */
-export function isStoppedLast({ existing, record, data }: DeployInput): boolean {
+export function isOldMasterStoppedLast({ existing, record, data }: DeployInput): boolean {
   if (!existing || existing.record.master === record.master || data.from !== 'volumes') return false;
   return [existing.record, record].every(({ ct, balanced }) =>
     Object.keys(ct).every((service) => balanced?.quorum?.includes(service)),
@@ -79,7 +81,7 @@ export function isStoppedLast({ existing, record, data }: DeployInput): boolean 
  * Returns a node's rank in the update order of quorum members: unhealthy members first, then
  * followers, then the leader.
  */
-function updateRankOf({ balanced }: AppRecord, survey: Survey | undefined): number {
+function updateRankOf({ balanced }: AppRecord, survey: NodeSurvey | undefined): number {
   const roles = (balanced?.quorum ?? []).map(
     (service) => survey?.containers.find((each) => each.service === service && each.role)?.role,
   );
@@ -91,9 +93,9 @@ function updateRankOf({ balanced }: AppRecord, survey: Survey | undefined): numb
  * Checks that all quorum members are reachable. With one missing, no other may be stopped.
  * @throws CoveyError `refused`
  */
-export function assertMembers({ record, further, data }: DeployInput): void {
+export function assertQuorumReachable({ record, further, data }: DeployInput): void {
   const { quorum } = record.balanced ?? {};
-  const unreachable = furtherNodes(record).filter((node) => further[node] === undefined);
+  const unreachable = additionalNodes(record).filter((node) => further[node] === undefined);
   // A failover must proceed regardless.
   if (quorum === undefined || unreachable.length === 0 || data.from === 'replicas') return;
   const services = quorum.join(', ');
@@ -110,7 +112,7 @@ export function assertMembers({ record, further, data }: DeployInput): void {
  * Returns whether the master can stop without holding requests, because other nodes serve its
  * sites.
  */
-export function isAnsweredElsewhere(input: DeployInput): boolean {
+export function isServedByOtherNodes(input: DeployInput): boolean {
   return rolesOf(input).skipsHold;
 }
 
@@ -119,7 +121,7 @@ export function isAnsweredElsewhere(input: DeployInput): boolean {
  * they switch to it one at a time. The master has the data and normally comes last. Nodes that must
  * wait for the master are left to `addStepsAfterMaster`.
  */
-export function addFurther(steps: Steps, input: DeployInput, built: string): void {
+export function addAdditionalNodeSteps(steps: PlanBuilder, input: DeployInput, built: string): void {
   addBuilds(steps, input, built);
   const { targets, afterMaster } = rolesOf(input);
   addRollingUpdate(
@@ -129,7 +131,7 @@ export function addFurther(steps: Steps, input: DeployInput, built: string): voi
   );
 }
 
-function addBuilds(steps: Steps, input: DeployInput, from: string): void {
+function addBuilds(steps: PlanBuilder, input: DeployInput, from: string): void {
   const { record, further, existing } = input;
   const { targets, runningOld } = rolesOf(input);
   for (const node of targets) {
@@ -148,7 +150,7 @@ function addBuilds(steps: Steps, input: DeployInput, from: string): void {
   }
 }
 
-function addRollingUpdate(steps: Steps, input: DeployInput, nodes: readonly string[]): void {
+function addRollingUpdate(steps: PlanBuilder, input: DeployInput, nodes: readonly string[]): void {
   const { identity, folder, record, release, further } = input;
   const { project } = identity;
   const { runningOld } = rolesOf(input);
@@ -172,7 +174,7 @@ function addRollingUpdate(steps: Steps, input: DeployInput, nodes: readonly stri
  * new master, or hold the requests.
  */
 export function addCutover(
-  steps: Steps,
+  steps: PlanBuilder,
   input: DeployInput,
   cutover: Omit<Parameters<typeof addHold>[1], 'project' | 'next'>,
 ): void {
@@ -188,15 +190,9 @@ export function addCutover(
  * Routes requests to the master again, then updates the nodes that were waiting for it. Nodes that
  * no longer run the services are taken out of load balancing before the commit.
  */
-export function addMasterIn(steps: Steps, input: DeployInput): void {
+export function addStepsAfterMaster(steps: PlanBuilder, input: DeployInput): void {
   const { existing, record } = input;
-  const {
-    promoted,
-    removed,
-    skipsHold,
-    afterMaster,
-    stoppedLast,
-  } = rolesOf(input);
+  const { promoted, removed, skipsHold, afterMaster, stoppedLast } = rolesOf(input);
   if (skipsHold && (promoted !== undefined || existing?.record.master === record.master))
     addRouteBack(steps, input, record.master);
   addRollingUpdate(steps, input, afterMaster);
@@ -211,21 +207,21 @@ export function addMasterIn(steps: Steps, input: DeployInput): void {
  * Adds the cleanup of the additional nodes after the commit. It removes the previous release, or
  * the entire app from nodes that no longer run it.
  */
-export function addFurtherClear(steps: Steps, input: DeployInput): void {
+export function addAdditionalNodeCleanup(steps: PlanBuilder, input: DeployInput): void {
   const { runningOld, removed } = rolesOf(input);
   for (const node of [...runningOld, ...removed]) {
     if (steps.list.some(({ id }) => id === `clear@${node}`)) continue;
     const isOut = removed.includes(node);
     const stays = !isOut || node === input.record.slave;
     const volumes = isOut ? (input.existing?.record.balanced?.volumes ?? []) : [];
-    addClearOn(steps, input, node, { stays, everything: isOut, volumes, isOut });
+    addCleanupOn(steps, input, node, { stays, everything: isOut, volumes, isOut });
   }
 }
 
 /** Warns of the nodes that the plan skips: the old master, and those that are unreachable. */
 export function balanceWarnings({ record, further, existing }: DeployInput): Problem[] {
   const services = servicesOf(record).join(', ');
-  return furtherNodes(record)
+  return additionalNodes(record)
     .filter((node) => further[node] === undefined || node === existing?.record.master)
     .map((node) =>
       createWarning('node-skipped', {
@@ -239,12 +235,12 @@ function servicesOf({ balanced }: AppRecord): string[] {
   return balanced?.services ?? [];
 }
 
-function addRouteAway(steps: Steps, input: DeployInput, node: string): void {
+function addRouteAway(steps: PlanBuilder, input: DeployInput, node: string): void {
   const action = { ...balanceOf(input), in: false, record: '' };
   steps.add(node, 'route requests to the other nodes', action, 'out');
 }
 
-function addRouteBack(steps: Steps, input: DeployInput, node: string): void {
+function addRouteBack(steps: PlanBuilder, input: DeployInput, node: string): void {
   const action = { ...balanceOf(input), in: true, record: JSON.stringify(input.record) };
   steps.add(node, 'route requests to this node again', action, 'in');
 }
@@ -255,7 +251,7 @@ function balanceOf({ identity, existing }: DeployInput) {
 }
 
 function addStopOnNode(
-  steps: Steps,
+  steps: PlanBuilder,
   { existing, identity, root, further, oldSurvey }: DeployInput,
   node: string,
 ): void {

@@ -1,9 +1,9 @@
-import { asksForCertificates, hasOwnPorts, upstreamsOf } from '../../app/definition/sites.ts';
+import { hasOwnPorts, upstreamsOf, usesClientAuth } from '../../app/definition/sites.ts';
 import type { AppRecord } from '../../app/record.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
-import type { Survey } from '../actions/survey.ts';
-import type { Step, Steps } from '../plan.ts';
+import type { NodeSurvey } from '../actions/survey.ts';
+import type { PlanBuilder, Step } from '../plan.ts';
 
 /** An app that is about to be stopped. */
 interface Cutover {
@@ -12,8 +12,8 @@ interface Cutover {
   old: AppRecord;
   next: AppRecord;
   /** The surveys of the current and the next master. */
-  survey: Survey;
-  nextSurvey: Survey;
+  survey: NodeSurvey;
+  nextSurvey: NodeSurvey;
   inMaintenance: boolean;
 }
 
@@ -22,7 +22,7 @@ interface Cutover {
  * requests both before and after it. Earlier steps must have prepared the next master to accept
  * them.
  */
-export function addHold(steps: Steps, cutover: Cutover): void {
+export function addHold(steps: PlanBuilder, cutover: Cutover): void {
   if (!canHold(cutover)) return;
   const { project, old, next } = cutover;
   const { master: from } = old;
@@ -42,7 +42,7 @@ export function addHold(steps: Steps, cutover: Cutover): void {
 const MAX_EXTRA_HOLD_S = 240;
 
 /** Warns if the plan stops containers that have a long `stop_grace_period`. */
-export function stopWarnings(steps: readonly Step[], { slowStop = 0 }: Survey): Problem[] {
+export function slowStopWarnings(steps: readonly Step[], { slowStop = 0 }: NodeSurvey): Problem[] {
   if (slowStop === 0 || !steps.some(({ action }) => action.kind === 'stop')) return [];
   const message = `The app's containers may take up to ${slowStop + 10} s to stop, because of their \`stop_grace_period\`. No request is served during that time.`;
   if (slowStop <= MAX_EXTRA_HOLD_S) return [createWarning('slow-stop', { message })];
@@ -55,13 +55,13 @@ export function stopWarnings(steps: readonly Step[], { slowStop = 0 }: Survey): 
 }
 
 /** Warns if a site requires client certificates, which a proxy cannot forward to another one. */
-export function certificateWarnings(
+export function clientCertificateWarnings(
   steps: readonly Step[],
   { old, next }: { old: AppRecord; next: AppRecord },
 ): Problem[] {
   const isSame = old.master === next.master && old.caddyfile === next.caddyfile;
   if (isSame || !steps.some(({ action }) => action.kind === 'hold')) return [];
-  if (![old, next].some(({ caddyfile }) => asksForCertificates(caddyfile))) return [];
+  if (![old, next].some(({ caddyfile }) => usesClientAuth(caddyfile))) return [];
   const clients =
     old.master === next.master
       ? 'that connects while the app is stopped'
@@ -83,7 +83,10 @@ function canHold({ old, next, survey, nextSurvey, inMaintenance }: Cutover): boo
  * Warns of other containers on the node that can write to a volume that the plan replaces, or that
  * an undo would restore.
  */
-export function writerWarnings(steps: readonly Step[], { others = [] }: Pick<Survey, 'others'>): Problem[] {
+export function volumeInUseWarnings(
+  steps: readonly Step[],
+  { others = [] }: Pick<NodeSurvey, 'others'>,
+): Problem[] {
   const snapshotted = new Set(
     steps.flatMap(({ action }) => (action.kind === 'snapshot' ? action.volumes : [])),
   );

@@ -2,11 +2,11 @@ import type { Identity } from '../../app/identity.ts';
 import type { AppRecord } from '../../app/record.ts';
 import type { Release } from '../../app/release.ts';
 import type { PastRelease } from '../../app/releases.ts';
-import type { Existing } from '../../cluster/records.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
 import type { Problem } from '../../lib/problem.ts';
 import type { FenceAction } from '../actions/coordinator.ts';
-import type { Survey } from '../actions/survey.ts';
-import type { Choice } from './snapshot-choice.ts';
+import type { NodeSurvey } from '../actions/survey.ts';
+import type { SnapshotChoice } from './snapshot-choice.ts';
 
 /** The data with which the volumes of a release start. */
 export type ReleaseData =
@@ -16,7 +16,7 @@ export type ReleaseData =
    * Snapshots on the master, for an app that stays there or is being recreated. A volume without a
    * chosen snapshot keeps its data.
    */
-  | { from: 'snapshots'; choices: readonly Choice[] }
+  | { from: 'snapshots'; choices: readonly SnapshotChoice[] }
   /**
    * The new master's replicas. `fence` is set in an automatic failover, to revoke the old master's
    * lease.
@@ -32,7 +32,7 @@ export interface DeployInput {
   folder: string;
   /** The directory that contains all release directories. */
   root: string;
-  existing: Existing | undefined;
+  existing: ExistingRecord | undefined;
   /** Volumes that other apps use too. They are never removed, and `existing` does not list them. */
   spared?: readonly string[];
   /** Volumes that other apps write to on the new master. Their data is never replaced. */
@@ -55,11 +55,11 @@ export interface DeployInput {
   insecure: boolean;
   data: ReleaseData;
   /** The app's current state on the new master. */
-  survey: Survey;
+  survey: NodeSurvey;
   /** The app's current state on the old master, if that is another node. */
-  oldSurvey: Survey | undefined;
+  oldSurvey: NodeSurvey | undefined;
   /** The surveys of the additional nodes that run or will run services, and that can take part. */
-  further: Readonly<Record<string, Survey>>;
+  further: Readonly<Record<string, NodeSurvey>>;
   update: boolean;
   inMaintenance: boolean;
   /** The app's list of releases. */

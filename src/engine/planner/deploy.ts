@@ -1,31 +1,36 @@
-import { unnamedWarnings } from '../../app/outside.ts';
-import { newSteps, type Plan, type ReleaseSources, type Steps } from '../plan.ts';
+import { anonymousVolumeWarnings } from '../../app/outside.ts';
+import { createPlanBuilder, type Plan, type PlanBuilder, type ReleaseSources } from '../plan.ts';
 import {
-  addFurther,
-  addFurtherClear,
-  addMasterIn,
-  assertMembers,
+  addAdditionalNodeCleanup,
+  addAdditionalNodeSteps,
+  addStepsAfterMaster,
+  assertQuorumReachable,
   balanceWarnings,
-  isAnsweredElsewhere,
+  isServedByOtherNodes,
 } from './balanced.ts';
-import { certificateWarnings, stopWarnings, writerWarnings } from './cutover.ts';
+import { clientCertificateWarnings, slowStopWarnings, volumeInUseWarnings } from './cutover.ts';
 import type { DeployInput } from './deploy-input.ts';
-import { addImportCheck, assertVolumeDrivers, driverWarnings, volumesToImport } from './driver-change.ts';
-import { addData, arrivingVolumes } from './release-data.ts';
+import {
+  addVolumeImportCheck,
+  assertVolumeDrivers,
+  volumeDriverWarnings,
+  volumesToImport,
+} from './driver-change.ts';
+import { addDataSteps, arrivingVolumes } from './release-data.ts';
 import {
   addAdmit,
-  addClear,
+  addCleanup,
   addPrune,
-  addReadiness,
-  addSlave,
+  addSlaveFetch,
+  addSlaveImages,
   addStart,
-  knownOf,
-  runningOn,
-  sealOf,
+  knownGoodServices,
+  pinningFieldsOf,
+  runningImagesOf,
 } from './release-steps.ts';
-import { addNewest } from './restore.ts';
-import { addRetire, addStartFirst, startFirstOf, startFirstWarnings } from './start-first.ts';
-import { warningsOf } from './warnings.ts';
+import { addSnapshotPromotion } from './restore.ts';
+import { addRetire, addStartFirst, findStartFirstDeploy, startFirstWarnings } from './start-first.ts';
+import { deployPlanWarnings } from './warnings.ts';
 
 export interface DeployPlan extends Plan {
   readonly sources: ReleaseSources;
@@ -42,13 +47,13 @@ export function planDeploy(input: DeployInput): DeployPlan {
   const { master } = record;
   const old = input.existing?.record;
 
-  assertMembers(input);
+  assertQuorumReachable(input);
   assertVolumeDrivers(input);
   const startFirstOrReason = chooseStartFirst(input);
   const startFirst = typeof startFirstOrReason === 'object' ? startFirstOrReason : undefined;
-  const steps = newSteps(input.coordinator);
+  const steps = createPlanBuilder(input.coordinator);
   addAdmit(steps, input, master);
-  addSlave(steps, input);
+  addSlaveFetch(steps, input);
   const imageSource = images && images.node !== master && !input.insecure ? images.node : undefined;
   const built = steps.add(master, buildStepTitle(images, imageSource), {
     kind: 'build',
@@ -56,44 +61,44 @@ export function planDeploy(input: DeployInput): DeployPlan {
     project,
     images: survey.images,
     reuse: { ...images?.ids },
-    ids: { ...images?.services, ...(startFirst?.isPartial && runningOn(survey, startFirst.services)) },
+    ids: { ...images?.services, ...(startFirst?.isPartial && runningImagesOf(survey, startFirst.services)) },
     ...(imageSource && { giver: imageSource }),
     ...(images?.architecture && { sourceArchitecture: images.architecture }),
     // An automatic failover must not wait for a registry.
     ...(data.from === 'replicas' && data.fence && { missing: true }),
     ...(input.newest && { newest: true }),
     ...(startFirst?.isPartial && { services: [...startFirst.services] }),
-    ...sealOf(record),
+    ...pinningFieldsOf(record),
   });
   steps.add(master, 'validate the proxy configuration', {
     kind: 'check',
     name,
     record: JSON.stringify(record),
   });
-  addImportCheck(steps, input);
-  addFurther(steps, input, built);
+  addVolumeImportCheck(steps, input);
+  addAdditionalNodeSteps(steps, input, built);
   const previousData = startFirst ? addStartFirst(steps, input, startFirst) : addReplacement(steps, input);
   steps.commit('record the release in Consul');
   if (startFirst) addRetire(steps, input, startFirst);
-  if (data.from === 'snapshots') addNewest(steps, { ...input, choices: data.choices });
-  if (old) addClear(steps, input, old);
-  addFurtherClear(steps, input);
+  if (data.from === 'snapshots') addSnapshotPromotion(steps, { ...input, choices: data.choices });
+  if (old) addCleanup(steps, input, old);
+  addAdditionalNodeCleanup(steps, input);
   addPrune(steps, input, built);
-  addReadiness(steps, input, built);
+  addSlaveImages(steps, input, built);
   return {
     app: name,
     operation: target ? 'rollback' : 'deploy',
     steps: steps.list,
     warnings: [
-      ...warningsOf(input),
-      ...driverWarnings(input),
-      ...(isAnsweredElsewhere(input) ? [] : stopWarnings(steps.list, input.oldSurvey ?? survey)),
-      ...(old ? certificateWarnings(steps.list, { old, next: record }) : []),
+      ...deployPlanWarnings(input),
+      ...volumeDriverWarnings(input),
+      ...(isServedByOtherNodes(input) ? [] : slowStopWarnings(steps.list, input.oldSurvey ?? survey)),
+      ...(old ? clientCertificateWarnings(steps.list, { old, next: record }) : []),
       ...balanceWarnings(input),
       ...startFirstWarnings(input, startFirstOrReason),
-      ...writerWarnings(steps.list, survey),
+      ...volumeInUseWarnings(steps.list, survey),
       ...(input.warnings ?? []),
-      ...unnamedWarnings(knownUnnamedVolumes(input), input.release.driver),
+      ...anonymousVolumeWarnings(knownUnnamedVolumes(input), input.release.driver),
     ],
     ...(target && { target: target.record.deploy_id ?? '', current: old?.deploy_id ?? '' }),
     sources: { images: built, data: previousData },
@@ -115,9 +120,9 @@ const runsScript = ({ update, release }: DeployInput): boolean => update && rele
 /**
  * Returns the start-first deploy if nothing else about the app changes, or the reason against it.
  */
-function chooseStartFirst(input: DeployInput): ReturnType<typeof startFirstOf> {
+function chooseStartFirst(input: DeployInput): ReturnType<typeof findStartFirstDeploy> {
   const { data, survey, images, release } = input;
-  const startFirstOrReason = startFirstOf(input);
+  const startFirstOrReason = findStartFirstDeploy(input);
   if (typeof startFirstOrReason !== 'object') return startFirstOrReason;
   if (runsScript(input)) return 'update.sh runs';
   // Containers that stay may still be on the shared network, where 0.2.0 ran previews.
@@ -135,13 +140,13 @@ function chooseStartFirst(input: DeployInput): ReturnType<typeof startFirstOf> {
 }
 
 /** Adds the steps that stop the running release and start the new one in its place. */
-function addReplacement(steps: Steps, input: DeployInput): ReleaseSources['data'] {
+function addReplacement(steps: PlanBuilder, input: DeployInput): ReleaseSources['data'] {
   const { identity, folder, record, release, survey } = input;
   const arriving = arrivingVolumes(input);
   const newVolumes = release.volumes
     .map((volume) => volume.full)
     .filter((full) => !survey.volumes.includes(full) && !arriving.includes(full));
-  const data = addData(steps, input);
+  const data = addDataSteps(steps, input);
   const update = { script: 'update.sh', args: ['-r', identity.repoUrl, '-b', identity.branch] };
   // A tenant's script runs in one of the app's containers, so the app must be started first.
   const runsInContainer = runsScript(input) && Boolean(record.owner);
@@ -155,8 +160,8 @@ function addReplacement(steps: Steps, input: DeployInput): ReleaseSources['data'
       ...(input.existing?.record.master === record.master && { inherits: true }),
     });
   // update.sh may change the data in any way, so no service is known to work.
-  const known = runsScript(input) ? {} : knownOf(input, newVolumes);
+  const known = runsScript(input) ? {} : knownGoodServices(input, newVolumes);
   addStart(steps, input, { newVolumes, known, script: runsInContainer ? update : undefined });
-  addMasterIn(steps, input);
+  addStepsAfterMaster(steps, input);
   return data;
 }

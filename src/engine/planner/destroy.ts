@@ -1,22 +1,22 @@
 import { externalVolumes } from '../../app/claims.ts';
 import { deploymentOf } from '../../app/record.ts';
-import type { Existing } from '../../cluster/records.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
-import type { Survey } from '../actions/survey.ts';
-import { newSteps, type Plan, registerAction } from '../plan.ts';
+import type { NodeSurvey } from '../actions/survey.ts';
+import { createPlanBuilder, type Plan, registerAction } from '../plan.ts';
 import { notCleanedWarning } from './warnings.ts';
 
 export interface DestroyInput {
   coordinator: string;
   root: string;
   project: string;
-  existing: Existing;
+  existing: ExistingRecord;
   /** Volumes that other apps also declare as their own. They are not removed. */
   spared?: readonly string[];
   live: readonly string[];
   /** The app's current state on the master, or null if the master is lost and takes no part. */
-  survey: Survey | null;
+  survey: NodeSurvey | null;
 }
 
 /**
@@ -26,7 +26,7 @@ export function planDestroy(input: DestroyInput): Plan {
   const { project, existing, survey, spared = [] } = input;
   const { name, record } = existing;
   const retained = [...spared, ...externalVolumes(record)];
-  const steps = newSteps(input.coordinator);
+  const steps = createPlanBuilder(input.coordinator);
   if (survey !== null) {
     const { images, running } = survey;
     const deployment = deploymentOf(input.root, name, project, record);

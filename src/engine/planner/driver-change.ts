@@ -1,22 +1,22 @@
-import type { Volume } from '../../app/release.ts';
+import type { ReleaseVolume } from '../../app/release.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
-import { REMOVED } from '../../volumes/snapshot-name.ts';
-import type { Survey } from '../actions/survey.ts';
-import type { Steps } from '../plan.ts';
+import { REMOVED_LABEL } from '../../volumes/snapshot-name.ts';
+import type { NodeSurvey } from '../actions/survey.ts';
+import type { PlanBuilder } from '../plan.ts';
 import type { DeployInput } from './deploy-input.ts';
 
 // Docker ignores the declared driver and options if a volume of that name exists already. These
 // functions compare a release's volumes with what Docker really has.
 
 /** Returns the volumes that the release declares as replicated and that a node has elsewhere. */
-function misplacedOn(survey: Survey | undefined, { release }: DeployInput): Volume[] {
+function misplacedOn(survey: NodeSurvey | undefined, { release }: DeployInput): ReleaseVolume[] {
   return release.volumes.filter(({ full, replicated }) => replicated && survey?.outsideStore?.[full]);
 }
 
 /** Returns the volumes whose data this deploy copies from Docker's `local` driver to the store. */
-export function volumesToImport(input: DeployInput): Volume[] {
+export function volumesToImport(input: DeployInput): ReleaseVolume[] {
   const hiding = volumesHidingReplicas(input);
   return misplacedOn(input.survey, input).filter(({ full }) => !hiding.includes(full));
 }
@@ -34,14 +34,14 @@ function volumesHidingReplicas(input: DeployInput): string[] {
  * Adds the step that saves and removes those volumes, and returns their names. A move is refused
  * instead, but a takeover cannot wait for an operator.
  */
-export function addHidingVolumeRemoval(steps: Steps, input: DeployInput): string[] {
+export function addHidingVolumeRemoval(steps: PlanBuilder, input: DeployInput): string[] {
   const names = volumesHidingReplicas(input);
   if (names.length === 0) return names;
   steps.add(input.record.master, 'save and remove the local volumes that hide the replicas', {
     kind: 'import',
     project: input.identity.project,
     volumes: names.map((name) => ({ name, copyOnWrite: true })),
-    label: REMOVED,
+    label: REMOVED_LABEL,
     snapshotOnly: true,
   });
   return names;
@@ -91,13 +91,13 @@ export function assertVolumeDrivers(input: DeployInput): void {
     );
 }
 
-function hasOtherOptions({ full, optionsDigest }: Volume, { outsideStore }: Survey): boolean {
+function hasOtherOptions({ full, optionsDigest }: ReleaseVolume, { outsideStore }: NodeSurvey): boolean {
   const found = outsideStore?.[full];
   return found !== undefined && found.optionsDigest !== optionsDigest;
 }
 
 /** Adds the check that runs before the app is stopped. */
-export function addImportCheck(steps: Steps, input: DeployInput): void {
+export function addVolumeImportCheck(steps: PlanBuilder, input: DeployInput): void {
   const action = importAction(input);
   if (action.volumes.length === 0) return;
   const title = 'check that the local volumes can be copied';
@@ -105,7 +105,7 @@ export function addImportCheck(steps: Steps, input: DeployInput): void {
 }
 
 /** Adds the copy itself. The app must be stopped by then. */
-export function addImport(steps: Steps, input: DeployInput): void {
+export function addVolumeImport(steps: PlanBuilder, input: DeployInput): void {
   const action = importAction(input);
   if (action.volumes.length > 0) steps.add(input.record.master, 'copy the local volumes to BTRFS', action);
 }
@@ -120,11 +120,11 @@ function importAction(input: DeployInput) {
 }
 
 /** Returns warnings about volumes whose storage changes, or does not change as declared. */
-export function driverWarnings(input: DeployInput): Problem[] {
+export function volumeDriverWarnings(input: DeployInput): Problem[] {
   const { record, release, survey, further } = input;
   const imported = volumesToImport(input);
   const unnamed = imported.length > 0 ? (survey.unnamed ?? []) : [];
-  const surveys: [string, Survey][] = [[record.master, survey], ...Object.entries(further)];
+  const surveys: [string, NodeSurvey][] = [[record.master, survey], ...Object.entries(further)];
   const others = release.volumes.filter(({ replicated }) => !replicated);
   return [
     ...imported.map(({ full: volume }) =>
@@ -137,7 +137,7 @@ export function driverWarnings(input: DeployInput): Problem[] {
       createWarning('volume-hides-replica', {
         node: record.master,
         volume,
-        message: `${record.master} has a local volume ${volume}, which would hide the replica. It is removed, and any data in it is saved as a snapshot @+${REMOVED}.`,
+        message: `${record.master} has a local volume ${volume}, which would hide the replica. It is removed, and any data in it is saved as a snapshot @+${REMOVED_LABEL}.`,
       }),
     ),
     ...unnamed.map((subject) =>
@@ -162,7 +162,11 @@ export function driverWarnings(input: DeployInput): Problem[] {
 }
 
 /** Describes a volume's storage if it differs from the declaration and the peer reports it. */
-function actualStorage(volume: Volume, survey: Survey, storeDriver: string | undefined): string | undefined {
+function actualStorage(
+  volume: ReleaseVolume,
+  survey: NodeSurvey,
+  storeDriver: string | undefined,
+): string | undefined {
   if (!survey.outsideStore || !survey.volumes.includes(volume.full)) return undefined;
   const driver = survey.outsideStore[volume.full]?.driver ?? storeDriver;
   // Docker reports a plugin with its tag, which a compose file may leave out.

@@ -1,25 +1,25 @@
-import type { Common } from '../../app/definition/common-volumes.ts';
-import { replicateEvery } from '../../app/definition/schedules.ts';
+import type { CommonVolumes } from '../../app/definition/common-volumes.ts';
+import { replicationIntervalMs } from '../../app/definition/schedules.ts';
 import { normaliseRepo } from '../../app/identity.ts';
-import { deployFolder } from '../../app/record.ts';
+import { deployDirectory } from '../../app/record.ts';
 import type { Release } from '../../app/release.ts';
-import type { Existing } from '../../cluster/records.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
-import { BEFORE_MIGRATE } from '../../volumes/snapshot-name.ts';
-import { type Action, newSteps, type Plan, type Steps } from '../plan.ts';
-import { writerWarnings } from './cutover.ts';
+import { BEFORE_MIGRATE_LABEL } from '../../volumes/snapshot-name.ts';
+import { type Action, createPlanBuilder, type Plan, type PlanBuilder } from '../plan.ts';
+import { volumeInUseWarnings } from './cutover.ts';
 import { outdatedReplicaWarning, safetySnapshotWarning } from './restore.ts';
-import { type OnMaster, putAside, releaseSteps } from './snapshot.ts';
+import { addSafetySnapshots, restartSteps, type VolumePlanInput } from './snapshot.ts';
 
 /** The target app and the source of its new data. The target is in maintenance during a migrate. */
-export interface MigrateInput extends OnMaster {
+export interface MigrateInput extends VolumePlanInput {
   /** The ID of the operation. */
   requestId: string;
-  source: Existing;
+  source: ExistingRecord;
   /** The target's running release. */
   release: Pick<Release, 'hasPostMigrateScript' | 'hasUpdateScript'>;
-  common: Common;
+  common: CommonVolumes;
   update: boolean;
   /** Names of the live members. */
   live: readonly string[];
@@ -33,12 +33,12 @@ export interface MigrateInput extends OnMaster {
 export function planMigrate(input: MigrateInput): Plan {
   const { existing: target, source, common, requestId } = input;
   const { master } = target.record;
-  const steps = newSteps(input.coordinator);
+  const steps = createPlanBuilder(input.coordinator);
   const transfer = addSourceTransfer(steps, input);
   const maintenance = { kind: 'maintenance', operation: requestId } as const;
   if (!input.inMaintenance)
     steps.add(master, `turn on maintenance mode for ${target.name}`, { ...maintenance, on: true });
-  const app = releaseSteps(steps, { ...input, inMaintenance: true });
+  const app = restartSteps(steps, { ...input, inMaintenance: true });
   app.stop();
   addDataReplacement(steps, input, transfer.from);
   const unlock = { kind: 'unlock', app: source.name } as const;
@@ -56,7 +56,7 @@ export function planMigrate(input: MigrateInput): Plan {
     const drop = { kind: 'drop', snapshots: {}, from: transfer.from } as const;
     steps.add(master, `remove the received snapshots of ${source.name}`, drop);
   }
-  const warnings = [...migrateWarnings(input, common), ...writerWarnings(steps.list, input.survey)];
+  const warnings = [...migrateWarnings(input, common), ...volumeInUseWarnings(steps.list, input.survey)];
   return { app: target.name, operation: 'migrate', steps: steps.list, warnings };
 }
 
@@ -65,7 +65,7 @@ export function planMigrate(input: MigrateInput): Plan {
  * master. `passing` means that the received snapshots are temporary.
  */
 function addSourceTransfer(
-  steps: Steps,
+  steps: PlanBuilder,
   { source, existing, common }: MigrateInput,
 ): { from: string; passing: boolean } {
   const { name } = source;
@@ -85,10 +85,10 @@ function addSourceTransfer(
   return { from, passing };
 }
 
-function addDataReplacement(steps: Steps, input: MigrateInput, snapshotStep: string): void {
+function addDataReplacement(steps: PlanBuilder, input: MigrateInput, snapshotStep: string): void {
   const { existing, project, common } = input;
   const targets = common.pairs.map((pair) => pair.target);
-  const safety = putAside(steps, input, targets, { label: BEFORE_MIGRATE, project });
+  const safety = addSafetySnapshots(steps, input, targets, { label: BEFORE_MIGRATE_LABEL, project });
   const volumes = Object.fromEntries(common.pairs.map(({ source, target }) => [target, source]));
   const of = { from: snapshotStep, volumes };
   const restore = { kind: 'restore', project, snapshots: {}, kept: {}, ...safety, of } as const;
@@ -96,11 +96,14 @@ function addDataReplacement(steps: Steps, input: MigrateInput, snapshotStep: str
 }
 
 /** Adds the scripts that adapt the copied data to the target. */
-function addScripts(steps: Steps, { root, project, existing, source, release, update }: MigrateInput): void {
+function addScripts(
+  steps: PlanBuilder,
+  { root, project, existing, source, release, update }: MigrateInput,
+): void {
   const { master, repo_url: repo, branch, owner } = existing.record;
   const targetArgs = ['-r', normaliseRepo(repo), '-b', branch];
   const sourceArgs = ['-R', normaliseRepo(source.record.repo_url), '-B', source.record.branch];
-  const directory = deployFolder(root, existing.name, existing.record);
+  const directory = deployDirectory(root, existing.name, existing.record);
   const deployment = { folder: directory, project };
   const run = (script: string, args: string[], suffix?: string) => {
     const scriptFields = { ...deployment, script, args };
@@ -115,11 +118,11 @@ function addScripts(steps: Steps, { root, project, existing, source, release, up
  * Snapshots and replicates the new data. A failover, a move and a restore start from the newest
  * snapshot, which must not contain the replaced data.
  */
-function addFinalSnapshots(steps: Steps, { existing, common, live }: MigrateInput): void {
+function addFinalSnapshots(steps: PlanBuilder, { existing, common, live }: MigrateInput): void {
   const { master, slave } = existing.record;
   const volumes = common.pairs.map((pair) => pair.target);
   const from = steps.add(master, 'take a snapshot of each volume', { kind: 'keep', volumes });
-  const replicated = volumes.filter((volume) => replicateEvery(existing.record, volume) > 0);
+  const replicated = volumes.filter((volume) => replicationIntervalMs(existing.record, volume) > 0);
   if (slave === null || !live.includes(slave) || replicated.length === 0) return;
   steps.add(master, `send the snapshots to ${slave}`, {
     kind: 'send',
@@ -132,7 +135,7 @@ function addFinalSnapshots(steps: Steps, { existing, common, live }: MigrateInpu
 
 function migrateWarnings(
   { existing, source, survey, inMaintenance, live }: MigrateInput,
-  common: Common,
+  common: CommonVolumes,
 ): Problem[] {
   const { name, record } = existing;
   const { slave } = record;
@@ -158,7 +161,7 @@ function migrateWarnings(
     ...common.unwanted.map((volume) =>
       skipped(volume, `is not copied: ${name} has no replicated volume of that name`),
     ),
-    ...(existingPairs.length > 0 ? [safetySnapshotWarning(name, BEFORE_MIGRATE)] : []),
+    ...(existingPairs.length > 0 ? [safetySnapshotWarning(name, BEFORE_MIGRATE_LABEL)] : []),
     ...(inMaintenance ? [staysOn] : []),
     ...(isSlaveDown ? [outdatedReplicaWarning(slave)] : []),
   ];

@@ -1,13 +1,13 @@
 import { type AppRecord, deploymentOf } from '../../app/record.ts';
-import type { Survey } from '../actions/survey.ts';
-import { type ReleaseSources, registerAction, type Steps } from '../plan.ts';
-import { addCutover, isStoppedLast } from './balanced.ts';
+import type { NodeSurvey } from '../actions/survey.ts';
+import { type PlanBuilder, type ReleaseSources, registerAction } from '../plan.ts';
+import { addCutover, isOldMasterStoppedLast } from './balanced.ts';
 import type { DeployInput, ReleaseData } from './deploy-input.ts';
-import { addHidingVolumeRemoval, addImport } from './driver-change.ts';
+import { addHidingVolumeRemoval, addVolumeImport } from './driver-change.ts';
 import { addCertificates } from './release-steps.ts';
 import { addRestore } from './restore.ts';
-import { MOST_ROUNDS } from './rounds.ts';
-import type { Choice } from './snapshot-choice.ts';
+import { MAX_SEND_ROUNDS } from './rounds.ts';
+import type { SnapshotChoice } from './snapshot-choice.ts';
 
 /** Returns the volumes whose data comes from elsewhere: the old master, a replica or a snapshot. */
 export function arrivingVolumes({ existing, record, data, spared = [] }: DeployInput): string[] {
@@ -23,10 +23,10 @@ export function arrivingVolumes({ existing, record, data, spared = [] }: DeployI
  * Adds the steps that stop the previous release and put the data in place. Returns the source of
  * the previous release's snapshots.
  */
-export function addData(steps: Steps, input: DeployInput): ReleaseSources['data'] {
+export function addDataSteps(steps: PlanBuilder, input: DeployInput): ReleaseSources['data'] {
   const { existing, record, data } = input;
   if (!existing) {
-    addImport(steps, input);
+    addVolumeImport(steps, input);
     if (data.from === 'snapshots') addDestroyedAppRestore(steps, input, data.choices);
     return { from: '', snapshots: {} };
   }
@@ -41,7 +41,11 @@ export function addData(steps: Steps, input: DeployInput): ReleaseSources['data'
  * Restores the data of a destroyed app. An existing volume is saved as a safety snapshot when it is
  * replaced.
  */
-function addDestroyedAppRestore(steps: Steps, input: DeployInput, choices: readonly Choice[]): void {
+function addDestroyedAppRestore(
+  steps: PlanBuilder,
+  input: DeployInput,
+  choices: readonly SnapshotChoice[],
+): void {
   const { identity, record, survey } = input;
   if (choices.length === 0) return;
   const options = { master: record.master, project: identity.project, survey, from: '' };
@@ -49,11 +53,11 @@ function addDestroyedAppRestore(steps: Steps, input: DeployInput, choices: reado
 }
 
 /** Holds or reroutes requests, then stops the previous release, unless it is to be stopped last. */
-function addStop(steps: Steps, input: DeployInput, old: AppRecord): void {
+function addStop(steps: PlanBuilder, input: DeployInput, old: AppRecord): void {
   const { identity, survey, oldSurvey = survey, inMaintenance } = input;
   const { name, project } = identity;
   addCutover(steps, input, { old, survey: oldSurvey, nextSurvey: survey, inMaintenance });
-  if (isStoppedLast(input)) return;
+  if (isOldMasterStoppedLast(input)) return;
   const { images, running } = oldSurvey;
   const deployment = deploymentOf(input.root, name, project, old);
   steps.add(old.master, 'stop the containers', { kind: 'stop', ...deployment, images, running });
@@ -63,12 +67,12 @@ function addStop(steps: Steps, input: DeployInput, old: AppRecord): void {
  * Adds the steps for an app that stays on its master. The volumes are snapshotted first, for an
  * undo or a rollback. Returns the ID of that step, or an empty string if there is none.
  */
-function addInPlaceData(steps: Steps, input: DeployInput, old: AppRecord): string {
+function addInPlaceData(steps: PlanBuilder, input: DeployInput, old: AppRecord): string {
   const { identity, record, data, survey, ofBoth = [] } = input;
   const { master } = record;
   const { project } = identity;
   addStop(steps, input, old);
-  addImport(steps, input);
+  addVolumeImport(steps, input);
   const all = [...new Set([...old.volumes, ...record.volumes])];
   const shared = all.filter((volume) => ofBoth.includes(volume));
   // Another app keeps writing to them, so their snapshot is only for users. No undo restores it.
@@ -87,7 +91,7 @@ function addInPlaceData(steps: Steps, input: DeployInput, old: AppRecord): strin
  * Adds the steps that send the volumes to the new master, most of the data before the stop. Returns
  * the ID of the step that sends the rest.
  */
-function addMovedData(steps: Steps, input: DeployInput, old: AppRecord): string {
+function addMovedData(steps: PlanBuilder, input: DeployInput, old: AppRecord): string {
   const { identity, record, survey } = input;
   const { name, project } = identity;
   const { master: from } = old;
@@ -97,7 +101,7 @@ function addMovedData(steps: Steps, input: DeployInput, old: AppRecord): string 
   let firstSend = '';
   let finalSend = '';
   if (volumes.length > 0) {
-    const first = { ...send, rounds: MOST_ROUNDS };
+    const first = { ...send, rounds: MAX_SEND_ROUNDS };
     firstSend = steps.add(from, `send the volumes to ${to} while the app runs`, first, 'first');
   }
   const isCreated = addCreate(steps, input, { volumes, from: firstSend });
@@ -119,7 +123,7 @@ function addMovedData(steps: Steps, input: DeployInput, old: AppRecord): string 
  * running container. Returns whether the step was added.
  */
 function addCreate(
-  steps: Steps,
+  steps: PlanBuilder,
   { identity, folder, record, release, survey, update }: DeployInput,
   { volumes, from }: { volumes: string[]; from: string },
 ): boolean {
@@ -144,7 +148,7 @@ function addCreate(
  * volumes are restored from the replicas.
  */
 function addReplicaData(
-  steps: Steps,
+  steps: PlanBuilder,
   input: DeployInput,
   { fence }: Extract<ReleaseData, { from: 'replicas' }>,
 ): ReleaseSources['data'] {
@@ -169,7 +173,7 @@ function addReplicaData(
 
 /** Returns the name of each volume's replica. */
 function replicaSnapshotsOf(
-  replicas: Survey['replicas'],
+  replicas: NodeSurvey['replicas'],
   volumes: readonly string[],
 ): Record<string, string> {
   return Object.fromEntries(

@@ -1,12 +1,12 @@
 import { basename } from 'node:path';
-import { externalVolumes, volumesNamed } from '../../app/claims.ts';
-import { furtherNodes, ownVolumesOn } from '../../app/definition/balanced.ts';
-import { siteHosts, upstreamsOf } from '../../app/definition/sites.ts';
-import { type AppRecord, deployFolder } from '../../app/record.ts';
-import { idsOf, keptAfter } from '../../app/releases.ts';
-import type { Known } from '../actions/health.ts';
-import type { Survey } from '../actions/survey.ts';
-import { registerAction, type Steps } from '../plan.ts';
+import { externalVolumes, referencedVolumes } from '../../app/claims.ts';
+import { additionalNodes, perNodeVolumesOn } from '../../app/definition/balanced.ts';
+import { upstreamsOf, validSiteHosts } from '../../app/definition/sites.ts';
+import { type AppRecord, deployDirectory } from '../../app/record.ts';
+import { releaseImageIds, retainedReleases } from '../../app/releases.ts';
+import type { KnownServiceImages } from '../actions/health.ts';
+import type { NodeSurvey } from '../actions/survey.ts';
+import { type PlanBuilder, registerAction } from '../plan.ts';
 import type { DeployInput } from './deploy-input.ts';
 
 interface ContainerScript {
@@ -16,7 +16,7 @@ interface ContainerScript {
 
 /** Lets a node fetch the commit from the master, so that it needs no access to the repository. */
 export function addFetch(
-  steps: Steps,
+  steps: PlanBuilder,
   { identity, folder, record, release }: DeployInput,
   node: string,
 ): void {
@@ -25,49 +25,49 @@ export function addFetch(
   const { commit } = release;
   const hosts = trial?.hosts;
   const fetch = { kind: 'fetch', folder, project, repo, branch, commit, from, hosts } as const;
-  steps.add(node, `fetch commit ${short(commit)} from ${from}`, fetch);
+  steps.add(node, `fetch commit ${abbreviateCommit(commit)} from ${from}`, fetch);
 }
 
 /**
  * Lets the slave fetch the commit. A slave that is down is skipped, since the app runs without it.
  */
-export function addSlave(steps: Steps, input: DeployInput): void {
+export function addSlaveFetch(steps: PlanBuilder, input: DeployInput): void {
   const { slave } = input.record;
   if (slave !== null && input.live.includes(slave)) addFetch(steps, input, slave);
 }
 
 /** Copies the certificates before any request arrives, so that none has to be reissued. */
 export function addCertificates(
-  steps: Steps,
+  steps: PlanBuilder,
   { identity, record }: DeployInput,
   { node, from }: { node: string; from: string },
 ): void {
-  const hosts = siteHosts(identity.name, record);
+  const hosts = validSiteHosts(identity.name, record);
   if (hosts.length > 0)
     steps.add(node, `copy the TLS certificates from ${from}`, { kind: 'certificates', node: from, hosts });
 }
 
 /** Returns the title of the step in which another node gets the master's images. */
-export function titleOfTaking({ record, insecure }: Pick<DeployInput, 'record' | 'insecure'>): string {
+export function imageTransferTitle({ record, insecure }: Pick<DeployInput, 'record' | 'insecure'>): string {
   return insecure ? 'build the images' : `copy the images from ${record.master}`;
 }
 
 /** Lets a node get the images that step `from` has built or obtained on the master. */
 export function addImages(
-  steps: Steps,
+  steps: PlanBuilder,
   input: DeployInput,
   node: string,
   options: { from: string; images?: Record<string, string>; services?: string[] },
   suffix?: string,
 ): string {
   const { folder, identity, record } = input;
-  const common = { folder, project: identity.project, giver: record.master, ...sealOf(record) };
+  const common = { folder, project: identity.project, giver: record.master, ...pinningFieldsOf(record) };
   const build = { kind: 'build', ...common, images: {}, reuse: {}, ...options } as const;
-  return steps.add(node, titleOfTaking(input), build, suffix);
+  return steps.add(node, imageTransferTitle(input), build, suffix);
 }
 
 /** Lets a node prepare for a tenant's containers, or reject them. */
-export function addAdmit(steps: Steps, { record, data, target }: DeployInput, node: string): void {
+export function addAdmit(steps: PlanBuilder, { record, data, target }: DeployInput, node: string): void {
   const { owner: tenant } = record;
   if (!tenant) return;
   const grows = data.from === 'volumes' && target === undefined;
@@ -75,7 +75,7 @@ export function addAdmit(steps: Steps, { record, data, target }: DeployInput, no
 }
 
 /** Returns the fields of a `build` step that pin the release: its tenant and its quorum members. */
-export function sealOf({ owner, balanced }: Pick<AppRecord, 'owner' | 'balanced'>) {
+export function pinningFieldsOf({ owner, balanced }: Pick<AppRecord, 'owner' | 'balanced'>) {
   const { quorum: services, nodes = [] } = balanced ?? {};
   return { ...(owner && { owner }), ...(services && { members: { services, nodes } }) };
 }
@@ -83,7 +83,7 @@ export function sealOf({ owner, balanced }: Pick<AppRecord, 'owner' | 'balanced'
 /**
  * Sends the images to the slave in advance. In a failover, master and registry may be unreachable.
  */
-export function addReadiness(steps: Steps, input: DeployInput, built: string): void {
+export function addSlaveImages(steps: PlanBuilder, input: DeployInput, built: string): void {
   const { slave } = input.record;
   if (slave === null || !input.live.includes(slave)) return;
   const ready = addImages(steps, input, slave, { from: built }, 'ready');
@@ -92,12 +92,16 @@ export function addReadiness(steps: Steps, input: DeployInput, built: string): v
 
 /** Starts a release after the previous one has stopped. */
 export function addStart(
-  steps: Steps,
+  steps: PlanBuilder,
   { identity, folder, record, existing }: DeployInput,
   /**
    * `known`: the services that ran before. `script`: runs in a container before the health check.
    */
-  { newVolumes, known, script }: { newVolumes: string[]; known: Known; script: ContainerScript | undefined },
+  {
+    newVolumes,
+    known,
+    script,
+  }: { newVolumes: string[]; known: KnownServiceImages; script: ContainerScript | undefined },
 ): void {
   const { name, project } = identity;
   const { master } = record;
@@ -117,16 +121,16 @@ export function addStart(
 }
 
 /** Adds the cleanup after the commit. Each node that had a role keeps what its new role needs. */
-export function addClear(steps: Steps, input: DeployInput, old: AppRecord): void {
+export function addCleanup(steps: PlanBuilder, input: DeployInput, old: AppRecord): void {
   const { record, live } = input;
   const formerNodes = [...new Set([record.master, old.master, ...(old.slave ? [old.slave] : [])])];
   for (const node of formerNodes.filter((each) => live.includes(each))) {
-    const stays = [record.master, record.slave, ...furtherNodes(record)].includes(node);
+    const stays = [record.master, record.slave, ...additionalNodes(record)].includes(node);
     const wasMaster = node === old.master && node !== record.master;
     // An old master loses its live volumes even if it becomes the slave, which only has snapshots.
     const everything = wasMaster || !stays;
-    const volumes = everything ? old.volumes : goneVolumes(record, old);
-    addClearOn(steps, input, node, { stays, everything, volumes, isOut: !stays });
+    const volumes = everything ? old.volumes : droppedVolumes(record, old);
+    addCleanupOn(steps, input, node, { stays, everything, volumes, isOut: !stays });
   }
 }
 
@@ -134,14 +138,14 @@ export function addClear(steps: Steps, input: DeployInput, old: AppRecord): void
  * Adds the cleanup of one node. With `stays`, the node keeps the release directories that are still
  * needed. `isOut` means that no part of the app runs there any longer.
  */
-export function addClearOn(
-  steps: Steps,
+export function addCleanupOn(
+  steps: PlanBuilder,
   input: DeployInput,
   node: string,
   options: { stays: boolean; everything: boolean; volumes: string[]; isOut: boolean },
 ): void {
   const { identity, folder, existing, record } = input;
-  const staying = ownVolumesOn(node, record);
+  const staying = perNodeVolumesOn(node, record);
   const spared = [...(input.spared ?? []), ...externalVolumes(existing?.record, record), ...staying];
   const { name, project } = identity;
   const { stays, everything, volumes, isOut } = options;
@@ -161,15 +165,15 @@ export function addClearOn(
 
 /** Returns the `pastReleaseDirectories` that apply once the planned release is committed. */
 function pastDirectoriesAfter({ identity, releases, release }: DeployInput, old: AppRecord): string[] {
-  const records = [...keptAfter(releases).map(({ record }) => record), old];
-  return pastFolders(identity.name, records, release.commit);
+  const records = [...retainedReleases(releases).map(({ record }) => record), old];
+  return pastReleaseDirectories(identity.name, records, release.commit);
 }
 
 /**
  * Returns the directory names of the releases that a rollback can use without git. One directory
  * per commit is enough, the newest, and the current commit has its own already.
  */
-export function pastFolders(
+export function pastReleaseDirectories(
   name: string,
   records: readonly AppRecord[],
   currentCommit: string | undefined,
@@ -177,20 +181,20 @@ export function pastFolders(
   const directories = new Map<string, string>();
   for (const record of records)
     if (record.commit && record.commit !== currentCommit)
-      directories.set(record.commit, basename(deployFolder('/', name, record)));
+      directories.set(record.commit, basename(deployDirectory('/', name, record)));
   return [...directories.values()];
 }
 
 /**
  * Returns the volumes that the new release no longer uses, not even as external or non-replicated.
  */
-export function goneVolumes(record: AppRecord, old: AppRecord): string[] {
-  const used = volumesNamed(record);
+export function droppedVolumes(record: AppRecord, old: AppRecord): string[] {
+  const used = referencedVolumes(record);
   return old.volumes.filter((volume) => !used.includes(volume));
 }
 
 /** Untags the images that no rollback can use any longer, on every node that may have them. */
-export function addPrune(steps: Steps, input: DeployInput, built: string): void {
+export function addPrune(steps: PlanBuilder, input: DeployInput, built: string): void {
   const { existing, record, releases, further, live } = input;
   const before = existing?.record.slave;
   const nodes = new Set([
@@ -199,13 +203,13 @@ export function addPrune(steps: Steps, input: DeployInput, built: string): void 
     ...Object.keys(further),
     ...(before && before !== record.slave ? [before] : []),
   ]);
-  const staying = [record.master, record.slave, ...furtherNodes(record)];
+  const staying = [record.master, record.slave, ...additionalNodes(record)];
   for (const node of [...nodes].filter((each) => live.includes(each)))
     addPruneOn(steps, input, node, staying.includes(node) ? { from: [built] } : { isOut: true });
 }
 
 function addPruneOn(
-  steps: Steps,
+  steps: PlanBuilder,
   { identity, releases, survey }: DeployInput,
   node: string,
   { from, isOut = false, which: suffix }: { from?: string[]; isOut?: boolean; which?: string },
@@ -213,23 +217,23 @@ function addPruneOn(
   // A new app has no old images.
   if (releases.length === 0) return;
   // A rollback gets images from the node that ran the release, not from other nodes without a role.
-  const past = keptAfter(releases).filter(({ images }) => !isOut || images.node === node);
-  const inUse = isOut ? [] : [...Object.values(survey.images), ...Object.values(runningOn(survey))];
-  const keep = [...new Set([...past.flatMap(({ images }) => idsOf(images)), ...inUse])];
+  const past = retainedReleases(releases).filter(({ images }) => !isOut || images.node === node);
+  const inUse = isOut ? [] : [...Object.values(survey.images), ...Object.values(runningImagesOf(survey))];
+  const keep = [...new Set([...past.flatMap(({ images }) => releaseImageIds(images)), ...inUse])];
   const needed = { keep, ...(from && { from }), ...(isOut && { everything: true }) };
   const prune = { kind: 'prune', project: identity.project, ...needed } as const;
   steps.add(node, 'remove unused images', prune, suffix);
 }
 
-export function short(commit: string): string {
+export function abbreviateCommit(commit: string): string {
   return commit.slice(0, 10);
 }
 
 /**
  * Returns the image ID of each service that runs on a node, leaving out the services in `except`.
  */
-export function runningOn(
-  { containers }: Pick<Survey, 'containers'>,
+export function runningImagesOf(
+  { containers }: Pick<NodeSurvey, 'containers'>,
   except: readonly string[] = [],
 ): Record<string, string> {
   return Object.fromEntries(
@@ -251,7 +255,7 @@ export function runningOn(
  * the same commit gets a new ID, so it maps to null, which matches any image. The result is empty
  * for a rollback to an earlier release or to earlier data.
  */
-export function knownOf(input: DeployInput, newVolumes: readonly string[]): Known {
+export function knownGoodServices(input: DeployInput, newVolumes: readonly string[]): KnownServiceImages {
   const { existing, record, release, survey, oldSurvey = survey, data, target } = input;
   if (!existing || target || data.from !== 'volumes') return {};
   const { commit, master } = existing.record;
@@ -259,7 +263,7 @@ export function knownOf(input: DeployInput, newVolumes: readonly string[]): Know
   // After an update, the base image of a build may have changed.
   const isRebuilt = isSame && !input.newest;
   const unchanged = master === record.master ? release.unchanged : [];
-  const known = Object.entries(runningOn(oldSurvey))
+  const known = Object.entries(runningImagesOf(oldSurvey))
     .filter(([service]) => isSame || unchanged.includes(service))
     .map(([service, image]) => [service, isRebuilt && release.built.includes(service) ? null : image]);
   return Object.fromEntries(known);

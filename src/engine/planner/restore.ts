@@ -1,17 +1,17 @@
-import { replicateEvery } from '../../app/definition/schedules.ts';
+import { replicationIntervalMs } from '../../app/definition/schedules.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { formatAge } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
-import { BEFORE_RESTORE } from '../../volumes/snapshot-name.ts';
-import type { Survey } from '../actions/survey.ts';
-import { newSteps, type Plan, type Steps } from '../plan.ts';
-import { stopWarnings, writerWarnings } from './cutover.ts';
-import { type OnMaster, putAside, releaseSteps } from './snapshot.ts';
-import type { Choice } from './snapshot-choice.ts';
+import { BEFORE_RESTORE_LABEL } from '../../volumes/snapshot-name.ts';
+import type { NodeSurvey } from '../actions/survey.ts';
+import { createPlanBuilder, type Plan, type PlanBuilder } from '../plan.ts';
+import { slowStopWarnings, volumeInUseWarnings } from './cutover.ts';
+import { addSafetySnapshots, restartSteps, type VolumePlanInput } from './snapshot.ts';
+import type { SnapshotChoice } from './snapshot-choice.ts';
 
-export interface RestoreInput extends OnMaster {
-  choices: readonly Choice[];
+export interface RestoreInput extends VolumePlanInput {
+  choices: readonly SnapshotChoice[];
   /** Names of the live members. */
   live: readonly string[];
   /** Milliseconds since the epoch. */
@@ -26,32 +26,32 @@ export function planRestore(input: RestoreInput): Plan {
   const { existing, choices, live } = input;
   const { name, record } = existing;
   const names = choices.map(({ snapshot }) => snapshot.name);
-  const steps = newSteps(input.coordinator);
-  const app = releaseSteps(steps, input);
+  const steps = createPlanBuilder(input.coordinator);
+  const app = restartSteps(steps, input);
   app.stop();
   addDataReplacement(steps, input, input.project, choices);
   app.start();
   steps.seal('mark the restore as complete');
-  addNewest(steps, { record, choices, live });
+  addSnapshotPromotion(steps, { record, choices, live });
   return {
     app: name,
     operation: 'restore',
     steps: steps.list,
     warnings: [
-      ...choices.map((choice) => restoredWarning(choice, input.now)),
-      safetySnapshotWarning(name, BEFORE_RESTORE),
-      ...olderReplicas({ record, choices, live }),
-      ...stopWarnings(steps.list, input.survey),
-      ...writerWarnings(steps.list, input.survey),
+      ...choices.map((choice) => volumeRestoredWarning(choice, input.now)),
+      safetySnapshotWarning(name, BEFORE_RESTORE_LABEL),
+      ...outdatedReplicaWarnings({ record, choices, live }),
+      ...slowStopWarnings(steps.list, input.survey),
+      ...volumeInUseWarnings(steps.list, input.survey),
     ],
     restores: names,
   };
 }
 
 /** Plans to restore a snapshot to a volume that belongs to no app. The app keeps running. */
-export function planRestoreTo(input: RestoreInput & { choice: Choice; to: string }): Plan {
+export function planRestoreToVolume(input: RestoreInput & { choice: SnapshotChoice; to: string }): Plan {
   const { choice, to, existing, survey } = input;
-  const steps = newSteps(input.coordinator);
+  const steps = createPlanBuilder(input.coordinator);
   const exists = survey.volumes.includes(to);
   addDataReplacement(steps, input, '', [{ ...choice, volume: to }]);
   steps.seal('mark the restore as complete');
@@ -60,29 +60,29 @@ export function planRestoreTo(input: RestoreInput & { choice: Choice; to: string
     operation: 'restore',
     steps: steps.list,
     warnings: [
-      restoredWarning({ ...choice, volume: to }, input.now),
+      volumeRestoredWarning({ ...choice, volume: to }, input.now),
       ...(exists
         ? [
             createWarning('safety-snapshot', {
               volume: to,
-              message: `Volume ${to} already exists. Its data is saved as the safety snapshot ${to}@TIME@+${BEFORE_RESTORE}.`,
+              message: `Volume ${to} already exists. Its data is saved as the safety snapshot ${to}@TIME@+${BEFORE_RESTORE_LABEL}.`,
             }),
           ]
         : []),
-      ...writerWarnings(steps.list, survey),
+      ...volumeInUseWarnings(steps.list, survey),
     ],
     restores: [choice.snapshot.name],
   };
 }
 
 function addDataReplacement(
-  steps: Steps,
-  input: OnMaster,
+  steps: PlanBuilder,
+  input: VolumePlanInput,
   project: string,
-  choices: readonly Choice[],
+  choices: readonly SnapshotChoice[],
 ): void {
   const replaced = choices.map(({ volume }) => volume);
-  const { from } = putAside(steps, input, replaced, { label: BEFORE_RESTORE, project });
+  const { from } = addSafetySnapshots(steps, input, replaced, { label: BEFORE_RESTORE_LABEL, project });
   const { survey } = input;
   const { master } = input.existing.record;
   addRestore(
@@ -94,9 +94,9 @@ function addDataReplacement(
 
 /** Replaces volumes with snapshots. Step `from` has saved their current data. */
 export function addRestore(
-  steps: Steps,
-  options: { master: string; project: string; survey: Survey; title: string; from: string },
-  choices: readonly Choice[],
+  steps: PlanBuilder,
+  options: { master: string; project: string; survey: NodeSurvey; title: string; from: string },
+  choices: readonly SnapshotChoice[],
 ): void {
   const { master, project, survey, title, from } = options;
   steps.add(master, title, {
@@ -112,14 +112,14 @@ export function addRestore(
 /** The snapshots that an app was restored from. */
 interface Restored {
   record: AppRecord;
-  choices: readonly Choice[];
+  choices: readonly SnapshotChoice[];
   live: readonly string[];
 }
 
 /**
  * Makes the restored data the newest snapshot, from which a failover and the next restore start.
  */
-export function addNewest(steps: Steps, restored: Restored): void {
+export function addSnapshotPromotion(steps: PlanBuilder, restored: Restored): void {
   const { record, choices, live } = restored;
   const { master, slave } = record;
   if (choices.length === 0) return;
@@ -131,7 +131,7 @@ export function addNewest(steps: Steps, restored: Restored): void {
 }
 
 /** Warns if the restored data cannot be sent to the slave. */
-export function olderReplicas(restored: Restored): Problem[] {
+export function outdatedReplicaWarnings(restored: Restored): Problem[] {
   const { slave } = restored.record;
   if (slave === null || restored.live.includes(slave) || replicatedVolumesOf(restored).length === 0)
     return [];
@@ -145,10 +145,10 @@ export const outdatedReplicaWarning = (slave: string): Problem =>
   });
 
 function replicatedVolumesOf({ record, choices }: Restored): string[] {
-  return choices.map(({ volume }) => volume).filter((volume) => replicateEvery(record, volume) > 0);
+  return choices.map(({ volume }) => volume).filter((volume) => replicationIntervalMs(record, volume) > 0);
 }
 
-export function restoredWarning({ volume, snapshot }: Choice, now: number): Problem {
+export function volumeRestoredWarning({ volume, snapshot }: SnapshotChoice, now: number): Problem {
   const age = snapshot.at === null ? 'of unknown age' : formatAge(now - snapshot.at / 1000);
   return createWarning('volume-restored', {
     volume,

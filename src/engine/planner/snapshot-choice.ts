@@ -1,18 +1,18 @@
 import { CoveyError } from '../../lib/errors.ts';
 import {
   assertSnapshotName,
-  lastOf,
-  newestOf,
+  lastVolumeStateOf,
+  newestSnapshotOf,
   parseSnapshotName,
   type SnapshotName,
 } from '../../volumes/snapshot-name.ts';
 
 /** Returns "volume a" or "volumes a, b", for messages. */
-export const volumeList = (volumes: readonly string[]): string =>
+export const formatVolumeList = (volumes: readonly string[]): string =>
   `${volumes.length === 1 ? 'volume' : 'volumes'} ${volumes.join(', ')}`;
 
 /** A volume and the snapshot to restore it from. */
-export interface Choice {
+export interface SnapshotChoice {
   volume: string;
   snapshot: SnapshotName;
 }
@@ -30,15 +30,15 @@ export interface MasterSnapshots {
  * @param missing volumes that no longer exist. They are restored to their last state.
  * @throws CoveyError `not-found` listing every volume without such a snapshot
  */
-export function newestOfEach(
+export function chooseNewestSnapshots(
   volumes: readonly string[],
   available: MasterSnapshots,
   at: number | null,
   missing: readonly string[] = [],
-): Choice[] {
+): SnapshotChoice[] {
   const names = available.snapshots.flatMap((name) => parseSnapshotName(name) ?? []);
   const choices = volumes.flatMap((volume) => {
-    const newest = missing.includes(volume) ? lastOf : newestOf;
+    const newest = missing.includes(volume) ? lastVolumeStateOf : newestSnapshotOf;
     const isOldEnough = (name: SnapshotName) => at === null || (name.at !== null && name.at <= at);
     const snapshot = newest(names.filter((name) => name.volume === volume && isOldEnough(name)));
     return snapshot === null ? [] : [{ volume, snapshot }];
@@ -48,7 +48,7 @@ export function newestOfEach(
     const timeLimit = at === null ? '' : ` from ${new Date(at / 1000).toISOString()} or earlier`;
     throw new CoveyError(
       'not-found',
-      `${available.node} has no snapshot of ${volumeList(without)}${timeLimit}.`,
+      `${available.node} has no snapshot of ${formatVolumeList(without)}${timeLimit}.`,
       {
         hint: 'Run `covey snapshots APP` to list the snapshots on all nodes, or use `--volume` to restore only some volumes.',
       },
@@ -63,11 +63,11 @@ export function newestOfEach(
  * @throws CoveyError `invalid` for an invalid name or two snapshots of one volume; `refused` for a
  * snapshot that is incomplete or belongs to another app's volume; `not-found`
  */
-export function named(
+export function chooseNamedSnapshots(
   requested: readonly string[],
   available: MasterSnapshots,
   isAllowed: (volume: string) => boolean,
-): Choice[] {
+): SnapshotChoice[] {
   const choices = requested.map((name) => {
     const snapshot = assertSnapshotName(name);
     if (!isAllowed(snapshot.volume))

@@ -1,22 +1,22 @@
-import type { BackupWishes } from '../../app/definition/backup.ts';
+import type { AppBackupSettings } from '../../app/definition/backup.ts';
 import { upstreamsOf } from '../../app/definition/sites.ts';
 import { deploymentOf } from '../../app/record.ts';
-import type { Existing } from '../../cluster/records.ts';
-import type { Known } from '../actions/health.ts';
-import type { Survey } from '../actions/survey.ts';
-import { newSteps, type Plan, type Steps } from '../plan.ts';
-import { addHold, stopWarnings } from './cutover.ts';
-import { runningOn } from './release-steps.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
+import type { KnownServiceImages } from '../actions/health.ts';
+import type { NodeSurvey } from '../actions/survey.ts';
+import { createPlanBuilder, type Plan, type PlanBuilder } from '../plan.ts';
+import { addHold, slowStopWarnings } from './cutover.ts';
+import { runningImagesOf } from './release-steps.ts';
 
 /** The input of plans that leave an app's record unchanged. */
-export interface OnMaster {
+export interface VolumePlanInput {
   coordinator: string;
   /** The directory that contains all release directories. */
   root: string;
   project: string;
-  existing: Existing;
+  existing: ExistingRecord;
   /** The app's current state on the master. */
-  survey: Survey;
+  survey: NodeSurvey;
   inMaintenance: boolean;
 }
 
@@ -26,18 +26,18 @@ export interface OnMaster {
  * and post-backup commands, which only run if the app is running.
  */
 export function planSnapshot(
-  input: OnMaster & {
+  input: VolumePlanInput & {
     volumes: readonly string[];
     stop: boolean;
     to?: string | undefined;
-    around?: Pick<BackupWishes, 'before' | 'after'> | null | undefined;
+    around?: Pick<AppBackupSettings, 'before' | 'after'> | null | undefined;
   },
 ): Plan {
   const { existing, volumes, to, project } = input;
   const { before, after } = (input.survey.running && input.around) || {};
   const { name, record } = existing;
-  const steps = newSteps(input.coordinator);
-  const app = releaseSteps(steps, input);
+  const steps = createPlanBuilder(input.coordinator);
+  const app = restartSteps(steps, input);
   // An app that an operator has stopped stays stopped.
   const stops = input.stop && input.survey.running;
   if (stops) app.stop();
@@ -70,25 +70,28 @@ export function planSnapshot(
       rounds: 1,
       from,
     });
-  if (stops) app.start(runningOn(input.survey));
+  if (stops) app.start(runningImagesOf(input.survey));
   steps.seal('mark the operation as complete');
-  const warnings = stopWarnings(steps.list, input.survey);
+  const warnings = slowStopWarnings(steps.list, input.survey);
   return { app: name, operation: 'snapshot', steps: steps.list, warnings };
 }
 
 /** Plans a writable copy of a volume on the app's master. */
 export function planClone(
-  input: Pick<OnMaster, 'coordinator' | 'existing'> & { volume: string; to: string },
+  input: Pick<VolumePlanInput, 'coordinator' | 'existing'> & { volume: string; to: string },
 ): Plan {
   const { coordinator, existing, volume, to } = input;
-  const steps = newSteps(coordinator);
+  const steps = createPlanBuilder(coordinator);
   steps.add(existing.record.master, `copy volume ${volume} to ${to}`, { kind: 'clone', volume, to });
   steps.seal('mark the operation as complete');
   return { app: existing.name, operation: 'clone', steps: steps.list, warnings: [] };
 }
 
 /** Returns functions that add the steps to stop the running release and to start it again. */
-export function releaseSteps(steps: Steps, { root, project, existing, survey, inMaintenance }: OnMaster) {
+export function restartSteps(
+  steps: PlanBuilder,
+  { root, project, existing, survey, inMaintenance }: VolumePlanInput,
+) {
   const { name, record } = existing;
   const deployment = deploymentOf(root, name, project, record);
   const { folder } = deployment;
@@ -102,7 +105,7 @@ export function releaseSteps(steps: Steps, { root, project, existing, survey, in
      * `known`: the services that restart on unchanged data. `onStart`: adds steps before the health
      * check.
      */
-    start: (known: Known = {}, onStart: () => void = () => undefined) => {
+    start: (known: KnownServiceImages = {}, onStart: () => void = () => undefined) => {
       steps.add(record.master, 'start the containers', {
         kind: 'start',
         ...deployment,
@@ -127,9 +130,9 @@ export function releaseSteps(steps: Steps, { root, project, existing, survey, in
  * replace data whose snapshot is in the journal. Returns the step's ID as `from`, which is empty if
  * there is nothing to save, and the volumes that exist as `present`.
  */
-export function putAside(
-  steps: Steps,
-  { existing, survey }: Pick<OnMaster, 'existing' | 'survey'>,
+export function addSafetySnapshots(
+  steps: PlanBuilder,
+  { existing, survey }: Pick<VolumePlanInput, 'existing' | 'survey'>,
   replaced: readonly string[],
   options: { label: string; project: string },
 ): { from: string; present: string[] } {

@@ -1,16 +1,16 @@
 import { upstreamsOf } from '../../app/definition/sites.ts';
 import type { AppRecord } from '../../app/record.ts';
-import { canStandIn } from '../../app/stand-ins.ts';
-import type { Existing } from '../../cluster/records.ts';
+import { canReplaceUpstreams } from '../../app/stand-ins.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
-import type { Survey } from '../actions/survey.ts';
-import { type ReleaseSources, registerAction, type Steps } from '../plan.ts';
+import type { NodeSurvey } from '../actions/survey.ts';
+import { type PlanBuilder, type ReleaseSources, registerAction } from '../plan.ts';
 import type { DeployInput } from './deploy-input.ts';
 
 /** Describes a start-first deploy: the services to start, and the containers that they replace. */
-export interface StartFirst {
-  before: Existing;
+export interface StartFirstDeploy {
+  before: ExistingRecord;
   /** The services to start. */
   services: readonly string[];
   /** The IDs of the containers to replace. */
@@ -27,7 +27,7 @@ export interface StartFirst {
  * No requests are held then, and a release that fails to start stops nothing. Otherwise returns the
  * reason why the app must stop first, or undefined if start-first does not apply at all.
  */
-export function startFirstOf(input: DeployInput): StartFirst | string | undefined {
+export function findStartFirstDeploy(input: DeployInput): StartFirstDeploy | string | undefined {
   const { existing, record, release, survey } = input;
   const { swap } = release;
   if (!existing || existing.record.master !== record.master || input.inMaintenance || !swap) return undefined;
@@ -47,7 +47,7 @@ export function startFirstOf(input: DeployInput): StartFirst | string | undefine
   if (replaced.length === 0 || !isReplaceable(replaced, old))
     return 'the running containers cannot be replaced side by side';
   const ct = Object.fromEntries(Object.entries(record.ct).filter(([service]) => services.includes(service)));
-  if (!canStandIn({ caddyfile: record.caddyfile, ct }))
+  if (!canReplaceUpstreams({ caddyfile: record.caddyfile, ct }))
     return 'a site does not use plain HTTP to reach its container';
   const ids = replaced.map(({ id }) => id);
   return { before: existing, services, old: ids, ct, isPartial: kept.length > 0 };
@@ -56,7 +56,7 @@ export function startFirstOf(input: DeployInput): StartFirst | string | undefine
 /** Explains why a deploy is not start-first although a label requests it. */
 export function startFirstWarnings(
   { release: { swap } }: DeployInput,
-  startFirst: ReturnType<typeof startFirstOf>,
+  startFirst: ReturnType<typeof findStartFirstDeploy>,
 ): Problem[] {
   if (!swap?.asked || typeof startFirst !== 'string') return [];
   const services = swap.services.join(', ');
@@ -75,7 +75,7 @@ function hasSameVolumes(old: AppRecord, { record, release, survey, spared = [] }
   return before === after && release.volumes.every(({ full }) => survey.volumes.includes(full));
 }
 
-type Containers = Survey['containers'];
+type Containers = NodeSurvey['containers'];
 
 /**
  * Returns whether each service has exactly one container, which has no data to lose and has the
@@ -93,9 +93,9 @@ const hasRoutedName = ({ service, name }: Pick<Containers[number], 'service' | '
 
 /** Adds the steps of a start-first deploy up to the commit. */
 export function addStartFirst(
-  steps: Steps,
+  steps: PlanBuilder,
   input: DeployInput,
-  startFirst: StartFirst,
+  startFirst: StartFirstDeploy,
 ): ReleaseSources['data'] {
   const { identity, folder, record, survey } = input;
   const { old, ct, before } = startFirst;
@@ -134,9 +134,9 @@ export function addStartFirst(
 
 /** Adds the step that removes the old containers after the commit. */
 export function addRetire(
-  steps: Steps,
+  steps: PlanBuilder,
   { identity, record }: DeployInput,
-  { old, ct, before }: StartFirst,
+  { old, ct, before }: StartFirstDeploy,
 ): void {
   const { name, project } = identity;
   const retire = { kind: 'retire', name, project, old, ct, index: before.index } as const;

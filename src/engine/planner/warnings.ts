@@ -1,4 +1,4 @@
-import { furtherNodes, ownVolumesOn } from '../../app/definition/balanced.ts';
+import { additionalNodes, perNodeVolumesOn } from '../../app/definition/balanced.ts';
 import { type AppRecord, parseDeployDate } from '../../app/record.ts';
 import type { PastRelease } from '../../app/releases.ts';
 import { formatAge } from '../../lib/durations.ts';
@@ -6,12 +6,12 @@ import type { Problem } from '../../lib/problem.ts';
 import { createWarning, hasReason, readWarnings } from '../../lib/warnings.ts';
 import type { DeployInput } from './deploy-input.ts';
 import { arrivingVolumes } from './release-data.ts';
-import { goneVolumes, short } from './release-steps.ts';
-import { olderReplicas, restoredWarning } from './restore.ts';
-import { type Choice, volumeList } from './snapshot-choice.ts';
+import { abbreviateCommit, droppedVolumes } from './release-steps.ts';
+import { outdatedReplicaWarnings, volumeRestoredWarning } from './restore.ts';
+import { formatVolumeList, type SnapshotChoice } from './snapshot-choice.ts';
 
 /** Returns warnings about the data and the redundancy that a deploy loses or lacks. */
-export function warningsOf(input: DeployInput): Problem[] {
+export function deployPlanWarnings(input: DeployInput): Problem[] {
   const { existing, record, live, target } = input;
   const { slave } = record;
   const old = existing?.record;
@@ -47,7 +47,7 @@ const slaveDownWarning = (node: string): Problem =>
 /** The user may only have forgotten to name the slave. */
 function slaveRemovedWarning(former: string, { master, volumes }: AppRecord): Problem {
   const loss =
-    volumes.length > 0 ? `there is no replica of ${volumeList(volumes)}` : 'the app cannot fail over';
+    volumes.length > 0 ? `there is no replica of ${formatVolumeList(volumes)}` : 'the app cannot fail over';
   return createWarning('slave-removed', {
     node: former,
     message: `The app no longer has a slave (it was ${former}), so ${loss}.`,
@@ -59,7 +59,7 @@ function slaveRemovedWarning(former: string, { master, volumes }: AppRecord): Pr
 function imageWarnings({ record, live, further, target, images, insecure }: DeployInput): Problem[] {
   const { master, slave } = record;
   const isRebuilt = images ? images.areLost : target !== undefined;
-  const others = [slave, ...furtherNodes(record).filter((node) => node in further)];
+  const others = [slave, ...additionalNodes(record).filter((node) => node in further)];
   const isSpread = others.some((node) => node !== null && node !== master && live.includes(node));
   const rebuilt = createWarning('images-rebuilt', {
     node: master,
@@ -81,7 +81,7 @@ function volumesLeftBehind({ record, oldSurvey, release, data }: DeployInput, ol
     data.from === 'replicas'
       ? release.volumes.filter((volume) => !volume.replicated).map((volume) => volume.full)
       : (oldSurvey?.volumes ?? []).filter((volume) => !old.volumes.includes(volume));
-  const staying = ownVolumesOn(old.master, record);
+  const staying = perNodeVolumesOn(old.master, record);
   return others.filter((volume) => !staying.includes(volume));
 }
 
@@ -91,7 +91,7 @@ function volumeLossWarnings(
   leftBehind: readonly string[],
 ): Problem[] {
   return [
-    ...goneVolumes(record, old).map((volume) => volumeRemovedWarning(volume, 'is no longer declared')),
+    ...droppedVolumes(record, old).map((volume) => volumeRemovedWarning(volume, 'is no longer declared')),
     ...leftBehind.map((volume) =>
       createWarning('volume-not-moved', {
         node: old.master,
@@ -153,10 +153,10 @@ function rollbackWarnings(input: DeployInput, old: AppRecord, target: PastReleas
     ...choices.map((choice) => volumeRolledBackWarning(choice, input)),
     ...(data.from === 'volumes' ? [allSkipped] : staying.map(skipped)),
     ...empty.map((volume) => startsEmptyWarning(volume, input, target)),
-    ...goneVolumes(record, old).map((volume) =>
+    ...droppedVolumes(record, old).map((volume) =>
       volumeRemovedWarning(volume, 'is not declared by the target release'),
     ),
-    ...olderReplicas({ record, choices, live }),
+    ...outdatedReplicaWarnings({ record, choices, live }),
   ];
 }
 
@@ -178,11 +178,11 @@ function startsEmptyWarning(
 function describeCommit({ commit, deploy_date }: AppRecord): string {
   const at = parseDeployDate(deploy_date);
   const day = at === null ? '' : ` (deployed ${new Date(at).toISOString().slice(0, 19)}Z)`;
-  return `${commit === undefined ? 'an unknown commit' : short(commit)}${day}`;
+  return `${commit === undefined ? 'an unknown commit' : abbreviateCommit(commit)}${day}`;
 }
 
-function volumeRolledBackWarning(choice: Choice, { identity, survey, now }: DeployInput): Problem {
-  const warning = restoredWarning(choice, now);
+function volumeRolledBackWarning(choice: SnapshotChoice, { identity, survey, now }: DeployInput): Problem {
+  const warning = volumeRestoredWarning(choice, now);
   if (!survey.volumes.includes(choice.volume)) return warning;
   const { at } = choice.snapshot;
   const lost = at === null ? 'its current data' : `the writes since ${new Date(at / 1000).toISOString()}`;

@@ -12,9 +12,9 @@ import { LOGIN_PREFIX, LOGIN_REVISION_KEY, USER_PREFIX } from '../../app/keys.ts
 import type { Kv, KvOp } from '../../consul/kv.ts';
 import type { LoginBinding } from '../../generated/covey/v1/LoginBinding.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { noUser, revokeTokens } from './people.ts';
+import { revokeTokens, userNotFoundError } from './people.ts';
 
 /** The limit of OpenID Connect for the claim `sub`. */
 const MAX_SUBJECT_LENGTH = 255;
@@ -54,7 +54,7 @@ export async function loadBindings(kv: Kv, signal: AbortSignal): Promise<Binding
 }
 
 /** Returns the bindings of a user, or of a name that signed in by its groups. */
-export const bindingsIn = ({ bindings, userNames }: BindingState, name: string): StoredBinding[] =>
+export const bindingsForName = ({ bindings, userNames }: BindingState, name: string): StoredBinding[] =>
   bindingsOf(bindings, userNames, name);
 
 export const removeBindingOp = ({ name }: StoredBinding): KvOp => ({
@@ -97,7 +97,7 @@ export async function bindAccount(
     if (own?.value.issuer !== undefined && own.value.groupRole === role) return own;
     const userName = matchUserName(state.userNames, claimed);
     if (own === undefined) {
-      assertUnbound(bindingsIn(state, claimed), account);
+      assertUnbound(bindingsForName(state, claimed), account);
       if (userName === undefined && role === undefined) return undefined;
     }
     const name = own?.name ?? userName ?? claimed;
@@ -109,14 +109,17 @@ export async function bindAccount(
   throw concurrentChange();
 }
 
-export const bindingMessage = ({ issuer = '', subject = '' }: Binding): LoginBinding => ({
+export const toLoginBindingMessage = ({ issuer = '', subject = '' }: Binding): LoginBinding => ({
   issuer,
   subject,
   disabled: subject === '',
 });
 
 /** Replaces or removes the binding of a name, and revokes the sessions of the previous account. */
-export function bindUser({ kv, logger }: Pick<Deps, 'kv' | 'logger'>): Handlers['Cluster']['BindUser'] {
+export function bindUserHandler({
+  kv,
+  logger,
+}: Pick<Deps, 'kv' | 'logger'>): RpcHandlers['Cluster']['BindUser'] {
   return async ({ name: requestedName, subject, next, disable }, { signal, caller }) => {
     assertUserName(requestedName);
     if ([subject !== '', next, disable].filter(Boolean).length !== 1)
@@ -124,9 +127,9 @@ export function bindUser({ kv, logger }: Pick<Deps, 'kv' | 'logger'>): Handlers[
     if (subject.length > MAX_SUBJECT_LENGTH)
       throw new CoveyError('invalid', `The subject must have at most ${MAX_SUBJECT_LENGTH} characters.`);
     const state = await loadBindings(kv, signal);
-    const previous = bindingsIn(state, requestedName);
+    const previous = bindingsForName(state, requestedName);
     const name = matchUserName(state.userNames, requestedName) ?? previous[0]?.name;
-    if (name === undefined) throw noUser(requestedName);
+    if (name === undefined) throw userNotFoundError(requestedName);
     const other = state.bindings.find((each) => each.value.subject === subject && !previous.includes(each));
     if (other !== undefined) {
       throw new CoveyError('conflict', `This account is already bound to ${other.name}.`, {
@@ -147,6 +150,6 @@ export function bindUser({ kv, logger }: Pick<Deps, 'kv' | 'logger'>): Handlers[
       { user: name, subject, next, disable, sessions, by: caller.name },
       "Changed a user's account binding",
     );
-    return { name, login: next ? null : bindingMessage(value), sessions };
+    return { name, login: next ? null : toLoginBindingMessage(value), sessions };
   };
 }

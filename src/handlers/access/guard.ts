@@ -1,24 +1,31 @@
 import type { Tenant } from '../../access/people.ts';
 import {
-  type Asking,
+  ACCESS_RULES,
   assertRole,
-  type Call,
-  type Meant,
-  RULES,
-  type TenantRule,
+  type ClusterCallName,
+  type TargetApp,
+  type TenantAccessRule,
+  type TenantCaller,
 } from '../../access/rules.ts';
-import { createSight, type Sight, withTexts } from '../../access/sight.ts';
+import { createTenantView, mapMessageStrings, type TenantView } from '../../access/sight.ts';
 import { identify } from '../../app/identity.ts';
-import type { Existing } from '../../cluster/records.ts';
-import { findApp, findAppOf, loadRecords, noApp, type Records, recordsOf } from '../../cluster/records.ts';
-import { seenApp, seenError } from '../../cluster/tenant-sight.ts';
-import type { View } from '../../cluster/view.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
+import {
+  type AppRecords,
+  appNotFoundError,
+  findApp,
+  findAppByRepo,
+  loadRecords,
+  recordsOf,
+} from '../../cluster/records.ts';
+import { redactError, toTenantViewApp } from '../../cluster/tenant-sight.ts';
+import type { ClusterView } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
-import { assertOwn } from '../../engine/operations/ownership.ts';
+import { assertTenantOwnsApp } from '../../engine/operations/ownership.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { redactText } from '../../lib/redact.ts';
-import type { CallContext, Caller, Handlers } from '../../rpc/handler.ts';
-import { ifHeard } from '../status/happen.ts';
+import type { CallContext, Caller, RpcHandlers } from '../../rpc/handler.ts';
+import { ifAvailable } from '../status/happen.ts';
 import type { Memory } from '../status/memory.ts';
 import { redactForTenant } from './seen.ts';
 
@@ -45,14 +52,17 @@ type StreamingCall = (request: unknown, call: CallContext) => AsyncIterable<unkn
  * Wraps the handlers of the Cluster service in the access rules of src/access. The rules apply
  * however a handler is called, and the handlers do not check roles themselves.
  */
-export function guard(handlers: Handlers['Cluster'], deps: GuardDeps): Handlers['Cluster'] {
+export function guardClusterHandlers(
+  handlers: RpcHandlers['Cluster'],
+  deps: GuardDeps,
+): RpcHandlers['Cluster'] {
   const guarded = Object.entries(deps.methods).map(([name, { requestStream, responseStream }]) => {
-    if (!Object.hasOwn(RULES, name))
+    if (!Object.hasOwn(ACCESS_RULES, name))
       throw new CoveyError('internal', `No access rule is defined for the call ${name}.`);
-    const call = name as Call;
+    const call = name as ClusterCallName;
     const handler = handlers[call] as unknown as UnaryCall & StreamingCall;
     const wrap: (
-      name: Call,
+      name: ClusterCallName,
       handler: UnaryCall & StreamingCall,
       deps: GuardDeps,
     ) => UnaryCall | StreamingCall = requestStream
@@ -62,19 +72,19 @@ export function guard(handlers: Handlers['Cluster'], deps: GuardDeps): Handlers[
         : guardUnary;
     const filtered = wrap(call, handler, deps);
     const checked = (request: unknown, context: CallContext) => {
-      assertRole(RULES[call], context.caller);
+      assertRole(ACCESS_RULES[call], context.caller);
       return (isUnfiltered(context.caller) ? handler : filtered)(request, context);
     };
     return [name, checked];
   });
-  return Object.fromEntries(guarded) as Handlers['Cluster'];
+  return Object.fromEntries(guarded) as RpcHandlers['Cluster'];
 }
 
 const isUnfiltered = ({ role }: Caller): boolean =>
   role !== 'tenant' && role !== 'viewer' && role !== 'monitor';
 
 const guardUnary =
-  (name: Call, handler: UnaryCall, deps: GuardDeps): UnaryCall =>
+  (name: ClusterCallName, handler: UnaryCall, deps: GuardDeps): UnaryCall =>
   async (request, call) => {
     const admitted = await admit(name, request, call, deps);
     try {
@@ -84,13 +94,13 @@ const guardUnary =
     }
   };
 
-const guardResponseStream = (name: Call, handler: StreamingCall, deps: GuardDeps): StreamingCall =>
+const guardResponseStream = (name: ClusterCallName, handler: StreamingCall, deps: GuardDeps): StreamingCall =>
   async function* (request, call) {
     yield* filterStream(await admit(name, request, call, deps), (rewritten) => handler(rewritten, call));
   };
 
 /** Guards a call with a request stream. Access is decided by the first request message. */
-const guardRequestStream = (name: Call, handler: StreamingCall, deps: GuardDeps): StreamingCall =>
+const guardRequestStream = (name: ClusterCallName, handler: StreamingCall, deps: GuardDeps): StreamingCall =>
   async function* (requests, call) {
     const iterator = (requests as AsyncIterable<unknown>)[Symbol.asyncIterator]();
     const first = await iterator.next();
@@ -124,13 +134,13 @@ async function* filterStream(admitted: FilteredCall, invoke: (request: unknown) 
  * @throws CoveyError `denied`, or `not-found` for an app that the tenant does not own
  */
 async function admit(
-  name: Call,
+  name: ClusterCallName,
   request: unknown,
   { caller, signal }: CallContext,
   deps: GuardDeps,
 ): Promise<FilteredCall> {
   if (caller.role === 'tenant') return await admitTenant(name, request, tenantOf(caller), signal, deps);
-  const withoutSecrets = (message: unknown) => withTexts(message, redactText);
+  const withoutSecrets = (message: unknown) => mapMessageStrings(message, redactText);
   return { request, filterMessage: withoutSecrets, filterError: (thrown) => thrown };
 }
 
@@ -140,15 +150,15 @@ function tenantOf({ name, tenant }: Caller): Tenant {
 }
 
 async function admitTenant(
-  name: Call,
+  name: ClusterCallName,
   request: unknown,
   tenant: Tenant,
   signal: AbortSignal,
   deps: GuardDeps,
 ): Promise<FilteredCall> {
-  const { staff, tenant: tenantRule } = RULES[name];
+  const { staff, tenant: tenantRule } = ACCESS_RULES[name];
   // The cast is safe, because the request has the type that the proto file declares for the call.
-  const rule = tenantRule as unknown as TenantRule<unknown, unknown>;
+  const rule = tenantRule as unknown as TenantAccessRule<unknown, unknown>;
   const isRead = staff.some((role) => role === 'viewer');
   const tenantCaller = await loadTenantApps(rule.about(request), { tenant, isRead, signal }, deps);
   rule.within?.(request, tenantCaller);
@@ -158,11 +168,11 @@ async function admitTenant(
     filterMessage: (message) => {
       const tenantView = currentView();
       const foreign = tenantCaller.found.find((app) => tenantView.isForeign(app.name));
-      if (foreign) throw noApp(foreign.name);
+      if (foreign) throw appNotFoundError(foreign.name);
       const visible = rule.filterResponse ? rule.filterResponse(message, tenantView, request) : message;
       return visible === undefined ? undefined : redactForTenant(visible, tenantView);
     },
-    filterError: (thrown) => seenError(thrown, currentView().redact),
+    filterError: (thrown) => redactError(thrown, currentView().redact),
   };
 }
 
@@ -172,17 +182,17 @@ async function admitTenant(
  * targeted app is not in the cache.
  */
 async function loadTenantApps(
-  targets: readonly Meant[],
+  targets: readonly TargetApp[],
   { tenant, isRead, signal }: { tenant: Tenant; isRead: boolean; signal: AbortSignal },
   { kv, memory }: GuardDeps,
-): Promise<Asking> {
+): Promise<TenantCaller> {
   if (targets.length === 0) return { tenant, apps: [], found: [] };
-  const view = isRead ? ifHeard(() => memory.view()) : undefined;
+  const view = isRead ? ifAvailable(() => memory.view()) : undefined;
   const cached = view && recordsOf(view.apps);
   const fromCache = cached && unlessNotFound(() => findTargets(targets, cached, tenant));
   const found = fromCache ?? findTargets(targets, await loadRecords(kv, signal), tenant);
-  for (const app of found.newNames) await assertOwn(kv, app, tenant, signal);
-  return { tenant, apps: found.own.map(seenApp), found: found.targeted.map(seenApp) };
+  for (const app of found.newNames) await assertTenantOwnsApp(kv, app, tenant, signal);
+  return { tenant, apps: found.own.map(toTenantViewApp), found: found.targeted.map(toTenantViewApp) };
 }
 
 function unlessNotFound<T>(find: () => T): T | undefined {
@@ -198,9 +208,9 @@ function unlessNotFound<T>(find: () => T): T | undefined {
  * Searches only the tenant's own apps, so that another user's app gives the same error as an app
  * that does not exist. `newNames` has the targeted apps that the call would create.
  */
-function findTargets(targets: readonly Meant[], records: Records, { name }: Tenant) {
+function findTargets(targets: readonly TargetApp[], records: AppRecords, { name }: Tenant) {
   const own = records.readable.filter(({ record }) => record.owner === name);
-  const targeted: Existing[] = [];
+  const targeted: ExistingRecord[] = [];
   const newNames: string[] = [];
   for (const { mayBeNew = false, ...app } of targets) {
     if (app.name === '' && app.repo === '' && app.branch === '') {
@@ -215,7 +225,7 @@ function findTargets(targets: readonly Meant[], records: Records, { name }: Tena
     };
     const find = () =>
       app.name === ''
-        ? findAppOf({ readable: own, unreadable: [] }, source)
+        ? findAppByRepo({ readable: own, unreadable: [] }, source)
         : findApp({ readable: own, unreadable: [] }, app.name);
     const found = mayBeNew ? unlessNotFound(find) : find();
     if (found) targeted.push(found);
@@ -231,8 +241,8 @@ function findTargets(targets: readonly Meant[], records: Records, { name }: Tena
  * Checks that no app is deployed from the branch.
  * @throws CoveyError `conflict`, which reveals only that another user has deployed it
  */
-function assertBranchNotDeployed({ readable }: Records, source: { repo: string; branch: string }): void {
-  const isDeployed = unlessNotFound(() => findAppOf({ readable, unreadable: [] }, source)) !== undefined;
+function assertBranchNotDeployed({ readable }: AppRecords, source: { repo: string; branch: string }): void {
+  const isDeployed = unlessNotFound(() => findAppByRepo({ readable, unreadable: [] }, source)) !== undefined;
   if (!isDeployed) return;
   throw new CoveyError('conflict', `${source.repo} (${source.branch}) is already deployed by another user.`, {
     hint: 'Deploy another branch, or ask an operator of the cluster.',
@@ -242,7 +252,7 @@ function assertBranchNotDeployed({ readable }: Records, source: { repo: string; 
 /** Returns all strings of a request, joined by newlines. Byte fields are skipped. */
 function requestStrings(request: unknown): string {
   const texts: string[] = [];
-  withTexts(request, (text) => {
+  mapMessageStrings(request, (text) => {
     texts.push(text);
     return text;
   });
@@ -254,16 +264,16 @@ function requestStrings(request: unknown): string {
  * record is deleted during the call stays in the tenant's view, so that its removal is reported
  * too.
  */
-function trackTenantView(tenant: string, requestText: string, { memory }: GuardDeps): () => Sight {
-  let last: { view: View; tenantView: Sight } | undefined;
+function trackTenantView(tenant: string, requestText: string, { memory }: GuardDeps): () => TenantView {
+  let last: { view: ClusterView; tenantView: TenantView } | undefined;
   return () => {
     const view = memory.view();
     if (last?.view === view) return last.tenantView;
-    const present = view.apps.map(seenApp);
+    const present = view.apps.map(toTenantViewApp);
     const names = new Set(present.map(({ name }) => name));
     const removed = last?.tenantView.apps.filter(({ name }) => !names.has(name)) ?? [];
-    const nodes = ifHeard(() => memory.members()) ?? [];
-    const tenantView = createSight(tenant, { apps: [...present, ...removed], nodes }, requestText);
+    const nodes = ifAvailable(() => memory.members()) ?? [];
+    const tenantView = createTenantView(tenant, { apps: [...present, ...removed], nodes }, requestText);
     last = { view, tenantView };
     return tenantView;
   };

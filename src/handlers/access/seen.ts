@@ -1,4 +1,4 @@
-import { type Sight, withTexts } from '../../access/sight.ts';
+import { mapMessageStrings, type TenantView } from '../../access/sight.ts';
 import { WARNING_REASONS } from '../../lib/warnings.ts';
 import { STATUS_REASONS } from '../status/reasons.ts';
 
@@ -11,6 +11,6 @@ const PROBLEM_CONSTANTS: ReadonlySet<string> = new Set([
  * Redacts every string of a reply, except the constants of problems and warnings. Otherwise another
  * app's volume named `backup` would corrupt the reason `backup-late`.
  */
-export function redactForTenant<T>(reply: T, tenantView: Sight): T {
-  return withTexts(reply, (text) => (PROBLEM_CONSTANTS.has(text) ? text : tenantView.redact(text)));
+export function redactForTenant<T>(reply: T, tenantView: TenantView): T {
+  return mapMessageStrings(reply, (text) => (PROBLEM_CONSTANTS.has(text) ? text : tenantView.redact(text)));
 }

@@ -17,7 +17,7 @@ const MAX_EXPIRED_PER_SIGN_IN = 60;
  * The sessions of users who sign in through a login provider. A session is a token that expires.
  * Like any other token, it is valid on every node and can be revoked.
  */
-export interface Sessions {
+export interface LoginSessions {
   /** See `bindAccount`. */
   bind(identity: Parameters<typeof bindAccount>[1], signal: AbortSignal): ReturnType<typeof bindAccount>;
   /**
@@ -38,11 +38,11 @@ export interface Sessions {
   end(id: string, signal: AbortSignal): Promise<void>;
 }
 
-export function createSessions({
+export function createLoginSessions({
   kv,
   logger,
   authority,
-}: Pick<Deps, 'kv' | 'logger' | 'authority'>): Sessions {
+}: Pick<Deps, 'kv' | 'logger' | 'authority'>): LoginSessions {
   return {
     bind: (identity, signal) => bindAccount(kv, identity, signal),
     begin: async ({ name, role, by, milliseconds, binding }, signal) => {

@@ -2,31 +2,33 @@ import type { TokenRecord } from '../../access/people.ts';
 import { makeToken } from '../../access/token.ts';
 import { TOKEN_PREFIX, USER_PREFIX } from '../../app/keys.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { isTokenOf, loadToken, loadTokens, loadUser, noUser, toldToken } from './people.ts';
+import { isTokenOf, loadToken, loadTokens, loadUser, toTokenMessage, userNotFoundError } from './people.ts';
 
 /** About 100 years. The limit keeps the expiry within the range of a date. */
 const MAX_LIFETIME_SECONDS = 100 * 366 * 86_400;
 const MAX_NOTE_LENGTH = 200;
 
-export function tokens({ kv }: Pick<Deps, 'kv'>): Handlers['Cluster']['Tokens'] {
+export function tokensHandler({ kv }: Pick<Deps, 'kv'>): RpcHandlers['Cluster']['Tokens'] {
   return async ({ user }, { signal }) => {
     const all = (await loadTokens(kv, signal)).filter((token) => user === '' || isTokenOf(token, user));
-    return { tokens: all.map(toldToken).toSorted((a, b) => Number(a.since ?? 0) - Number(b.since ?? 0)) };
+    return {
+      tokens: all.map(toTokenMessage).toSorted((a, b) => Number(a.since ?? 0) - Number(b.since ?? 0)),
+    };
   };
 }
 
 /** Creates a token. Only the response contains the token, and Consul stores its hash. */
-export function addToken({
+export function makeTokenHandler({
   kv,
   logger,
   authority,
-}: Pick<Deps, 'kv' | 'logger' | 'authority'>): Handlers['Cluster']['MakeToken'] {
+}: Pick<Deps, 'kv' | 'logger' | 'authority'>): RpcHandlers['Cluster']['MakeToken'] {
   return async ({ user, note, seconds }, { signal, caller }) => {
     assertTokenRequest(note, seconds);
     const found = await loadUser(kv, user, signal);
-    if (found === undefined || !('value' in found) || found.value.removed) throw noUser(user);
+    if (found === undefined || !('value' in found) || found.value.removed) throw userNotFoundError(user);
     if (found.value.blocked) {
       throw new CoveyError('refused', `Cannot create a token for ${user}: the user is blocked.`, {
         hint: `Run \`covey user unblock ${user}\` first.`,
@@ -62,7 +64,7 @@ export function addToken({
       });
     }
     logger.info({ user, token: id, until: value.until, by: caller.name }, 'Created a token');
-    return { token: toldToken({ name: id, index: 0, value }), text };
+    return { token: toTokenMessage({ name: id, index: 0, value }), text };
   };
 }
 
@@ -81,7 +83,10 @@ function assertTokenRequest(note: string, seconds: number): void {
   }
 }
 
-export function removeToken({ kv, logger }: Pick<Deps, 'kv' | 'logger'>): Handlers['Cluster']['RemoveToken'] {
+export function removeTokenHandler({
+  kv,
+  logger,
+}: Pick<Deps, 'kv' | 'logger'>): RpcHandlers['Cluster']['RemoveToken'] {
   return async ({ id }, { signal, caller }) => {
     const found = id === '' ? undefined : await loadToken(kv, id, signal);
     if (found === undefined) {
@@ -90,7 +95,7 @@ export function removeToken({ kv, logger }: Pick<Deps, 'kv' | 'logger'>): Handle
       });
     }
     await kv.remove(`${TOKEN_PREFIX}${id}`, undefined, signal);
-    const token = toldToken(found);
+    const token = toTokenMessage(found);
     logger.info({ user: token.user, token: id, by: caller.name }, 'Revoked a token');
     return { token };
   };

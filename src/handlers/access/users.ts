@@ -1,12 +1,12 @@
 import {
   assertUserName,
   foldCase,
-  type Limits,
   limitsSchema,
-  type PersonRole,
   ROLES,
+  type TenantLimits,
   type TokenRecord,
   type User,
+  type UserRole,
 } from '../../access/people.ts';
 import { assertRepositoryPattern } from '../../access/repositories.ts';
 import { USER_PREFIX } from '../../app/keys.ts';
@@ -17,26 +17,26 @@ import type {
 } from '../../generated/covey/v1/Limits.ts';
 import type { User__Output as GivenUser, User as UserMessage } from '../../generated/covey/v1/User.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { bindingMessage, bindingsIn, loadBindings, removeBindingOp } from './bindings.ts';
+import { bindingsForName, loadBindings, removeBindingOp, toLoginBindingMessage } from './bindings.ts';
 import {
-  appsOf,
+  createTenantUsageReader,
   isTokenOf,
   loadTokens,
   loadUser,
   loadUsers,
-  noUser,
-  type ReadUser,
   revokeTokens,
-  unixTime,
-  usesIn,
+  tenantAppNames,
+  toUnixMs,
+  type UserEntry,
+  userNotFoundError,
 } from './people.ts';
 
 type UserDeps = Pick<Deps, 'kv' | 'logger' | 'memory' | 'members'>;
 
 /** Returns the caller's name and role, and for a tenant also their limits, apps and usage. */
-export function whoAmI({ memory }: Pick<Deps, 'memory'>): Handlers['Cluster']['WhoAmI'] {
+export function whoAmIHandler({ memory }: Pick<Deps, 'memory'>): RpcHandlers['Cluster']['WhoAmI'] {
   return async (_, { caller }) => {
     const { name, role, user = name, tokenId: token = '', tenant } = caller;
     return {
@@ -45,27 +45,27 @@ export function whoAmI({ memory }: Pick<Deps, 'memory'>): Handlers['Cluster']['W
       token,
       ...(tenant && {
         limits: toLimitsMessage(tenant.limits),
-        apps: appsOf(memory, tenant.name),
-        use: usesIn(memory)(tenant.name),
+        apps: tenantAppNames(memory, tenant.name),
+        use: createTenantUsageReader(memory)(tenant.name),
       }),
     };
   };
 }
 
-export function users({ kv, memory }: Pick<Deps, 'kv' | 'memory'>): Handlers['Cluster']['Users'] {
+export function usersHandler({ kv, memory }: Pick<Deps, 'kv' | 'memory'>): RpcHandlers['Cluster']['Users'] {
   return async (_, { signal }) => {
     const [all, tokens] = await Promise.all([loadUsers(kv, signal), loadTokens(kv, signal)]);
-    const usageOf = usesIn(memory);
+    const usageOf = createTenantUsageReader(memory);
     const logins = await loadBindings(kv, signal);
     const loginOf = (name: string) => {
-      const [binding] = bindingsIn(logins, name);
-      return binding && { login: bindingMessage(binding.value) };
+      const [binding] = bindingsForName(logins, name);
+      return binding && { login: toLoginBindingMessage(binding.value) };
     };
     return {
       users: all.map((user) => ({
         ...toUserMessage(user),
         ...loginOf(user.name),
-        apps: appsOf(memory, user.name),
+        apps: tenantAppNames(memory, user.name),
         use: 'value' in user && user.value.role === 'tenant' ? usageOf(user.name) : null,
         tokens: tokens.filter((token) => isTokenOf(token, user.name)).length,
       })),
@@ -73,7 +73,7 @@ export function users({ kv, memory }: Pick<Deps, 'kv' | 'memory'>): Handlers['Cl
   };
 }
 
-function toUserMessage(user: ReadUser): UserMessage {
+function toUserMessage(user: UserEntry): UserMessage {
   const { name, index: generation } = user;
   if ('error' in user) return { name, generation, error: user.error };
   const { role, limits, blocked, by, since } = user.value;
@@ -83,12 +83,12 @@ function toUserMessage(user: ReadUser): UserMessage {
     role,
     blocked,
     by,
-    since: unixTime(since),
+    since: toUnixMs(since),
     limits: limits ? toLimitsMessage(limits) : null,
   };
 }
 
-function toLimitsMessage({ repositories, domains, nodes, ports, ...amounts }: Limits): LimitsMessage {
+function toLimitsMessage({ repositories, domains, nodes, ports, ...amounts }: TenantLimits): LimitsMessage {
   const { apps = 0, cpus = 0, memory = 0, disk = 0, images = 0, runtime = '' } = amounts;
   const [firstPort, lastPort] = ports ?? [0, 0];
   return {
@@ -106,7 +106,7 @@ function toLimitsMessage({ repositories, domains, nodes, ports, ...amounts }: Li
   };
 }
 
-export function setUser(deps: UserDeps): Handlers['Cluster']['SetUser'] {
+export function setUserHandler(deps: UserDeps): RpcHandlers['Cluster']['SetUser'] {
   return async ({ user: requested }, { signal, caller }) => {
     const { kv, logger } = deps;
     const { name = '', generation = 0, blocked = false } = requested ?? {};
@@ -128,7 +128,7 @@ export function setUser(deps: UserDeps): Handlers['Cluster']['SetUser'] {
     const limits = await validateLimits(role, requested, existing, deps);
     // An interrupted removal may have left tokens, which would become valid again.
     if (!existing && previous) await revokeTokens(kv, belongsTo(name), signal);
-    const bindings = existing ? [] : bindingsIn(await loadBindings(kv, signal), name);
+    const bindings = existing ? [] : bindingsForName(await loadBindings(kv, signal), name);
     // Clients block an unknown name as an admin, the role of its certificate. For a name that signs
     // in through the provider, unblocking would then be a promotion.
     if (blocked && role === 'admin' && bindings[0]) role = bindings[0].value.groupRole ?? 'monitor';
@@ -160,7 +160,7 @@ async function assertNotNodeName(name: string, { members }: UserDeps): Promise<v
 }
 
 /** @throws CoveyError `invalid` */
-function parseRole(text: string): PersonRole {
+function parseRole(text: string): UserRole {
   const role = ROLES.find((each) => each === text);
   if (role) return role;
   throw new CoveyError('invalid', `"${text}" is not a valid role.`, {
@@ -174,11 +174,11 @@ function parseRole(text: string): PersonRole {
  * @throws CoveyError `invalid`
  */
 async function validateLimits(
-  role: PersonRole,
+  role: UserRole,
   requested: GivenUser | null,
-  previous: ReadUser | undefined,
+  previous: UserEntry | undefined,
   { members }: UserDeps,
-): Promise<Limits | undefined> {
+): Promise<TenantLimits | undefined> {
   const limits = requested?.limits;
   if (role !== 'tenant') {
     if (!limits) return undefined;
@@ -214,7 +214,7 @@ const DOMAIN_PATTERN =
  * Converts the limits of a request, in which 0 means no limit.
  * @throws CoveyError `invalid`
  */
-function parseLimits(requested: GivenLimits | null): Limits {
+function parseLimits(requested: GivenLimits | null): TenantLimits {
   const { apps = 0, cpus = 0, memoryBytes = 0, diskBytes = 0, imageBytes = 0 } = requested ?? {};
   const { firstPort = 0, lastPort = 0, repositories = [], domains = [], nodes = [] } = requested ?? {};
   const limit = (amount: number) => (amount === 0 ? undefined : amount);
@@ -240,7 +240,7 @@ function parseLimits(requested: GivenLimits | null): Limits {
   });
 }
 
-export function removeUser({ kv, logger, memory }: UserDeps): Handlers['Cluster']['RemoveUser'] {
+export function removeUserHandler({ kv, logger, memory }: UserDeps): RpcHandlers['Cluster']['RemoveUser'] {
   return async ({ name }, { signal, caller }) => {
     const found = name === '' ? undefined : await loadUser(kv, name, signal);
     const isRemoved = found && 'value' in found && found.value.removed;
@@ -264,9 +264,9 @@ export function removeUser({ kv, logger, memory }: UserDeps): Handlers['Cluster'
     }
     // The user's tokens are already invalid at this point, and no new one can be created.
     const tokens = found ? await revokeTokens(kv, belongsTo(name), signal) : [];
-    if (!found || (isRemoved && tokens.length === 0)) throw noUser(name || '(no name given)');
+    if (!found || (isRemoved && tokens.length === 0)) throw userNotFoundError(name || '(no name given)');
     logger.info({ user: name, tokens, by: caller.name }, 'Removed a user');
-    return { name, tokens, apps: appsOf(memory, name) };
+    return { name, tokens, apps: tenantAppNames(memory, name) };
   };
 }
 

@@ -1,53 +1,57 @@
-import { sparedVolumes, sparingOthers } from '../../app/claims.ts';
+import { protectedVolumes, withoutOthersVolumes } from '../../app/claims.ts';
 import { projectOf } from '../../app/identity.ts';
-import { findAppOf, loadRecords } from '../../cluster/records.ts';
-import { liveNames } from '../../cluster/view.ts';
-import { operate } from '../../engine/operations/operation.ts';
-import { streamed } from '../../engine/operations/progress.ts';
-import { askedBy } from '../../engine/operations/request.ts';
+import { findAppByRepo, loadRecords } from '../../cluster/records.ts';
+import { liveMemberNames } from '../../cluster/view.ts';
+import { runOperation } from '../../engine/operations/operation.ts';
+import { streamMessages } from '../../engine/operations/progress.ts';
+import { commonRequestFields } from '../../engine/operations/request.ts';
 import { planDestroy } from '../../engine/planner/destroy.ts';
 import type { DestroyRequest__Output } from '../../generated/covey/v1/DestroyRequest.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import { createLostMasterCheck } from '../nodes/lost-master.ts';
-import { lookAt } from './look.ts';
+import { surveyNode } from './look.ts';
 import { assertMasterAlive, assertMasterLost } from './targets.ts';
 
 /**
  * Handles `Destroy`, which removes an app from the cluster. Snapshots of its volumes are retained.
  */
-export function destroy(deps: Deps): StreamHandler<DestroyRequest__Output, Progress> {
+export function destroyHandler(deps: Deps): StreamHandler<DestroyRequest__Output, Progress> {
   return (request, call) =>
-    streamed(async (emit) => {
-      const baseRequest = askedBy(call, request, emit);
-      const found = findAppOf(await loadRecords(deps.kv, call.signal), request);
+    streamMessages(async (emit) => {
+      const baseRequest = commonRequestFields(call, request, emit);
+      const found = findAppByRepo(await loadRecords(deps.kv, call.signal), request);
       const { name } = found;
       const isMasterLost = request.lost;
       const assertNotRunning = createLostMasterCheck(deps, call.signal);
-      if (isMasterLost) await assertNotRunning(found, liveNames(await deps.members()));
-      await operate(deps, { ...baseRequest, app: name, kind: 'destroy', isMasterLost }, async (operation) => {
-        const records = await loadRecords(deps.kv, operation.signal);
-        const existing = findAppOf(records, request);
-        const others = records.readable.filter((each) => each.name !== name);
-        const live = liveNames(await deps.members());
-        const { record } = existing;
-        if (request.lost) assertMasterLost(existing, live);
-        else assertMasterAlive(existing, live);
-        if (isMasterLost) await assertNotRunning(existing, live);
-        const project = projectOf(name);
-        const { volumes } = record;
-        const survey = request.lost ? null : await lookAt(record.master, { operation, name, volumes });
-        const plan = planDestroy({
-          coordinator: deps.node,
-          root: deps.deployRoot,
-          project,
-          existing: sparingOthers(existing, others),
-          spared: sparedVolumes([record], others),
-          live,
-          survey,
-        });
-        await operation.execute(plan, existing, null, record.deploy_id ?? '');
-      });
+      if (isMasterLost) await assertNotRunning(found, liveMemberNames(await deps.members()));
+      await runOperation(
+        deps,
+        { ...baseRequest, app: name, kind: 'destroy', isMasterLost },
+        async (operation) => {
+          const records = await loadRecords(deps.kv, operation.signal);
+          const existing = findAppByRepo(records, request);
+          const others = records.readable.filter((each) => each.name !== name);
+          const live = liveMemberNames(await deps.members());
+          const { record } = existing;
+          if (request.lost) assertMasterLost(existing, live);
+          else assertMasterAlive(existing, live);
+          if (isMasterLost) await assertNotRunning(existing, live);
+          const project = projectOf(name);
+          const { volumes } = record;
+          const survey = request.lost ? null : await surveyNode(record.master, { operation, name, volumes });
+          const plan = planDestroy({
+            coordinator: deps.node,
+            root: deps.deployRoot,
+            project,
+            existing: withoutOthersVolumes(existing, others),
+            spared: protectedVolumes([record], others),
+            live,
+            survey,
+          });
+          await operation.execute(plan, existing, null, record.deploy_id ?? '');
+        },
+      );
     });
 }

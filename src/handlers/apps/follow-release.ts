@@ -1,18 +1,18 @@
-import { needsOf } from '../../app/definition/balanced.ts';
+import { releaseNeedsOf } from '../../app/definition/balanced.ts';
 import { projectOf } from '../../app/identity.ts';
-import { deployFolder } from '../../app/record.ts';
-import { idsOf } from '../../app/releases.ts';
+import { deployDirectory } from '../../app/record.ts';
+import { releaseImageIds } from '../../app/releases.ts';
 import { loadRecord } from '../../cluster/records.ts';
-import { pastFrom, releasesOrNew } from '../../cluster/releases.ts';
+import { loadReleasesOrEmpty, rollbackDirectoriesOf } from '../../cluster/releases.ts';
 import { buildResult } from '../../engine/actions/images.ts';
-import { operateByItself } from '../../engine/operations/operation.ts';
-import { prepareByItself, type StepHere } from '../../engine/operations/prepare-by-itself.ts';
-import { sealOf, titleOfTaking } from '../../engine/planner/release-steps.ts';
+import { runAutomaticOperation } from '../../engine/operations/operation.ts';
+import { type LocalStepRunner, prepareInBackground } from '../../engine/operations/prepare-by-itself.ts';
+import { imageTransferTitle, pinningFieldsOf } from '../../engine/planner/release-steps.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
 import type { Deps } from '../deps.ts';
-import { ifHeard } from '../status/happen.ts';
-import { lacksMembers } from '../status/services.ts';
+import { ifAvailable } from '../status/happen.ts';
+import { lacksQuorum as lacksMembers } from '../status/services.ts';
 import { lookUpArchitecture } from './deploy/architectures.ts';
 
 /**
@@ -23,20 +23,20 @@ import { lookUpArchitecture } from './deploy/architectures.ts';
  * Errors: `locked` during another operation on the app, `cancelled` if one has started meanwhile,
  * and those of the steps. The caller retries.
  */
-export async function followRelease(deps: Deps, app: string, signal: AbortSignal): Promise<void> {
+export async function catchUpServices(deps: Deps, app: string, signal: AbortSignal): Promise<void> {
   const { node, kv, memory } = deps;
   const assignment = await loadAssignment(deps, app, signal);
   const services = [...(assignment?.needs.runs ?? [])];
   if (assignment === undefined || services.length === 0) return;
   const { index, here, keep, past, needs, record } = assignment;
-  const prepare = (step: StepHere) => fetchFromMaster(deps, step, assignment, { services }, signal);
+  const prepare = (step: LocalStepRunner) => fetchFromMaster(deps, step, assignment, { services }, signal);
   // A slave prepares under the lock. It may be fetching the complete release in the background,
   // which pins the directory, and starting an operation cancels that fetch.
   const isSlave = needs.images === 'all';
   const failure = isSlave ? undefined : await tryPrepareWithoutLock(deps, assignment, prepare, signal);
-  await operateByItself(deps, { app, kind: 'follow', signal }, async (operation) => {
+  await runAutomaticOperation(deps, { app, kind: 'follow', signal }, async (operation) => {
     await assertRecordUnchanged(kv, app, index, operation.signal);
-    const step: StepHere = (title, action) => operation.prepare(node, title, action);
+    const step: LocalStepRunner = (title, action) => operation.prepare(node, title, action);
     const balance = { kind: 'balance', name: app, project: here.project, record: '', index } as const;
     const routeToOtherNodes = () => step('route requests to the other nodes', { ...balance, in: false });
     try {
@@ -56,7 +56,7 @@ export async function followRelease(deps: Deps, app: string, signal: AbortSignal
       record.balanced?.quorum !== undefined &&
       lacksMembers(
         { name: app, record, index },
-        ifHeard(() => memory.nodes()),
+        ifAvailable(() => memory.nodes()),
       );
     if (!lacksQuorum)
       await step('wait until the containers are healthy', { kind: 'health', ...here, sites: [] });
@@ -81,11 +81,11 @@ export async function followRelease(deps: Deps, app: string, signal: AbortSignal
 async function tryPrepareWithoutLock(
   deps: Deps,
   { app, index }: Assignment,
-  prepare: (step: StepHere) => Promise<unknown>,
+  prepare: (step: LocalStepRunner) => Promise<unknown>,
   signal: AbortSignal,
 ): Promise<CoveyError | undefined> {
   try {
-    await prepareByItself(deps, app, signal, async (step) => {
+    await prepareInBackground(deps, app, signal, async (step) => {
       await assertRecordUnchanged(deps.kv, app, index, signal);
       await prepare(step);
     });
@@ -102,8 +102,12 @@ async function tryPrepareWithoutLock(
  * slave can then take over without the master, git or a registry. Returns the release's directory,
  * or undefined if this node is not the slave. Errors: as for `catchUpServices`.
  */
-export async function standBy(deps: Deps, app: string, signal: AbortSignal): Promise<string | undefined> {
-  return prepareByItself(deps, app, signal, async (step) => {
+export async function syncSlaveRelease(
+  deps: Deps,
+  app: string,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  return prepareInBackground(deps, app, signal, async (step) => {
     const assignment = await loadAssignment(deps, app, signal);
     if (assignment?.needs.images !== 'all') return undefined;
     // Images built here would differ from those that ran. Without certificates, nodes cannot
@@ -141,32 +145,32 @@ type Assignment = NonNullable<Awaited<ReturnType<typeof loadAssignment>>>;
 /** Returns what the app's record requires of this node, or undefined if it requires nothing. */
 async function loadAssignment({ node, kv, logger, deployRoot }: Deps, app: string, signal: AbortSignal) {
   const existing = await loadRecord(kv, app, signal);
-  const needs = existing && needsOf(node, existing.record);
+  const needs = existing && releaseNeedsOf(node, existing.record);
   if (!needs) return undefined;
   const { record, index } = existing;
   const warn = (warning: Problem) => logger.warn({ app }, problemText(warning));
-  const releases = await releasesOrNew(kv, app, { signal, warn });
+  const releases = await loadReleasesOrEmpty(kv, app, { signal, warn });
   return {
     app,
     index,
     record,
     needs,
-    here: { folder: deployFolder(deployRoot, app, record), project: projectOf(app) },
+    here: { folder: deployDirectory(deployRoot, app, record), project: projectOf(app) },
     /** The images of the recorded release, or undefined if they are unknown. */
     images: releases.find((each) => each.record.deploy_id === record.deploy_id)?.images,
     /** The image IDs of all releases. */
-    keep: releases.flatMap((each) => idsOf(each.images)),
+    keep: releases.flatMap((each) => releaseImageIds(each.images)),
     /**
      * The directories of the releases that a rollback can return to, or null if they are unknown.
      */
-    past: pastFrom(app, record, releases),
+    past: rollbackDirectoriesOf(app, record, releases),
   };
 }
 
 /** Fetches the release's directory and images from the master. Returns the image IDs. */
 async function fetchFromMaster(
   deps: Deps,
-  step: StepHere,
+  step: LocalStepRunner,
   assignment: Assignment,
   buildOptions: { services: string[] } | { giverOnly: boolean },
   signal: AbortSignal,
@@ -177,13 +181,13 @@ async function fetchFromMaster(
   const fetch = { kind: 'fetch', ...here, repo, branch, commit, from: master, hosts } as const;
   await step(`fetch the release from ${master}`, fetch);
   const sourceArchitecture = await masterArchitecture(deps, assignment, signal);
-  const result = await step(titleOfTaking({ record, insecure: deps.insecure }), {
+  const result = await step(imageTransferTitle({ record, insecure: deps.insecure }), {
     kind: 'build',
     ...here,
     images: {},
     giver: master,
     ...buildOptions,
-    ...sealOf(record),
+    ...pinningFieldsOf(record),
     reuse: { ...images?.ids },
     ids: { ...images?.services },
     ...(sourceArchitecture && { sourceArchitecture }),
@@ -196,7 +200,7 @@ async function fetchFromMaster(
  * needed images are then unknown.
  */
 async function pruneImages(
-  step: StepHere,
+  step: LocalStepRunner,
   { here, keep: releaseImages }: Assignment,
   keep: string[],
 ): Promise<void> {

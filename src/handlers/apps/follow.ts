@@ -1,31 +1,43 @@
 import { randomUUID } from 'node:crypto';
 import { declaredFollow } from '../../app/definition/following.ts';
-import { type Follow, formatFollow, OFF, parseApi, parseFollow, passingOver } from '../../app/follow.ts';
-import { askedHours, formatHours } from '../../app/hours.ts';
+import {
+  FOLLOW_DISABLED,
+  type Follow,
+  formatFollow,
+  parseFollow,
+  parseGitApiUrl,
+  withSkippedCommit,
+} from '../../app/follow.ts';
+import { formatHours, parseHoursChange } from '../../app/hours.ts';
 import { FOLLOW_PREFIX } from '../../app/keys.ts';
-import { askedTrials, heard, type MergeRequest, type ToldRequest } from '../../app/merge-requests.ts';
-import type { Existing } from '../../cluster/records.ts';
+import {
+  applyMergeRequestReport,
+  type MergeRequest,
+  type MergeRequestReport,
+  parsePreviewLifetimeChange,
+} from '../../app/merge-requests.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { FollowRequest__Output } from '../../generated/covey/v1/FollowRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Vault } from '../../secrets/vault.ts';
 import type { Deps } from '../deps.ts';
 
 /** The URL path under which each peer receives the webhooks of git servers. */
-export const HOOKS = '/hooks/';
+export const WEBHOOK_PATH_PREFIX = '/hooks/';
 
 /** The name of the app secret with which covey reports deploy statuses to the git server. */
-export const API_TOKEN = 'git-server-token';
+export const GIT_SERVER_TOKEN_SECRET = 'git-server-token';
 
 /**
  * Handles `Follow`, which enables or disables an app's automatic deploys. It only stores the
  * settings: the app's master polls the branch and deploys.
  */
-export function follow({ node, port, kv, vault, logger }: Deps): Handlers['Cluster']['Follow'] {
+export function followHandler({ node, port, kv, vault, logger }: Deps): RpcHandlers['Cluster']['Follow'] {
   return async (request, { signal, caller }) => {
     const { record } = findApp(await loadRecords(kv, signal), request.app);
     const { app, off } = request;
@@ -48,7 +60,7 @@ export function follow({ node, port, kv, vault, logger }: Deps): Handlers['Clust
           },
         );
       // Without this marker, the compose file would enable automatic deploys again.
-      if (record.follow) await kv.put(`${FOLLOW_PREFIX}${app}`, OFF, signal);
+      if (record.follow) await kv.put(`${FOLLOW_PREFIX}${app}`, FOLLOW_DISABLED, signal);
       else await kv.remove(`${FOLLOW_PREFIX}${app}`, undefined, signal);
       logger.info({ app, by: caller.name }, 'Automatic deploys were disabled for the app');
       return baseReply;
@@ -70,8 +82,8 @@ export function follow({ node, port, kv, vault, logger }: Deps): Handlers['Clust
       );
       return { ...baseReply, ...(updated && replyFieldsOf(updated)) };
     }
-    const hours = askedHours(request.notBetween, request.zone);
-    const trials = askedTrials(request.trials);
+    const hours = parseHoursChange(request.notBetween, request.zone);
+    const trials = parsePreviewLifetimeChange(request.trials);
     if (trials && record.trial)
       throw new CoveyError('invalid', `${app} is a preview, so it cannot have previews of its own.`, {
         hint: `Run the command for the original app, ${record.trial.of}.`,
@@ -81,12 +93,12 @@ export function follow({ node, port, kv, vault, logger }: Deps): Handlers['Clust
         hint: 'Ask an operator to run this command.',
       });
     const report = parseReportChange(request, record.repo_url);
-    if (report && !(await vault.find({ app, owner: record.owner, name: API_TOKEN }, signal)))
+    if (report && !(await vault.find({ app, owner: record.owner, name: GIT_SERVER_TOKEN_SECRET }, signal)))
       throw new CoveyError(
         'refused',
-        `${app} has no secret ${API_TOKEN}, which covey needs to call the git server's API.`,
+        `${app} has no secret ${GIT_SERVER_TOKEN_SECRET}, which covey needs to call the git server's API.`,
         {
-          hint: `Create an API token on the git server, and pass it to \`covey secret set ${app} ${API_TOKEN} --trim\`.`,
+          hint: `Create an API token on the git server, and pass it to \`covey secret set ${app} ${GIT_SERVER_TOKEN_SECRET} --trim\`.`,
         },
       );
     const id = randomUUID();
@@ -111,7 +123,7 @@ export function follow({ node, port, kv, vault, logger }: Deps): Handlers['Clust
       ...baseReply,
       ...(next && replyFieldsOf(next)),
       ...(webhookSecret && {
-        url: `https://${node}:${port}${HOOKS}${encodeURIComponent(app)}`,
+        url: `https://${node}:${port}${WEBHOOK_PATH_PREFIX}${encodeURIComponent(app)}`,
         secret: webhookSecret.secret,
       }),
       ...(record.follow && { warningDetails: [overriddenWarning(app, next?.webhook !== undefined)] }),
@@ -139,7 +151,7 @@ function parseReportChange(
   repo: string,
 ): string | null | undefined {
   if (report === '') return undefined;
-  return report === 'none' ? null : parseApi(report, repo, { anyHost: reportOtherHost });
+  return report === 'none' ? null : parseGitApiUrl(report, repo, { anyHost: reportOtherHost });
 }
 
 const webhookKeyPurpose = (app: string, id: string): string => `webhook ${app} ${id}`;
@@ -148,7 +160,7 @@ const webhookKeyPurpose = (app: string, id: string): string => `webhook ${app} $
  * Returns the secret with which the git server signs the app's webhooks, or undefined if the app
  * has no webhook.
  */
-export async function hookSecret(
+export async function deriveWebhookSecret(
   vault: Pick<Vault, 'derive'>,
   app: string,
   follow: Follow | undefined,
@@ -161,12 +173,12 @@ export async function hookSecret(
 /** Applies the compose file's `x-covey.follow`, unless `covey follow` has overridden it. */
 export async function followAsDeclared(
   kv: Pick<Kv, 'get' | 'cas' | 'remove'>,
-  { name: app, record }: Pick<Existing, 'name' | 'record'>,
+  { name: app, record }: Pick<ExistingRecord, 'name' | 'record'>,
   signal: AbortSignal,
 ): Promise<void> {
   const key = `${FOLLOW_PREFIX}${app}`;
   const entry = await kv.get(key, { signal, consistent: true });
-  if (entry?.value === OFF) return;
+  if (entry?.value === FOLLOW_DISABLED) return;
   const before = entry && tryParseFollow(app, entry.value);
   if (!before?.declared || record.follow) {
     await changeFollow(kv, app, signal, (current) => declaredFollow(current, record));
@@ -177,7 +189,7 @@ export async function followAsDeclared(
 }
 
 /** Asks the master to check for a new commit now. Does nothing if automatic deploys are off. */
-export async function askToLook(
+export async function requestBranchCheck(
   kv: Pick<Kv, 'get' | 'cas'>,
   app: string,
   signal: AbortSignal,
@@ -189,28 +201,28 @@ export async function askToLook(
  * Stores the git server's reports about merge requests, in the given order. The app's master then
  * creates the previews.
  */
-export async function hearOf(
+export async function recordMergeRequests(
   kv: Pick<Kv, 'get' | 'cas'>,
   app: string,
-  reports: readonly ToldRequest[],
+  reports: readonly MergeRequestReport[],
   signal: AbortSignal,
 ): Promise<void> {
   await changeFollow(kv, app, signal, (before) => {
     if (before === undefined) return undefined;
     let requests: readonly MergeRequest[] = before.requests;
-    for (const each of reports) requests = heard(requests, each, Date.now()) ?? requests;
+    for (const each of reports) requests = applyMergeRequestReport(requests, each, Date.now()) ?? requests;
     return { ...before, requests: [...requests] };
   });
 }
 
 /** Excludes a commit from automatic deploys, because an operator has rolled it back. */
-export async function passOver(
+export async function skipCommit(
   kv: Pick<Kv, 'get' | 'cas'>,
   app: string,
   commit: string,
   signal: AbortSignal,
 ): Promise<void> {
-  await changeFollow(kv, app, signal, (before) => before && passingOver(before, commit));
+  await changeFollow(kv, app, signal, (before) => before && withSkippedCommit(before, commit));
 }
 
 /** Returns the next value for `asked`. It always increases, even if the clock was set back. */

@@ -1,17 +1,17 @@
-import { externalVolumes, othersOn, sparedVolumes, sparingOthers } from '../../app/claims.ts';
-import { furtherNodes, ownVolumesOn } from '../../app/definition/balanced.ts';
+import { externalVolumes, otherAppsOn, protectedVolumes, withoutOthersVolumes } from '../../app/claims.ts';
+import { additionalNodes, perNodeVolumesOn } from '../../app/definition/balanced.ts';
 import { projectOf } from '../../app/identity.ts';
-import { deployFolder } from '../../app/record.ts';
-import { idsOf } from '../../app/releases.ts';
-import type { Existing } from '../../cluster/records.ts';
+import { deployDirectory } from '../../app/record.ts';
+import { releaseImageIds } from '../../app/releases.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
 import { loadRecords } from '../../cluster/records.ts';
-import { pastFrom, releasesOrNew } from '../../cluster/releases.ts';
-import { isOfBackup, loadKnown } from '../../engine/operations/known-record.ts';
-import { type Operation, operateByItself } from '../../engine/operations/operation.ts';
+import { loadReleasesOrEmpty, rollbackDirectoriesOf } from '../../cluster/releases.ts';
+import { isFromOlderBackup, loadLastKnown } from '../../engine/operations/known-record.ts';
+import { type AppOperation, runAutomaticOperation } from '../../engine/operations/operation.ts';
 import type { Action } from '../../engine/plan.ts';
 import { problemText } from '../../lib/problem.ts';
 import type { Deps } from '../deps.ts';
-import { lookAt } from './look.ts';
+import { surveyNode } from './look.ts';
 
 /**
  * Removes what this node still has of an app whose master is now another node. This happens if the
@@ -20,9 +20,9 @@ import { lookAt } from './look.ts';
  * snapshot labeled `diverged`. On the master, only the directories of other releases are removed.
  * Errors: `locked` during another operation on the app.
  */
-export async function leave(deps: Deps, app: string, signal: AbortSignal): Promise<void> {
+export async function removeLeftovers(deps: Deps, app: string, signal: AbortSignal): Promise<void> {
   const { node } = deps;
-  await operateByItself(deps, { app, kind: 'leave', signal }, async (operation) => {
+  await runAutomaticOperation(deps, { app, kind: 'leave', signal }, async (operation) => {
     const { readable } = await loadRecords(deps.kv, operation.signal);
     const existing = readable.find(({ name }) => name === app);
     if (!existing) return;
@@ -30,18 +30,18 @@ export async function leave(deps: Deps, app: string, signal: AbortSignal): Promi
       await clearOtherReleases(deps, existing, operation);
       return;
     }
-    const others = othersOn(
+    const others = otherAppsOn(
       node,
       readable.filter((each) => each !== existing),
     );
-    const { record } = sparingOthers(existing, others);
+    const { record } = withoutOthersVolumes(existing, others);
     const spared = [
-      ...sparedVolumes([existing.record], others),
+      ...protectedVolumes([existing.record], others),
       ...externalVolumes(existing.record),
-      ...ownVolumesOn(node, existing.record),
+      ...perNodeVolumesOn(node, existing.record),
     ];
     const project = projectOf(app);
-    const survey = await lookAt(node, {
+    const survey = await surveyNode(node, {
       operation,
       name: app,
       volumes: record.volumes,
@@ -51,28 +51,30 @@ export async function leave(deps: Deps, app: string, signal: AbortSignal): Promi
     const releases = await releasesOf(deps, operation);
     await operation.prepare(node, `remove the app, which now runs on ${record.master}`, {
       kind: 'clear',
-      folder: isSlave ? deployFolder(deps.deployRoot, app, record) : '',
+      folder: isSlave ? deployDirectory(deps.deployRoot, app, record) : '',
       project,
       name: app,
       everything: true,
       volumes: survey.volumes,
       leftTo: record.master,
       copies: true,
-      past: isSlave ? pastFrom(app, record, releases) : [],
+      past: isSlave ? rollbackDirectoriesOf(app, record, releases) : [],
       ...(spared.length > 0 && { spared }),
     });
-    const hasNoRole = !isSlave && !furtherNodes(record).includes(node);
+    const hasNoRole = !isSlave && !additionalNodes(record).includes(node);
     // Without a stored release, the needed images are unknown.
     if (!hasNoRole || releases.length === 0) return;
     // A rollback fetches images from the node on which the release ran.
-    const keep = releases.filter(({ images }) => images.node === node).flatMap(({ images }) => idsOf(images));
+    const keep = releases
+      .filter(({ images }) => images.node === node)
+      .flatMap(({ images }) => releaseImageIds(images));
     const prune = { kind: 'prune', project, keep, everything: true } as const;
     await operation.prepare(node, 'remove unused images', prune);
   });
 }
 
-const releasesOf = ({ kv, logger }: Deps, { app, signal }: Operation) =>
-  releasesOrNew(kv, app, { signal, warn: (warning) => logger.warn({ app }, problemText(warning)) });
+const releasesOf = ({ kv, logger }: Deps, { app, signal }: AppOperation) =>
+  loadReleasesOrEmpty(kv, app, { signal, warn: (warning) => logger.warn({ app }, problemText(warning)) });
 
 /**
  * Removes the directories of other releases from the master. Does nothing while Consul's data is
@@ -81,12 +83,12 @@ const releasesOf = ({ kv, logger }: Deps, { app, signal }: Operation) =>
  */
 async function clearOtherReleases(
   deps: Deps,
-  { name, record }: Existing,
-  operation: Operation,
+  { name, record }: ExistingRecord,
+  operation: AppOperation,
 ): Promise<void> {
-  if (isOfBackup(await loadKnown(deps, name, operation.signal))) return;
-  const past = pastFrom(name, record, await releasesOf(deps, operation));
-  const location = { folder: deployFolder(deps.deployRoot, name, record), project: projectOf(name), name };
+  if (isFromOlderBackup(await loadLastKnown(deps, name, operation.signal))) return;
+  const past = rollbackDirectoriesOf(name, record, await releasesOf(deps, operation));
+  const location = { folder: deployDirectory(deps.deployRoot, name, record), project: projectOf(name), name };
   const action: Action = { kind: 'clear', ...location, everything: false, volumes: [], leftTo: '', past };
   await operation.prepare(deps.node, 'clean up other releases', action);
 }

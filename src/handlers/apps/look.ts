@@ -1,9 +1,9 @@
-import { furtherNodes, servicesOn } from '../../app/definition/balanced.ts';
-import { type HostNeeds, needsFor } from '../../app/definition/host-needs.ts';
+import { additionalNodes, balancedServicesOn } from '../../app/definition/balanced.ts';
+import { type HostNeeds, hostNeedsForServices } from '../../app/definition/host-needs.ts';
 import { projectOf } from '../../app/identity.ts';
 import type { AppRecord } from '../../app/record.ts';
-import { type Survey, surveyResult } from '../../engine/actions/survey.ts';
-import type { Operation } from '../../engine/operations/operation.ts';
+import { type NodeSurvey, surveyResult } from '../../engine/actions/survey.ts';
+import type { AppOperation } from '../../engine/operations/operation.ts';
 import type { Action } from '../../engine/plan.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 
@@ -14,10 +14,10 @@ type NewAppOrigin = Extract<Action, { kind: 'survey' }>['first'];
  * Returns a node's containers and volumes of an app. It also finds other projects that use the
  * names in `names`, which defaults to the app's volumes.
  */
-export async function lookAt(
+export async function surveyNode(
   node: string,
   options: {
-    operation: Pick<Operation, 'prepare'>;
+    operation: Pick<AppOperation, 'prepare'>;
     name: string;
     volumes: readonly string[];
     title?: string;
@@ -37,9 +37,9 @@ export async function lookAt(
      * that another node with these states is missing.
      */
     states?: boolean;
-    lacks?: Survey['states'];
+    lacks?: NodeSurvey['states'];
   },
-): Promise<Survey> {
+): Promise<NodeSurvey> {
   const { operation, name, title = 'inspect the containers and volumes', source, host, first } = options;
   const { replicas = false, answers = false, states, lacks } = options;
   const volumes = [...options.volumes];
@@ -53,8 +53,8 @@ export async function lookAt(
  * Surveys the old and new additional nodes of an app. An unreachable node is skipped, and catches
  * up automatically later.
  */
-export async function lookAtFurther(options: {
-  operation: Pick<Operation, 'prepare' | 'signal'>;
+export async function surveyAdditionalNodes(options: {
+  operation: Pick<AppOperation, 'prepare' | 'signal'>;
   name: string;
   old: AppRecord | undefined;
   record: AppRecord;
@@ -63,21 +63,21 @@ export async function lookAtFurther(options: {
   /** The release's host requirements. Each node is checked only for its own services. */
   host: HostNeeds | undefined;
   first?: NewAppOrigin;
-}): Promise<Record<string, Survey>> {
+}): Promise<Record<string, NodeSurvey>> {
   const { operation, name, old, record, volumes, live, host, first } = options;
-  const nodes = new Set([...furtherNodes(record), ...(old ? furtherNodes(old) : [])]);
-  const surveys: Record<string, Survey> = {};
+  const nodes = new Set([...additionalNodes(record), ...(old ? additionalNodes(old) : [])]);
+  const surveys: Record<string, NodeSurvey> = {};
   for (const node of nodes) {
     if (!live.includes(node)) continue;
     try {
-      const services = servicesOn(node, record);
-      surveys[node] = await lookAt(node, {
+      const services = balancedServicesOn(node, record);
+      surveys[node] = await surveyNode(node, {
         operation,
         name,
         volumes,
         answers: true,
         first,
-        host: host && services.length > 0 ? needsFor(services, host) : undefined,
+        host: host && services.length > 0 ? hostNeedsForServices(services, host) : undefined,
       });
     } catch (thrown) {
       operation.signal.throwIfAborted();

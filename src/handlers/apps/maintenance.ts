@@ -1,21 +1,21 @@
 import { randomUUID } from 'node:crypto';
 import { maintenanceOperation, withOperation } from '../../app/history.ts';
 import { APP_PREFIX, MAINTENANCE_MARK, MAINTENANCE_PREFIX } from '../../app/keys.ts';
-import { markOfChange } from '../../app/maintained.ts';
+import { maintenanceMarkAfterChange } from '../../app/maintained.ts';
 import type { Kv, KvOp } from '../../consul/kv.ts';
-import { noteOperation } from '../../engine/operations/log.ts';
+import { updateHistory } from '../../engine/operations/log.ts';
 import type { MaintenanceReply } from '../../generated/covey/v1/MaintenanceReply.ts';
 import type { MaintenanceRequest__Output } from '../../generated/covey/v1/MaintenanceRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { Handler } from '../../rpc/handler.ts';
+import type { UnaryHandler } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 
 /** Handles `Maintenance`, which sets or removes an app's maintenance key. */
-export function maintenance({
+export function maintenanceHandler({
   kv,
   logger,
   node,
-}: Deps): Handler<MaintenanceRequest__Output, MaintenanceReply> {
+}: Deps): UnaryHandler<MaintenanceRequest__Output, MaintenanceReply> {
   return async ({ app, on }, { signal, caller }) => {
     const begun = Date.now();
     if (app === '' || !(await kv.get(`${APP_PREFIX}${app}`, { signal })))
@@ -29,7 +29,7 @@ export function maintenance({
     logger.info({ app, by: caller.name }, `Maintenance mode was turned ${on ? 'on' : 'off'} for the app`);
     if (wasOn === on) return {};
     const entry = { id: randomUUID(), coordinator: node, begun, ended: Date.now(), by: caller.name };
-    await noteOperation({ kv, logger, app }, (history) =>
+    await updateHistory({ kv, logger, app }, (history) =>
       withOperation(history, {
         ...entry,
         operation: maintenanceOperation(on),
@@ -55,7 +55,7 @@ export async function setMaintained(
   const change: KvOp = value === undefined ? { op: 'delete', key } : { op: 'set', key, value };
   for (;;) {
     const mark = await kv.get(MAINTENANCE_MARK, { signal, consistent: true });
-    const nextMark = { key: MAINTENANCE_MARK, value: markOfChange(mark, app, Date.now()) };
+    const nextMark = { key: MAINTENANCE_MARK, value: maintenanceMarkAfterChange(mark, app, Date.now()) };
     const ops: KvOp[] = [{ op: 'cas', ...nextMark, index: mark?.modifyIndex ?? 0 }, change];
     if ((await kv.transaction(ops, signal)).ok) return;
     // A concurrent change to another app has updated the mark, so retry.

@@ -1,14 +1,14 @@
 import { commonVolumes } from '../../app/definition/common-volumes.ts';
 import { projectOf } from '../../app/identity.ts';
-import { assertNoVolumeLost, deployFolder, formatDeployDate } from '../../app/record.ts';
+import { assertNoVolumeLost, deployDirectory, formatDeployDate } from '../../app/record.ts';
 import { releaseSchema } from '../../app/release.ts';
-import type { Existing } from '../../cluster/records.ts';
-import { findApp, findAppOf, loadRecords, type Records } from '../../cluster/records.ts';
-import { liveNames } from '../../cluster/view.ts';
-import { isMaintained } from '../../engine/operations/maintenance.ts';
-import { type Operation, operate } from '../../engine/operations/operation.ts';
-import { streamed } from '../../engine/operations/progress.ts';
-import { askedBy } from '../../engine/operations/request.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
+import { type AppRecords, findApp, findAppByRepo, loadRecords } from '../../cluster/records.ts';
+import { liveMemberNames } from '../../cluster/view.ts';
+import { isInMaintenance } from '../../engine/operations/maintenance.ts';
+import { type AppOperation, runOperation } from '../../engine/operations/operation.ts';
+import { streamMessages } from '../../engine/operations/progress.ts';
+import { commonRequestFields } from '../../engine/operations/request.ts';
 import { planMigrate } from '../../engine/planner/migrate.ts';
 import type { AppRef__Output } from '../../generated/covey/v1/AppRef.ts';
 import type { MigrateRequest__Output } from '../../generated/covey/v1/MigrateRequest.ts';
@@ -16,24 +16,24 @@ import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { assertAlone } from '../volumes/own-volumes.ts';
-import { lookAt } from './look.ts';
+import { assertVolumesNotShared } from '../volumes/own-volumes.ts';
+import { surveyNode } from './look.ts';
 import { assertStoppable } from './on-master.ts';
 import { assertMasterAlive } from './targets.ts';
 
 interface MigrationApps {
-  source: Existing;
-  target: Existing;
+  source: ExistingRecord;
+  target: ExistingRecord;
 }
 
 /** Handles `Migrate`, which copies the data of one app to another. */
-export function migrate(deps: Deps): StreamHandler<MigrateRequest__Output, Progress> {
+export function migrateHandler(deps: Deps): StreamHandler<MigrateRequest__Output, Progress> {
   return (request, call) =>
-    streamed(async (emit) => {
-      const baseRequest = askedBy(call, request, emit);
+    streamMessages(async (emit) => {
+      const baseRequest = commonRequestFields(call, request, emit);
       const { source, target } = resolveApps(await loadRecords(deps.kv, call.signal), request);
       const names = { source: source.name, target: target.name };
-      await operate(
+      await runOperation(
         deps,
         { ...baseRequest, app: names.target, source: names.source, kind: 'migrate' },
         (operation) => runMigration(deps, request, names, operation),
@@ -45,7 +45,10 @@ export function migrate(deps: Deps): StreamHandler<MigrateRequest__Output, Progr
  * Returns the source and the target app.
  * @throws CoveyError `invalid` unless the request specifies two different apps, `not-found`
  */
-function resolveApps(records: Records, { source: from, target: to }: MigrateRequest__Output): MigrationApps {
+function resolveApps(
+  records: AppRecords,
+  { source: from, target: to }: MigrateRequest__Output,
+): MigrationApps {
   if (!from?.name && !from?.repo && !from?.branch)
     throw new CoveyError('invalid', 'No source app was specified.', {
       hint: 'Specify the app to copy the data from.',
@@ -63,15 +66,15 @@ function resolveApps(records: Records, { source: from, target: to }: MigrateRequ
   });
 }
 
-function findByRef(records: Records, app: AppRef__Output): Existing {
-  return app.name === '' ? findAppOf(records, app) : findApp(records, app.name);
+function findByRef(records: AppRecords, app: AppRef__Output): ExistingRecord {
+  return app.name === '' ? findAppByRepo(records, app) : findApp(records, app.name);
 }
 
 async function runMigration(
   deps: Deps,
   request: MigrateRequest__Output,
   names: { source: string; target: string },
-  operation: Operation,
+  operation: AppOperation,
 ): Promise<void> {
   const { requestId, signal } = operation;
   // Reload the records, because they may have changed before the locks were acquired.
@@ -82,7 +85,7 @@ async function runMigration(
   const deployId = record.deploy_id ?? '';
   if (record.migrated?.id === requestId && !operation.dryRun)
     return operation.repeated(deployId, target.index);
-  const live = liveNames(await deps.members());
+  const live = liveMemberNames(await deps.members());
   for (const each of [source, target]) assertMasterAlive(each, live);
   const from = await inspectApp(deps, operation, source, source.name);
   const to = await inspectApp(deps, operation, target);
@@ -90,7 +93,7 @@ async function runMigration(
   if (common.pairs.length === 0) throw noCommonVolumeError(names);
   const copied = common.pairs.map((pair) => pair.source);
   const replaced = common.pairs.map((pair) => pair.target);
-  assertAlone(target, replaced, records);
+  assertVolumesNotShared(target, replaced, records);
   assertNoVolumeLost(source.record, copied, from.survey.volumes);
   const plan = planMigrate({
     coordinator: deps.node,
@@ -102,7 +105,7 @@ async function runMigration(
     source,
     common,
     update: !request.noUpdate,
-    inMaintenance: await isMaintained(deps.kv, name, signal),
+    inMaintenance: await isInMaintenance(deps.kv, name, signal),
     live,
   });
   assertStoppable(deps, target, plan);
@@ -111,16 +114,21 @@ async function runMigration(
 }
 
 /** Returns the app's running release and a survey of its master. */
-async function inspectApp(deps: Deps, operation: Operation, { name, record }: Existing, source?: string) {
+async function inspectApp(
+  deps: Deps,
+  operation: AppOperation,
+  { name, record }: ExistingRecord,
+  source?: string,
+) {
   const { master, commit = '' } = record;
   const project = projectOf(name);
-  const folder = deployFolder(deps.deployRoot, name, record);
+  const folder = deployDirectory(deps.deployRoot, name, record);
   const inspect = { kind: 'inspect', folder, project, commit, isOld: true } as const;
   const title = `read the release of ${name}`;
   const release = releaseSchema.parse(await operation.prepare(master, title, inspect, source));
   const volumes = release.volumes.map((volume) => volume.full);
   const query = { operation, name, volumes, title: `inspect the containers and volumes of ${name}`, source };
-  return { release, survey: await lookAt(master, query) };
+  return { release, survey: await surveyNode(master, query) };
 }
 
 function noCommonVolumeError({ source, target }: { source: string; target: string }): CoveyError {

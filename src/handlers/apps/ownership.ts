@@ -3,17 +3,17 @@ import { findIdentity, type Identity, identify } from '../../app/identity.ts';
 import { USER_PREFIX } from '../../app/keys.ts';
 import type { Release } from '../../app/release.ts';
 import type { PastRelease } from '../../app/releases.ts';
-import { excess } from '../../app/tenant/takes.ts';
-import type { Existing } from '../../cluster/records.ts';
-import { known, type Records } from '../../cluster/records.ts';
-import { appNameTaken } from '../../engine/operations/ownership.ts';
+import { quotaExceededError } from '../../app/tenant/takes.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
+import { type AppRecords, existingAppsOf } from '../../cluster/records.ts';
+import { appNameTakenError } from '../../engine/operations/ownership.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
 import type { Deps } from '../deps.ts';
 
 /** The tenant who owns an app. */
-export interface Owner extends Tenant {
+export interface AppOwner extends Tenant {
   /**
    * Set if no new commit can be validated for this owner. Commits that have run stay deployable.
    */
@@ -25,12 +25,12 @@ export interface Owner extends Tenant {
  * Returns undefined if the app belongs to the operators.
  * @param tenant the caller, if they are a tenant
  */
-export async function ownerOf(
+export async function loadAppOwner(
   deps: Pick<Deps, 'kv'>,
-  existing: Existing | undefined,
+  existing: ExistingRecord | undefined,
   tenant: Tenant | undefined,
   signal: AbortSignal,
-): Promise<Owner | undefined> {
+): Promise<AppOwner | undefined> {
   const name = existing ? existing.record.owner : tenant?.name;
   if (!name) return undefined;
   if (tenant?.name === name) return tenant;
@@ -50,9 +50,9 @@ export async function ownerOf(
 }
 
 /** Returns the commits that have run while the app belonged to `owner`, and so were validated. */
-export function ranOf(
+export function admittedCommitsOf(
   owner: Tenant,
-  existing: Existing | undefined,
+  existing: ExistingRecord | undefined,
   releases: readonly PastRelease[],
 ): string[] {
   if (!existing) return [];
@@ -62,7 +62,7 @@ export function ranOf(
 }
 
 /** Returns the container names through which the apps of other owners are reached. */
-export function takenBy(others: readonly Existing[], owner: Tenant): string[] {
+export function foreignContainerNames(others: readonly ExistingRecord[], owner: Tenant): string[] {
   const foreignApps = others.filter(({ record }) => record.owner !== owner.name);
   return [...new Set(foreignApps.flatMap(({ record }) => Object.values(record.ct)))];
 }
@@ -73,17 +73,17 @@ export function takenBy(others: readonly Existing[], owner: Tenant): string[] {
  * @throws CoveyError `refused` if the node has not checked the tenant policy, `denied` if the
  * release exceeds a quota
  */
-export function assertJudged(
+export function checkOwnerQuotas(
   owner: Tenant,
-  options: { takes: Release['takes']; others: readonly Existing[]; hasRun: boolean; master: string },
+  options: { takes: Release['takes']; others: readonly ExistingRecord[]; hasRun: boolean; master: string },
 ): Problem[] {
   const { takes, others, hasRun, master } = options;
   if (!takes) {
     if (hasRun) return [];
-    throw tooOld(master);
+    throw tenantPolicyUnsupportedError(master);
   }
   const own = others.filter(({ record }) => record.owner === owner.name);
-  const fault = excess(
+  const fault = quotaExceededError(
     owner,
     takes,
     own.map(({ record }) => record.takes),
@@ -97,7 +97,7 @@ export function assertJudged(
 /**
  * Returns the error for a node whose peer would accept a tenant's release without validating it.
  */
-export function tooOld(node: string): CoveyError {
+export function tenantPolicyUnsupportedError(node: string): CoveyError {
   return new CoveyError(
     'refused',
     `${node} runs an older version of covey, which cannot check a tenant's app against the tenant policy.`,
@@ -112,22 +112,22 @@ export function tooOld(node: string): CoveyError {
  * name is taken.
  * @throws CoveyError `conflict`, `invalid`
  */
-export function identityFor(
+export function resolveAppIdentity(
   tenant: Tenant | undefined,
   { repo, branch }: { repo: string; branch: string },
-  records: Records,
+  records: AppRecords,
 ): Identity {
-  if (!tenant) return findIdentity(repo, branch, known(records));
+  if (!tenant) return findIdentity(repo, branch, existingAppsOf(records));
   const { name } = identify(repo, branch);
   let identity: Identity;
   try {
-    identity = findIdentity(repo, branch, known(records));
+    identity = findIdentity(repo, branch, existingAppsOf(records));
   } catch (thrown) {
     if (asCoveyError(thrown).code !== 'conflict') throw thrown;
-    throw appNameTaken(name); // the original error would reveal the other app
+    throw appNameTakenError(name); // the original error would reveal the other app
   }
   const found = records.readable.find((each) => each.name === identity.name);
-  if (found && found.record.owner !== tenant.name) throw appNameTaken(name);
-  if (records.unreadable.some((each) => each.name === identity.name)) throw appNameTaken(name);
+  if (found && found.record.owner !== tenant.name) throw appNameTakenError(name);
+  if (records.unreadable.some((each) => each.name === identity.name)) throw appNameTakenError(name);
   return identity;
 }

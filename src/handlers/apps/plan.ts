@@ -2,11 +2,11 @@ import type { PlanReply } from '../../generated/covey/v1/PlanReply.ts';
 import type { PlanRequest__Output } from '../../generated/covey/v1/PlanRequest.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { CallContext, Handler, Handlers } from '../../rpc/handler.ts';
+import type { CallContext, RpcHandlers, UnaryHandler } from '../../rpc/handler.ts';
 
 /** The operations that have a plan. */
 type PlannableHandlers = Pick<
-  Handlers['Cluster'],
+  RpcHandlers['Cluster'],
   'Deploy' | 'Destroy' | 'Snapshot' | 'Restore' | 'Clone' | 'Migrate' | 'Rollback'
 >;
 
@@ -14,7 +14,7 @@ type PlannableHandlers = Pick<
  * Handles `Plan`. It calls the operation's own handler with `planOnly`, so it rejects the same
  * requests as the operation.
  */
-export function plan(operations: PlannableHandlers): Handler<PlanRequest__Output, PlanReply> {
+export function planHandler(operations: PlannableHandlers): UnaryHandler<PlanRequest__Output, PlanReply> {
   return async (request, call) => {
     const reply: PlanReply = { warnings: [], warningDetails: [] };
     for await (const progress of startDryRun(operations, request, call)) {

@@ -1,19 +1,19 @@
 import { z } from 'zod';
 import type { Tenant } from '../../access/people.ts';
-import { assertRoom } from '../../access/rules.ts';
+import { assertBelowAppLimit } from '../../access/rules.ts';
 import { PUSHED_PREFIX } from '../../app/keys.ts';
-import { formatPushed, isPushed, type Pushed, parsePushed } from '../../app/pushed.ts';
-import { assertReadable, loadRecords, type Records } from '../../cluster/records.ts';
-import { liveNames } from '../../cluster/view.ts';
+import { formatPushed, isPushedRepo, type PushedBranch, parsePushed } from '../../app/pushed.ts';
+import { type AppRecords, assertRecordReadable, loadRecords } from '../../cluster/records.ts';
+import { liveMemberNames } from '../../cluster/view.ts';
 import type { Kv, KvOp } from '../../consul/kv.ts';
 import { formerOwnerWrite } from '../../engine/operations/ownership.ts';
 import type { PushInput__Output } from '../../generated/covey/v1/PushInput.ts';
 import { assertBranch, assertCommit } from '../../git/names.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import type { CallContext, Handlers } from '../../rpc/handler.ts';
+import type { CallContext, RpcHandlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { identityFor } from './ownership.ts';
-import { liveMember, placesOf } from './targets.ts';
+import { resolveAppIdentity } from './ownership.ts';
+import { liveMember, resolvePlacement } from './targets.ts';
 
 type PushDeps = Pick<Deps, 'node' | 'kv' | 'members' | 'pushed' | 'logger'>;
 
@@ -24,7 +24,7 @@ const DISTRIBUTION_TIMEOUT_MS = 60_000;
  * Handles `Push`, which receives commits from a client. The master and the slave then fetch them
  * from this node.
  */
-export function push(deps: PushDeps): Handlers['Cluster']['Push'] {
+export function pushHandler(deps: PushDeps): RpcHandlers['Cluster']['Push'] {
   const { node, kv, pushed, logger } = deps;
   return async function* (inputs, call) {
     const { signal, caller } = call;
@@ -63,8 +63,8 @@ export function push(deps: PushDeps): Handlers['Cluster']['Push'] {
   };
 }
 
-/** Handles the Peer call `Pushed`, which sends another node the commits that it is missing. */
-export function pushedHere({ pushed }: Pick<Deps, 'pushed'>): Handlers['Peer']['Pushed'] {
+/** Handles the Peer call `PushedBranch`, which sends another node the commits that it is missing. */
+export function pushedHandler({ pushed }: Pick<Deps, 'pushed'>): RpcHandlers['Peer']['Pushed'] {
   return async function* ({ app, commit, known }, { signal }) {
     for await (const pack of pushed.give(app, commit, known, signal)) yield { pack };
   };
@@ -73,7 +73,7 @@ export function pushedHere({ pushed }: Pick<Deps, 'pushed'>): Handlers['Peer']['
 const startSchema = z.object({
   repo: z
     .string()
-    .refine(isPushed, 'must be covey:NAME, and NAME may contain only a-z, 0-9, ".", "_" and "-"'),
+    .refine(isPushedRepo, 'must be covey:NAME, and NAME may contain only a-z, 0-9, ".", "_" and "-"'),
   branch: z.string(),
   commit: z.string(),
   master: z.string(),
@@ -116,18 +116,18 @@ async function resolvePushTarget(
   { caller, signal }: CallContext,
 ) {
   const records = await loadRecords(kv, signal);
-  const { name: app } = identityFor(caller.tenant, start, records);
-  assertReadable(records, app);
+  const { name: app } = resolveAppIdentity(caller.tenant, start, records);
+  assertRecordReadable(records, app);
   const members = await list();
   for (const role of ['master', 'slave'] as const)
     if (start[role] !== '') liveMember(role, start[role], members);
   const existing = records.readable.find(({ name }) => name === app);
-  const { master, slave } = placesOf({ ...start, fromReplica: false }, existing);
+  const { master, slave } = resolvePlacement({ ...start, fromReplica: false }, existing);
   if (caller.tenant && !existing) await assertAppLimit(kv, caller.tenant, { app, records }, signal);
   // An existing app uses its current nodes. If the next deploy moves it, the new nodes fetch the
   // commits from them.
   const keepers = existing ? [existing.record.master, existing.record.slave ?? ''] : [master, slave];
-  const live = liveNames(members);
+  const live = liveMemberNames(members);
   return { app, isNew: existing === undefined, keepers: keepers.filter((each) => each !== ''), live };
 }
 
@@ -135,7 +135,7 @@ async function resolvePushTarget(
 async function assertAppLimit(
   kv: Kv,
   tenant: Tenant,
-  { app, records }: { app: string; records: Records },
+  { app, records }: { app: string; records: AppRecords },
   signal: AbortSignal,
 ): Promise<void> {
   const names = new Set(records.readable.map(({ name }) => name));
@@ -150,7 +150,10 @@ async function assertAppLimit(
       return kv.get(ownerKey, { signal });
     }),
   );
-  assertRoom(tenant, own.length + formerOwners.filter((entry) => entry?.value === tenant.name).length);
+  assertBelowAppLimit(
+    tenant,
+    own.length + formerOwners.filter((entry) => entry?.value === tenant.name).length,
+  );
 }
 
 /**
@@ -160,7 +163,7 @@ async function assertAppLimit(
 async function tryObtainPrevious(
   { pushed, logger }: PushDeps,
   app: string,
-  before: Pushed,
+  before: PushedBranch,
   signal: AbortSignal,
 ): Promise<boolean> {
   try {
@@ -208,7 +211,7 @@ export async function loadPushed(
   kv: Pick<Kv, 'get'>,
   app: string,
   signal: AbortSignal | undefined,
-): Promise<Pushed | undefined> {
+): Promise<PushedBranch | undefined> {
   const entry = await kv.get(`${PUSHED_PREFIX}${app}`, { signal, consistent: true });
   return entry && parsePushed(app, entry.value);
 }
@@ -222,7 +225,7 @@ export async function changePushed(
   kv: Pick<Kv, 'get' | 'transaction'>,
   app: string,
   signal: AbortSignal,
-  change: (before: Pushed | undefined) => Pushed | undefined,
+  change: (before: PushedBranch | undefined) => PushedBranch | undefined,
   extraOps: readonly KvOp[] = [],
 ): Promise<void> {
   const key = `${PUSHED_PREFIX}${app}`;

@@ -1,10 +1,10 @@
 import { projectOf } from '../../app/identity.ts';
-import { idsOf, type PastRelease } from '../../app/releases.ts';
+import { type PastRelease, releaseImageIds } from '../../app/releases.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import { loadReleases } from '../../cluster/releases.ts';
-import { operate } from '../../engine/operations/operation.ts';
-import { streamed } from '../../engine/operations/progress.ts';
-import { askedBy } from '../../engine/operations/request.ts';
+import { runOperation } from '../../engine/operations/operation.ts';
+import { streamMessages } from '../../engine/operations/progress.ts';
+import { commonRequestFields } from '../../engine/operations/request.ts';
 import type { Plan } from '../../engine/plan.ts';
 import { planRestore } from '../../engine/planner/restore.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
@@ -12,16 +12,21 @@ import type { RollbackRequest__Output } from '../../generated/covey/v1/RollbackR
 import { CoveyError } from '../../lib/errors.ts';
 import type { StreamHandler } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { assertHeld, choicesOf, findTarget, heldOf } from '../releases/releases.ts';
-import { assertAlone } from '../volumes/own-volumes.ts';
+import {
+  assertSnapshotsOnMaster,
+  findRollbackTarget,
+  releaseInventoryRequest,
+  releaseSnapshotChoices,
+} from '../releases/releases.ts';
+import { assertVolumesNotShared } from '../volumes/own-volumes.ts';
 import { deployRelease } from './deploy/deploy-release.ts';
-import type { AppState, ReleaseSpec } from './deploy/stages.ts';
-import { passOver } from './follow.ts';
-import { type Found, onMaster } from './on-master.ts';
+import type { LockedAppState, ReleaseSpec } from './deploy/stages.ts';
+import { skipCommit } from './follow.ts';
+import { type MasterPlanInput, operateOnMaster } from './on-master.ts';
 import { assertMasterAlive } from './targets.ts';
 
 /** Handles `Rollback`, which returns an app to the code, the data or both of an earlier release. */
-export function rollback(deps: Deps): StreamHandler<RollbackRequest__Output, Progress> {
+export function rollbackHandler(deps: Deps): StreamHandler<RollbackRequest__Output, Progress> {
   return (request, call) => {
     const { app, codeOnly, dataOnly, wait, planOnly } = request;
     if (codeOnly && dataOnly)
@@ -30,18 +35,18 @@ export function rollback(deps: Deps): StreamHandler<RollbackRequest__Output, Pro
       });
     if (dataOnly) {
       const baseRequest = { app, kind: 'rollback', wait, planOnly } as const;
-      return onMaster(deps, baseRequest, call, (input) => planDataRollback(deps, request, input));
+      return operateOnMaster(deps, baseRequest, call, (input) => planDataRollback(deps, request, input));
     }
-    return streamed(async (emit) => {
+    return streamMessages(async (emit) => {
       const { name } = findApp(await loadRecords(deps.kv, call.signal), app);
-      const baseRequest = askedBy(call, request, emit);
-      await operate(deps, { ...baseRequest, app: name, kind: 'rollback' }, (operation) =>
+      const baseRequest = commonRequestFields(call, request, emit);
+      await runOperation(deps, { ...baseRequest, app: name, kind: 'rollback' }, (operation) =>
         deployRelease(deps, operation, async (state) => {
           const { signal, dryRun } = operation;
           const spec = await resolveRollbackSpec(deps, request, { ...state, app: name, signal });
           const { commit } = findApp(state.records, name).record;
           if (!dryRun && commit !== undefined && commit !== spec.commit)
-            await passOver(deps.kv, name, commit, signal);
+            await skipCommit(deps.kv, name, commit, signal);
           return spec;
         }),
       );
@@ -56,22 +61,22 @@ export function rollback(deps: Deps): StreamHandler<RollbackRequest__Output, Pro
 async function resolveRollbackSpec(
   deps: Deps,
   request: RollbackRequest__Output,
-  { app, records, live, signal }: AppState & { app: string; signal: AbortSignal },
+  { app, records, live, signal }: LockedAppState & { app: string; signal: AbortSignal },
 ): Promise<ReleaseSpec> {
   const existing = findApp(records, app);
   assertMasterAlive(existing, live);
   const { repo_url: repoUrl, branch, master, slave } = existing.record;
-  const target = findTarget(existing, await loadReleases(deps.kv, app, signal), request);
-  const held = await deps.peer(master).Snapshots(heldOf(app, [target]), { signal });
-  const choices = request.codeOnly ? [] : choicesOf(target, target.record.volumes);
-  await assertHeld(deps, { existing, target, choices, held, live, signal });
+  const target = findRollbackTarget(existing, await loadReleases(deps.kv, app, signal), request);
+  const held = await deps.peer(master).Snapshots(releaseInventoryRequest(app, [target]), { signal });
+  const choices = request.codeOnly ? [] : releaseSnapshotChoices(target, target.record.volumes);
+  await assertSnapshotsOnMaster(deps, { existing, target, choices, held, live, signal });
   return {
     identity: { name: app, project: projectOf(app), repoUrl, branch },
     commit: target.record.commit ?? '',
     master,
     slave: slave ?? '',
     target,
-    images: idsOf(target.images).length === 0 ? null : target.images,
+    images: releaseImageIds(target.images).length === 0 ? null : target.images,
     data: request.codeOnly ? { from: 'volumes' } : { from: 'snapshots', choices },
     update: false,
   };
@@ -81,20 +86,28 @@ async function resolveRollbackSpec(
  * Plans a rollback of the data only, which restores the snapshots that were retained with the
  * release.
  */
-async function planDataRollback(deps: Deps, request: RollbackRequest__Output, input: Found): Promise<Plan> {
+async function planDataRollback(
+  deps: Deps,
+  request: RollbackRequest__Output,
+  input: MasterPlanInput,
+): Promise<Plan> {
   const { existing, live, signal } = input;
   const { name, record } = existing;
-  const target: PastRelease = findTarget(existing, await loadReleases(deps.kv, name, signal), request);
-  const choices = choicesOf(target, record.volumes);
+  const target: PastRelease = findRollbackTarget(
+    existing,
+    await loadReleases(deps.kv, name, signal),
+    request,
+  );
+  const choices = releaseSnapshotChoices(target, record.volumes);
   if (choices.length === 0) {
     const message = `Release ${target.record.deploy_id} has no snapshot of any current volume of ${name}.`;
     const hint = `Run \`covey snapshots ${name}\` to list all snapshots, and \`covey restore\` to restore one.`;
     throw new CoveyError('refused', message, { hint });
   }
   const replaced = choices.map(({ volume }) => volume);
-  assertAlone(existing, replaced, input.records);
-  const held = await deps.peer(record.master).Snapshots(heldOf(name, [target]), { signal });
-  await assertHeld(deps, { existing, target, choices, held, live, signal });
+  assertVolumesNotShared(existing, replaced, input.records);
+  const held = await deps.peer(record.master).Snapshots(releaseInventoryRequest(name, [target]), { signal });
+  await assertSnapshotsOnMaster(deps, { existing, target, choices, held, live, signal });
   const plan = planRestore({ ...input, choices, now: Date.now() });
   return {
     ...plan,

@@ -1,7 +1,7 @@
-import type { Existing } from '../../cluster/records.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
 import type { Member } from '../../consul/members.ts';
-import type { Survey } from '../../engine/actions/survey.ts';
-import { volumeList } from '../../engine/planner/snapshot-choice.ts';
+import type { NodeSurvey } from '../../engine/actions/survey.ts';
+import { formatVolumeList } from '../../engine/planner/snapshot-choice.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
 /**
@@ -29,13 +29,13 @@ export function liveMember(role: 'master' | 'slave', name: string, members: read
  * must name its master.
  * @throws CoveyError `invalid` if there is no master, or if master and slave are the same node
  */
-export function placesOf(
+export function resolvePlacement(
   {
     master: requestedMaster,
     slave: requestedSlave,
     fromReplica,
   }: { master: string; slave: string; fromReplica: boolean },
-  existing: Existing | undefined,
+  existing: ExistingRecord | undefined,
 ): { master: string; slave: string } {
   const current = !requestedMaster && !fromReplica ? existing?.record : undefined;
   const master = current?.master ?? requestedMaster;
@@ -52,7 +52,7 @@ export function placesOf(
 }
 
 /** @throws CoveyError `refused` if the app's master is down or unreachable */
-export function assertMasterAlive({ name, record }: Existing, live: readonly string[]): void {
+export function assertMasterAlive({ name, record }: ExistingRecord, live: readonly string[]): void {
   if (live.includes(record.master)) return;
   throw new CoveyError('refused', `${record.master}, the master of ${name}, is down or unreachable.`, {
     hint: `Bring ${record.master} back first: it has the only copy of the newest data.`,
@@ -60,7 +60,7 @@ export function assertMasterAlive({ name, record }: Existing, live: readonly str
 }
 
 /** @throws CoveyError `refused` if the app's master is alive */
-export function assertMasterLost({ name, record }: Existing, live: readonly string[]): void {
+export function assertMasterLost({ name, record }: ExistingRecord, live: readonly string[]): void {
   if (!live.includes(record.master)) return;
   throw new CoveyError('refused', `${record.master}, the master of ${name}, is alive.`, {
     hint: 'Destroy the app without `--lost`.',
@@ -72,7 +72,7 @@ export function assertMasterLost({ name, record }: Existing, live: readonly stri
  * @throws CoveyError `refused`, or `not-found` for a failover of an app that has no record
  */
 export function assertMaster(
-  existing: Existing | undefined,
+  existing: ExistingRecord | undefined,
   live: readonly string[],
   { fromReplica }: { fromReplica: boolean },
 ): void {
@@ -104,15 +104,15 @@ export function assertMaster(
  * @throws CoveyError `refused`
  */
 export function assertReplicas(
-  existing: Existing,
+  existing: ExistingRecord,
   master: string,
   volumes: readonly string[],
-  replicas: Survey['replicas'],
+  replicas: NodeSurvey['replicas'],
 ): void {
   const missing = volumes.filter((volume) => !(volume in replicas));
   if (missing.length === 0) return;
   const { slave } = existing.record;
-  throw new CoveyError('refused', `${master} has no replica of ${volumeList(missing)}.`, {
+  throw new CoveyError('refused', `${master} has no replica of ${formatVolumeList(missing)}.`, {
     hint:
       slave && slave !== master
         ? `Fail over to the app's slave instead, with \`--master ${slave}\`.`

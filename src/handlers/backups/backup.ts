@@ -1,22 +1,22 @@
 import { randomUUID } from 'node:crypto';
 import { volumesBackedUp } from '../../app/definition/backup.ts';
 import { projectOf } from '../../app/identity.ts';
-import { idsOf } from '../../app/releases.ts';
-import type { Contents, Saved } from '../../backups/contents.ts';
-import { noteBackup, recordUploadStart } from '../../backups/last.ts';
+import { releaseImageIds } from '../../app/releases.ts';
+import type { BackupContents, SavedBackup } from '../../backups/contents.ts';
+import { recordBackupOutcome, recordUploadStart } from '../../backups/last.ts';
 import { noBackupStore } from '../../backups/store.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
-import { releasesOrNew } from '../../cluster/releases.ts';
-import { liveNames } from '../../cluster/view.ts';
-import { operate } from '../../engine/operations/operation.ts';
-import { type Emit, streamed } from '../../engine/operations/progress.ts';
-import { askedBy, type OperationRequest } from '../../engine/operations/request.ts';
+import { loadReleasesOrEmpty } from '../../cluster/releases.ts';
+import { liveMemberNames } from '../../cluster/view.ts';
+import { runOperation } from '../../engine/operations/operation.ts';
+import { type EmitProgress, streamMessages } from '../../engine/operations/progress.ts';
+import { commonRequestFields, type OperationRequest } from '../../engine/operations/request.ts';
 import { planSnapshot } from '../../engine/planner/snapshot.ts';
 import type { Outcome } from '../../generated/covey/v1/Outcome.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { createWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
 import { planOnMaster } from '../apps/on-master.ts';
 import { assertMasterAlive } from '../apps/targets.ts';
@@ -26,11 +26,11 @@ import { remoteBackups } from './remote.ts';
 type BackupOptions = Pick<OperationRequest, 'requestId' | 'by' | 'wait' | 'signal' | 'emit'>;
 
 /** Handles `Backup`, which uploads a backup of an app now. */
-export function backup(deps: Deps): Handlers['Cluster']['Backup'] {
+export function backupHandler(deps: Deps): RpcHandlers['Cluster']['Backup'] {
   return ({ app, wait }, call) =>
-    streamed(async (emit) => {
+    streamMessages(async (emit) => {
       const { name } = findApp(await loadRecords(deps.kv, call.signal), app);
-      await backUp(deps, name, askedBy(call, { wait, planOnly: false }, emit));
+      await backUpApp(deps, name, commonRequestFields(call, { wait, planOnly: false }, emit));
     });
 }
 
@@ -40,7 +40,7 @@ export function backup(deps: Deps): Handlers['Cluster']['Backup'] {
  * phase holds the app's lock. The outcome is recorded for `covey status`.
  * Errors: those of a snapshot and of the backup store.
  */
-export async function backUp(deps: Deps, app: string, options: BackupOptions): Promise<Saved> {
+export async function backUpApp(deps: Deps, app: string, options: BackupOptions): Promise<SavedBackup> {
   const { signal, emit } = options;
   if ((await deps.backups.find(signal)) === undefined) throw noBackupStore();
   try {
@@ -49,14 +49,14 @@ export async function backUp(deps: Deps, app: string, options: BackupOptions): P
     await recordUploadStart(deps.kv, app);
     const saved = await upload(deps, { app, node, at, pulled, snapshots: outcome.snapshots ?? [] }, options);
     for (const warning of readWarnings(saved)) emit(warningProgress(app, warning));
-    await noteBackup(deps.kv, app, saved);
+    await recordBackupOutcome(deps.kv, app, saved);
     emit({ outcome });
     return saved;
   } catch (thrown) {
     const { code, message } = asCoveyError(thrown);
     // A cancellation or a held lock is not a failure of the backup.
     if (code !== 'locked' && !signal.aborted)
-      await noteBackup(deps.kv, app, { error: message }).catch(
+      await recordBackupOutcome(deps.kv, app, { error: message }).catch(
         () => undefined, // the original error is thrown instead
       );
     throw thrown;
@@ -78,7 +78,7 @@ async function createSnapshots(deps: Deps, app: string, options: BackupOptions):
   const existing = findApp(await loadRecords(deps.kv, options.signal), app);
   const { master, slave, deploy_id: deployId = '' } = existing.record;
   const volumes = volumesBackedUp(existing.record);
-  const live = liveNames(await deps.members());
+  const live = liveMemberNames(await deps.members());
   assertMasterAlive(existing, live);
   const usableSlave = slave !== null && live.includes(slave) && !deps.insecure ? slave : undefined;
   if (volumes.length === 0)
@@ -107,12 +107,12 @@ async function runSnapshot(
 ): Promise<BackupSnapshots> {
   let outcome: Outcome = {};
   // Withhold the snapshot's outcome and extend its plan, because the upload still follows.
-  const emit: Emit = ({ outcome: reported, plan, ...progress }) => {
+  const emit: EmitProgress = ({ outcome: reported, plan, ...progress }) => {
     if (reported) outcome = reported;
     else if (plan) options.emit({ plan: { ...plan, steps: [...(plan.steps ?? []), uploadStep(node)] } });
     else options.emit(progress);
   };
-  await operate(deps, { ...options, emit, app, kind: 'snapshot' }, (operation) =>
+  await runOperation(deps, { ...options, emit, app, kind: 'snapshot' }, (operation) =>
     planOnMaster(deps, operation, (input) => {
       const { record } = input.existing;
       const snapshotOptions = { volumes: volumesBackedUp(record), around: record.backup, stop: false, to };
@@ -129,10 +129,10 @@ async function runSnapshot(
  */
 async function pulledImages(deps: Deps, app: string, signal: AbortSignal): Promise<Record<string, string>> {
   const { record } = findApp(await loadRecords(deps.kv, signal), app);
-  const releases = await releasesOrNew(deps.kv, app, { signal, warn: () => undefined });
+  const releases = await loadReleasesOrEmpty(deps.kv, app, { signal, warn: () => undefined });
   const images = releases.find((each) => each.record.deploy_id === record.deploy_id)?.images;
   if (images === undefined) return {};
-  const query = { project: projectOf(app), volumes: [], images: idsOf(images), origins: true };
+  const query = { project: projectOf(app), volumes: [], images: releaseImageIds(images), origins: true };
   return (await deps.peer(record.master).Snapshots(query, { signal })).pulled ?? {};
 }
 
@@ -148,9 +148,9 @@ const uploadStep = (node: string) => ({
 
 async function upload(
   deps: Deps,
-  { node, ...contents }: { node: string } & Parameters<Contents['save']>[0],
+  { node, ...contents }: { node: string } & Parameters<BackupContents['save']>[0],
   { signal, emit }: BackupOptions,
-): Promise<Saved> {
+): Promise<SavedBackup> {
   const startedAt = Date.now();
   const { afterCommit: _, ...step } = uploadStep(node);
   const emitStep = (state: 'RUNNING' | 'DONE' | 'FAILED', percent: number, detail: string) =>

@@ -6,7 +6,7 @@ import {
   APP_PREFIX,
   BACKUP_STORE_KEY,
   FOLLOW_PREFIX,
-  LEFT_PREFIX,
+  FORMER_OWNER_PREFIX,
   LOGIN_PREFIX,
   MAINTENANCE_PREFIX,
   SWARM_PREFIX,
@@ -15,16 +15,16 @@ import {
 } from '../../app/keys.ts';
 import { backupsUntil } from '../../backups/backup.ts';
 import type { ClusterBackup, ClusterData } from '../../backups/cluster-data.ts';
-import { noteBackup } from '../../backups/last.ts';
-import { OWN, parseSettings, type StoreSettings } from '../../backups/store.ts';
+import { recordBackupOutcome } from '../../backups/last.ts';
+import { type BackupStoreSettings, CLUSTER_APP_NAME, parseBackupStoreSettings } from '../../backups/store.ts';
 import type { ClusterPart } from '../../generated/covey/v1/ClusterPart.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 
 type ClusterDeps = Pick<Deps, 'backups' | 'kv' | 'vault' | 'logger'>;
 
-export function backupCluster(deps: ClusterDeps): Handlers['Cluster']['BackupCluster'] {
+export function backupClusterHandler(deps: ClusterDeps): RpcHandlers['Cluster']['BackupCluster'] {
   return async (_, { signal }) => {
     const { id, at, warnings } = await backUpCluster(deps, signal);
     return { id, at, warnings };
@@ -38,11 +38,11 @@ export async function backUpCluster(
 ): ReturnType<Deps['backups']['own']['save']> {
   try {
     const saved = await backups.own.save(signal);
-    await noteBackup(kv, OWN, saved);
+    await recordBackupOutcome(kv, CLUSTER_APP_NAME, saved);
     return saved;
   } catch (thrown) {
     if (!signal.aborted)
-      await noteBackup(kv, OWN, { error: asCoveyError(thrown).message }).catch(
+      await recordBackupOutcome(kv, CLUSTER_APP_NAME, { error: asCoveyError(thrown).message }).catch(
         () => undefined, // the original error is thrown instead
       );
     throw thrown;
@@ -62,7 +62,7 @@ interface RestorablePart extends ClusterPart {
  * `overwrite`, those that differ. Each item is restored atomically, so repeating an interrupted
  * restore resumes it.
  */
-export function restoreCluster(deps: ClusterDeps): Handlers['Cluster']['RestoreCluster'] {
+export function restoreClusterHandler(deps: ClusterDeps): RpcHandlers['Cluster']['RestoreCluster'] {
   return async ({ at, id, overwrite, planOnly }, { signal, caller }) => {
     const backup = await selectClusterBackup(deps, { at, id }, signal);
     const data = await deps.backups.own.load(backup.id, signal);
@@ -119,7 +119,7 @@ const RESTORED_KEY_KINDS: readonly (readonly [
   ['token', TOKEN_PREFIX, (name, value) => describeToken(parseToken(name, value))],
   ['follow', FOLLOW_PREFIX],
   ['maintenance', MAINTENANCE_PREFIX],
-  ['name', LEFT_PREFIX, (_, value) => value || 'the operators'],
+  ['name', FORMER_OWNER_PREFIX, (_, value) => value || 'the operators'],
   ['swarm', SWARM_PREFIX],
 ];
 
@@ -242,8 +242,8 @@ async function scheduleParts(
   const entry = entries.find(({ key }) => key === BACKUP_STORE_KEY);
   const current = await backups.find(signal);
   if (entry === undefined || current === undefined) return [];
-  const backedUp = parseSettings(entry.value);
-  const scheduleOf = ({ every, prove, keep, limit, hours }: StoreSettings) => ({
+  const backedUp = parseBackupStoreSettings(entry.value);
+  const scheduleOf = ({ every, prove, keep, limit, hours }: BackupStoreSettings) => ({
     every,
     prove,
     keep,

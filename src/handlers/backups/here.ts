@@ -1,26 +1,26 @@
-import type { Contents } from '../../backups/contents.ts';
-import type { TryBackup } from '../../backups/proofs.ts';
-import { heard, streamed } from '../../engine/operations/progress.ts';
+import type { BackupContents } from '../../backups/contents.ts';
+import type { VerifyBackupCopy } from '../../backups/proofs.ts';
+import { streamMessages, withHeartbeat } from '../../engine/operations/progress.ts';
 import type { StepEvent } from '../../generated/covey/v1/StepEvent.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 
-type Peer = Handlers['Peer'];
+type Peer = RpcHandlers['Peer'];
 type Report = (percent: number, detail: string) => void;
 
 /** Handles the Peer call `SaveBackup`, which uploads a backup from this node. */
-export function saveBackup(contents: Contents): Peer['SaveBackup'] {
+export function saveBackupHandler(contents: BackupContents): Peer['SaveBackup'] {
   return ({ app, snapshots, at, pulled }, { signal }) =>
     streamProgress((report) => contents.save({ app, snapshots, at, pulled }, { signal, report }));
 }
 
 /** Handles the Peer call `LoadBackup`, which downloads a backup to this node. */
-export function loadBackup(contents: Contents): Peer['LoadBackup'] {
+export function loadBackupHandler(contents: BackupContents): Peer['LoadBackup'] {
   return ({ app, id, volumes, whole, images }, { signal }) =>
     streamProgress((report) => contents.load({ app, id, volumes, whole, images }, { signal, report }));
 }
 
-/** Handles the Peer call `TryBackup`, which verifies a backup with a test restore on this node. */
-export function tryBackup(verify: TryBackup): Peer['TryBackup'] {
+/** Handles the Peer call `VerifyBackupCopy`, which verifies a backup with a test restore on this node. */
+export function tryBackupHandler(verify: VerifyBackupCopy): Peer['TryBackup'] {
   return ({ app, id }, { signal }) =>
     streamEvents((send) =>
       verify({ app, id }, { signal, report: (part, detail) => send({ percent: -1, part, detail }) }),
@@ -35,10 +35,10 @@ const streamProgress = (work: (report: Report) => Promise<unknown>): AsyncGenera
 const streamEvents = (
   work: (send: (event: StepEvent) => void) => Promise<unknown>,
 ): AsyncGenerator<StepEvent> =>
-  streamed(async (emit) => {
+  streamMessages(async (emit) => {
     // The heartbeat needs a text, because events with an empty detail are not forwarded.
     let last: StepEvent = { percent: -1, detail: 'still in progress' };
-    const result = await heard(
+    const result = await withHeartbeat(
       () => emit(last),
       (resetHeartbeat) =>
         work((event) => {

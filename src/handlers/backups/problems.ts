@@ -1,10 +1,10 @@
-import { backupEvery } from '../../app/definition/backup.ts';
-import { outsideOf } from '../../app/hours.ts';
+import { backupIntervalMs } from '../../app/definition/backup.ts';
+import { msOutsideHours } from '../../app/hours.ts';
 import { parseDeployDate } from '../../app/record.ts';
-import type { KnownBackups, LastBackups } from '../../backups/last.ts';
-import { OWN } from '../../backups/store.ts';
+import type { BackupState, LastBackups } from '../../backups/last.ts';
+import { CLUSTER_APP_NAME } from '../../backups/store.ts';
 import type { UpkeepState } from '../../backups/upkeep-state.ts';
-import type { Existing } from '../../cluster/records.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { statusProblem } from '../status/reasons.ts';
@@ -21,12 +21,12 @@ const PRUNE_GRACE_MS = 3 * DAY_MS;
  * configured but not scheduled.
  */
 export function backupProblems(
-  state: KnownBackups | undefined,
-  records: readonly Existing[],
+  state: BackupState | undefined,
+  records: readonly ExistingRecord[],
   now: number,
 ): Problem[] {
   const { every: defaultIntervalMs = 0, since: configuredAt = 0, hours, last } = state ?? {};
-  const outsideHoursMs = hours ? outsideOf(hours) : 0;
+  const outsideHoursMs = hours ? msOutsideHours(hours) : 0;
   /** `app` is undefined for the backup of Consul's data. */
   const check = (
     app: string | undefined,
@@ -51,7 +51,7 @@ export function backupProblems(
     ];
   };
   const apps = records.flatMap(({ name, record }) => {
-    const every = backupEvery(record, defaultIntervalMs);
+    const every = backupIntervalMs(record, defaultIntervalMs);
     const declared = record.backup?.every ?? 'off';
     if (state && defaultIntervalMs === 0 && declared !== 'off') {
       return statusProblem('backup-not-scheduled', {
@@ -65,7 +65,7 @@ export function backupProblems(
     return check(name, last?.get(name) ?? {}, every, from);
   });
   // During an upgrade, there may be no backup of Consul's data yet.
-  const clusterBackups = last?.get(OWN);
+  const clusterBackups = last?.get(CLUSTER_APP_NAME);
   const consul =
     defaultIntervalMs === 0 || clusterBackups === undefined
       ? []
@@ -92,9 +92,9 @@ function upkeepProblems({ check, prune }: UpkeepState, now: number): Problem[] {
  * Returns a problem for each app whose last verification failed, including a manual one. If
  * verification is scheduled, it also reports apps that were not verified for twice the interval.
  */
-export function proofProblems(
-  state: KnownBackups | undefined,
-  records: readonly Existing[],
+export function verificationProblems(
+  state: BackupState | undefined,
+  records: readonly ExistingRecord[],
   now: number,
 ): Problem[] {
   const { prove = 0, since: configuredAt = 0, last, proofs } = state ?? {};

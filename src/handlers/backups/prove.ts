@@ -1,17 +1,22 @@
-import { PROOF_LOCK } from '../../app/keys.ts';
-import { type Answered, noteProof, PARTS, type Part } from '../../backups/proofs.ts';
+import { BACKUP_VERIFICATION_LOCK } from '../../app/keys.ts';
+import {
+  recordVerificationOutcome,
+  VERIFICATION_PHASES,
+  type VerificationPhase,
+  type VerificationResult,
+} from '../../backups/proofs.ts';
 import { noBackupStore } from '../../backups/store.ts';
-import type { Existing } from '../../cluster/records.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
-import { liveNames } from '../../cluster/view.ts';
-import { describeHolder } from '../../consul/lock-holder.ts';
-import { heard, streamed } from '../../engine/operations/progress.ts';
-import { askedBy, type OperationRequest } from '../../engine/operations/request.ts';
+import { liveMemberNames } from '../../cluster/view.ts';
+import { describeLockHolder } from '../../consul/lock-holder.ts';
+import { streamMessages, withHeartbeat } from '../../engine/operations/progress.ts';
+import { commonRequestFields, type OperationRequest } from '../../engine/operations/request.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import { remoteTestRestore } from './remote.ts';
 
@@ -21,11 +26,11 @@ type VerifyOptions = Pick<OperationRequest, 'requestId' | 'by' | 'wait' | 'signa
  * Handles `ProveBackup`, which restores an app's newest backup into a copy and checks that the copy
  * responds.
  */
-export function proveBackup(deps: Deps): Handlers['Cluster']['ProveBackup'] {
+export function proveBackupHandler(deps: Deps): RpcHandlers['Cluster']['ProveBackup'] {
   return ({ app, wait }, call) =>
-    streamed(async (emit) => {
+    streamMessages(async (emit) => {
       const { name } = findApp(await loadRecords(deps.kv, call.signal), app);
-      await prove(deps, name, askedBy(call, { wait, planOnly: false }, emit));
+      await verifyNewestBackup(deps, name, commonRequestFields(call, { wait, planOnly: false }, emit));
     });
 }
 
@@ -34,7 +39,11 @@ export function proveBackup(deps: Deps): Handlers['Cluster']['ProveBackup'] {
  * the cluster at a time. It does not need the app's lock, because it does not touch the app. The
  * outcome is recorded for `covey status`.
  */
-export async function prove(deps: Deps, app: string, options: VerifyOptions): Promise<Answered> {
+export async function verifyNewestBackup(
+  deps: Deps,
+  app: string,
+  options: VerifyOptions,
+): Promise<VerificationResult> {
   const { signal, emit, by } = options;
   if ((await deps.backups.find(signal)) === undefined) throw noBackupStore();
   const lock = await acquireVerificationLock(deps, app, options);
@@ -48,14 +57,14 @@ export async function prove(deps: Deps, app: string, options: VerifyOptions): Pr
       });
     const result = await verifyOnAnyNode(deps, existing, backup.id, { ...options, signal: lockedSignal });
     for (const warning of readWarnings(result)) emit(warningProgress(app, warning));
-    await noteProof(deps.kv, app, { ...result, at: backup.at });
+    await recordVerificationOutcome(deps.kv, app, { ...result, at: backup.at });
     deps.logger.info({ app, by, ...result }, 'Verified the newest backup with a test restore');
     emit({ outcome: { app, elapsedMs: result.took } });
     return result;
   } catch (thrown) {
     // A cancellation is not a failure of the backup.
     if (!lockedSignal.aborted)
-      await noteProof(deps.kv, app, { error: asCoveyError(thrown).message }).catch(
+      await recordVerificationOutcome(deps.kv, app, { error: asCoveyError(thrown).message }).catch(
         () => undefined, // the original error is thrown instead
       );
     throw thrown;
@@ -76,11 +85,13 @@ function acquireVerificationLock(
     if (waiting) emit(warningProgress(app, waiting));
   };
   const onWaiting: Parameters<Deps['acquire']>[2]['onWaiting'] = (other) => {
-    const message = `Waiting for another test restore, which is ${describeHolder(other)}.`;
+    const message = `Waiting for another test restore, which is ${describeLockHolder(other)}.`;
     waiting = createWarning('waiting-for-lock', { subject: other?.requestId ?? '', message });
     emitWaiting();
   };
-  return heard(emitWaiting, () => deps.acquire(PROOF_LOCK, holder, { wait, signal, onWaiting }));
+  return withHeartbeat(emitWaiting, () =>
+    deps.acquire(BACKUP_VERIFICATION_LOCK, holder, { wait, signal, onWaiting }),
+  );
 }
 
 /**
@@ -89,10 +100,10 @@ function acquireVerificationLock(
  */
 async function verifyOnAnyNode(
   deps: Deps,
-  existing: Existing,
+  existing: ExistingRecord,
   id: string,
   options: VerifyOptions,
-): Promise<Answered> {
+): Promise<VerificationResult> {
   const nodes = await candidateNodes(deps, existing);
   for (const [index, node] of nodes.entries()) {
     try {
@@ -118,8 +129,8 @@ async function verifyOnAnyNode(
  * space. The master comes last, so that the app's clients are not affected. A tenant's app is only
  * restored on its own nodes.
  */
-async function candidateNodes(deps: Deps, { record }: Existing): Promise<string[]> {
-  const live = liveNames(await deps.members());
+async function candidateNodes(deps: Deps, { record }: ExistingRecord): Promise<string[]> {
+  const live = liveMemberNames(await deps.members());
   const { master, slave, owner } = record;
   const free = new Map(
     deps.memory.nodes().map(({ name, load }) => [name, Number(load?.storeFreeBytes ?? 0)]),
@@ -138,16 +149,20 @@ async function verifyOnNode(
   deps: Deps,
   { node, ...backup }: { node: string; app: string; id: string },
   { signal, emit }: VerifyOptions,
-): Promise<Answered> {
-  const steps = Object.entries(PARTS).map(([part, title]) => ({ id: `${part}@${node}`, node, title }));
+): Promise<VerificationResult> {
+  const steps = Object.entries(VERIFICATION_PHASES).map(([part, title]) => ({
+    id: `${part}@${node}`,
+    node,
+    title,
+  }));
   emit({ plan: { app: backup.app, operation: 'prove', steps } });
-  let current: { part: Part; startedAt: number; detail: string } | undefined;
+  let current: { part: VerificationPhase; startedAt: number; detail: string } | undefined;
   const emitStep = (state: 'RUNNING' | 'DONE' | 'FAILED', detail: string) => {
     if (current === undefined) return;
-    const step = { id: `${current.part}@${node}`, node, title: PARTS[current.part] };
+    const step = { id: `${current.part}@${node}`, node, title: VERIFICATION_PHASES[current.part] };
     emit({ step: { ...step, state, percent: -1, detail, elapsedMs: Date.now() - current.startedAt } });
   };
-  const report = (part: Part, detail: string) => {
+  const report = (part: VerificationPhase, detail: string) => {
     if (current?.part !== part) {
       emitStep('DONE', current?.detail ?? '');
       current = { part, startedAt: Date.now(), detail };

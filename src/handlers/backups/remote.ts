@@ -1,32 +1,37 @@
-import { type Contents, loadedSchema, savedSchema } from '../../backups/contents.ts';
-import { answeredSchema, PARTS, type Part, type TryBackup } from '../../backups/proofs.ts';
+import { type BackupContents, loadedBackupSchema, savedBackupSchema } from '../../backups/contents.ts';
+import {
+  VERIFICATION_PHASES,
+  type VerificationPhase,
+  type VerifyBackupCopy,
+  verificationResultSchema,
+} from '../../backups/proofs.ts';
 import { STEP_IDLE_TIMEOUT_MS as idle, readStepResult } from '../../engine/operations/remote-steps.ts';
 import type { PeerClient } from '../../rpc/peer-client.ts';
 
 /** Uploads and downloads backups on a node. `node-handlers.ts` has the handlers for these calls. */
-export function remoteBackups(client: PeerClient): Contents {
+export function remoteBackups(client: PeerClient): BackupContents {
   return {
     save: async ({ snapshots, ...backup }, { signal, report }) => {
       const events = client.SaveBackup({ ...backup, snapshots: [...snapshots] }, { signal, idle });
-      return savedSchema.parse(await readStepResult(events, report));
+      return savedBackupSchema.parse(await readStepResult(events, report));
     },
     load: async ({ volumes, ...backup }, { signal, report }) => {
       const events = client.LoadBackup({ ...backup, volumes: [...volumes] }, { signal, idle });
-      return loadedSchema.parse(await readStepResult(events, report));
+      return loadedBackupSchema.parse(await readStepResult(events, report));
     },
   };
 }
 
 /** Verifies a backup with a test restore on a node. */
-export function remoteTestRestore(client: PeerClient): TryBackup {
+export function remoteTestRestore(client: PeerClient): VerifyBackupCopy {
   return async (backup, { signal, report }) => {
     let result = '';
     for await (const event of client.TryBackup(backup, { signal, idle })) {
       if (isPhase(event.part)) report(event.part, event.detail);
       else result = event.result || result;
     }
-    return answeredSchema.parse(JSON.parse(result));
+    return verificationResultSchema.parse(JSON.parse(result));
   };
 }
 
-const isPhase = (text: string): text is Part => Object.hasOwn(PARTS, text);
+const isPhase = (text: string): text is VerificationPhase => Object.hasOwn(VERIFICATION_PHASES, text);

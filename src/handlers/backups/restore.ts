@@ -1,34 +1,34 @@
 import { projectOf } from '../../app/identity.ts';
 import { parseMoment } from '../../app/moment.ts';
-import { type AppRecord, deployFolder } from '../../app/record.ts';
-import { idsOf } from '../../app/releases.ts';
-import { type AppBackup, snapshotsOf } from '../../backups/backup.ts';
-import type { Loaded } from '../../backups/contents.ts';
-import type { Existing } from '../../cluster/records.ts';
-import { assertReadable, loadRecords } from '../../cluster/records.ts';
-import { liveNames } from '../../cluster/view.ts';
-import { operate } from '../../engine/operations/operation.ts';
-import { type Emit, streamed } from '../../engine/operations/progress.ts';
-import { askedBy } from '../../engine/operations/request.ts';
+import { type AppRecord, deployDirectory } from '../../app/record.ts';
+import { releaseImageIds } from '../../app/releases.ts';
+import { type AppBackup, backupSnapshotNames } from '../../backups/backup.ts';
+import type { LoadedBackup } from '../../backups/contents.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
+import { assertRecordReadable, loadRecords } from '../../cluster/records.ts';
+import { liveMemberNames } from '../../cluster/view.ts';
+import { runOperation } from '../../engine/operations/operation.ts';
+import { type EmitProgress, streamMessages } from '../../engine/operations/progress.ts';
+import { commonRequestFields } from '../../engine/operations/request.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import type { RestoreRequest__Output } from '../../generated/covey/v1/RestoreRequest.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { createWarning, readWarnings, warningProgress } from '../../lib/warnings.ts';
-import type { CallContext, Handlers } from '../../rpc/handler.ts';
+import type { CallContext, RpcHandlers } from '../../rpc/handler.ts';
 import type { PeerClients } from '../../rpc/peer-client.ts';
 import { assertSnapshotName } from '../../volumes/snapshot-name.ts';
 import { deployRelease } from '../apps/deploy/deploy-release.ts';
 import { assertMasterAlive } from '../apps/targets.ts';
 import type { Deps } from '../deps.ts';
-import { fullSnapshotName, replaceableVolumes } from '../volumes/own-volumes.ts';
-import { restore } from '../volumes/restore.ts';
+import { fullSnapshotName, resolveReplaceableVolumes } from '../volumes/own-volumes.ts';
+import { restoreSnapshotsHandler } from '../volumes/restore.ts';
 import { remoteBackups } from './remote.ts';
 
 /**
  * Handles `Restore`, which restores an app's volumes from snapshots on its master or from a backup.
  */
-export function restoreFromAny(deps: Deps): Handlers['Cluster']['Restore'] {
-  const fromSnapshots = restore(deps);
+export function restoreHandler(deps: Deps): RpcHandlers['Cluster']['Restore'] {
+  const fromSnapshots = restoreSnapshotsHandler(deps);
   return (request, call) =>
     request.fromBackup ? restoreFromBackup(deps, request, call) : fromSnapshots(request, call);
 }
@@ -44,30 +44,30 @@ async function* restoreFromBackup(
 ): AsyncGenerator<Progress> {
   const { app, planOnly } = request;
   const records = await loadRecords(deps.kv, call.signal);
-  assertReadable(records, app);
+  assertRecordReadable(records, app);
   const existing = records.readable.find(({ name }) => name === app);
-  const backup = await chosen(deps, request, call.signal);
+  const backup = await selectAppBackup(deps, request, call.signal);
   if (existing === undefined) {
-    yield* streamed((emit) => restoreMissingApp(deps, { request, backup, call }, emit));
+    yield* streamMessages((emit) => restoreMissingApp(deps, { request, backup, call }, emit));
     return;
   }
-  const live = liveNames(await deps.members());
+  const live = liveMemberNames(await deps.members());
   assertMasterAlive(existing, live);
   const { master } = existing.record;
   const volumes = volumesToRestore(existing, request, backup);
-  const snapshots = snapshotsOf({ ...backup, volumes });
+  const snapshots = backupSnapshotNames({ ...backup, volumes });
   const missingVolumes = existing.record.volumes.filter((volume) => !backup.volumes.includes(volume));
   for (const volume of request.volumes.length === 0 ? missingVolumes : []) {
     const message = `Volume ${volume} is not in the backup, so it keeps its current data.`;
     yield warningProgress(app, createWarning('backup-lacks-volume', { volume, message }));
   }
   if (!planOnly)
-    yield* streamed(async (emit) => {
+    yield* streamMessages(async (emit) => {
       await download(deps, { node: master, backup, volumes, whole: false }, call.signal, emit);
     });
   const peer = planOnly ? withBackupContents(deps.peer, { snapshots, images: [] }) : deps.peer;
   const snapshotRequest = { ...request, fromBackup: false, at: '', volumes: [], snapshots };
-  yield* restore({ ...deps, peer })(snapshotRequest, call);
+  yield* restoreSnapshotsHandler({ ...deps, peer })(snapshotRequest, call);
 }
 
 /** Adds the contents of a backup to what nodes report, so that a dry run can plan with them. */
@@ -89,7 +89,7 @@ function withBackupContents(
 }
 
 /** Returns the backup that the request selects by time or by snapshot name. Errors: `not-found`. */
-export async function chosen(
+export async function selectAppBackup(
   { backups }: Pick<Deps, 'backups'>,
   { app, at, snapshots }: Pick<RestoreRequest__Output, 'app' | 'at' | 'snapshots'>,
   signal: AbortSignal,
@@ -108,7 +108,7 @@ export async function chosen(
 
 /** Returns the volumes of the backup that are to be restored. Errors: `refused`. */
 function volumesToRestore(
-  existing: Existing,
+  existing: ExistingRecord,
   { volumes, to, snapshots }: RestoreRequest__Output,
   backup: AppBackup,
 ): string[] {
@@ -124,7 +124,7 @@ function volumesToRestore(
   const requested =
     to !== '' && volumes.length > 0
       ? backup.volumes.filter(isRequested)
-      : replaceableVolumes(existing, volumes);
+      : resolveReplaceableVolumes(existing, volumes);
   const available = requested.filter((volume) => backup.volumes.includes(volume));
   if (available.length > 0 && (volumes.length === 0 || available.length === requested.length))
     return available;
@@ -150,8 +150,8 @@ async function download(
   deps: Deps,
   { node, backup, volumes, whole, images = false }: DownloadOptions,
   signal: AbortSignal,
-  emit: Emit,
-): Promise<Loaded> {
+  emit: EmitProgress,
+): Promise<LoadedBackup> {
   const startedAt = Date.now();
   const step = { id: `load@${node}`, node, title: 'download the backup' };
   const emitStep = (state: 'RUNNING' | 'DONE' | 'FAILED', detail: string) =>
@@ -176,7 +176,7 @@ async function download(
 async function restoreMissingApp(
   deps: Deps,
   options: { request: RestoreRequest__Output; backup: AppBackup; call: CallContext },
-  emit: Emit,
+  emit: EmitProgress,
 ): Promise<void> {
   const { request, backup, call } = options;
   const { app, planOnly, to, volumes } = request;
@@ -184,7 +184,7 @@ async function restoreMissingApp(
     throw new CoveyError('refused', `${app} no longer exists, so it can only be restored completely.`, {
       hint: 'Omit `--volume` and `--to`. To extract single files from a backup, use `restic restore`.',
     });
-  const live = liveNames(await deps.members());
+  const live = liveMemberNames(await deps.members());
   const node = request.master || backup.node;
   if (!live.includes(node))
     throw new CoveyError('refused', `Cannot restore ${app} on ${node}: it is not a live node.`, {
@@ -203,24 +203,30 @@ async function restoreMissingApp(
   const source = record?.master ?? node;
   const backupImages = images && Object.keys(images.ids).length > 0 ? { ...images, node: source } : null;
   const peer = planOnly
-    ? withBackupContents(deps.peer, { snapshots: [], images: backupImages ? idsOf(backupImages) : [] })
+    ? withBackupContents(deps.peer, {
+        snapshots: [],
+        images: backupImages ? releaseImageIds(backupImages) : [],
+      })
     : deps.peer;
   let isRestored = false;
   try {
     if (record === undefined)
       throw new CoveyError('internal', `The backup of ${app} was loaded without the app's record.`);
-    await operate(deps, { ...askedBy(call, request, emit), app, kind: 'deploy' }, (operation) =>
-      deployRelease({ ...deps, peer }, operation, ({ existing }) => {
-        if (existing)
-          throw new CoveyError('conflict', `Another operation deployed ${app} during the restore.`, {
-            hint: 'Run the command again to replace only its data with the backup.',
-          });
-        return {
-          ...specFromRecord(deps, { app, node, record, live }),
-          images: backupImages,
-          data: dataFromBackup(backup),
-        };
-      }),
+    await runOperation(
+      deps,
+      { ...commonRequestFields(call, request, emit), app, kind: 'deploy' },
+      (operation) =>
+        deployRelease({ ...deps, peer }, operation, ({ existing }) => {
+          if (existing)
+            throw new CoveyError('conflict', `Another operation deployed ${app} during the restore.`, {
+              hint: 'Run the command again to replace only its data with the backup.',
+            });
+          return {
+            ...specFromRecord(deps, { app, node, record, live }),
+            images: backupImages,
+            data: dataFromBackup(backup),
+          };
+        }),
     );
     isRestored = !planOnly;
   } finally {
@@ -233,7 +239,7 @@ async function restoreMissingApp(
 
 const dataFromBackup = (backup: AppBackup) => ({
   from: 'snapshots' as const,
-  choices: snapshotsOf(backup).map((name) => {
+  choices: backupSnapshotNames(backup).map((name) => {
     const snapshot = assertSnapshotName(name);
     return { volume: snapshot.volume, snapshot };
   }),
@@ -257,7 +263,7 @@ function specFromRecord(
       },
     );
   const slave = [record.slave, record.master].find((each) => each && each !== node && live.includes(each));
-  const release = deployFolder(deployRoot, app, record).slice(deployRoot.length + 1);
+  const release = deployDirectory(deployRoot, app, record).slice(deployRoot.length + 1);
   return {
     identity: { name: app, project: projectOf(app), repoUrl, branch },
     commit,

@@ -1,7 +1,7 @@
-import { furtherNodes } from '../../app/definition/balanced.ts';
+import { additionalNodes } from '../../app/definition/balanced.ts';
 import { projectOf } from '../../app/identity.ts';
-import type { Existing } from '../../cluster/records.ts';
-import { liveNames } from '../../cluster/view.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
+import { liveMemberNames } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
@@ -9,13 +9,16 @@ import { CoveyError } from '../../lib/errors.ts';
 import { assertMasterAlive } from '../apps/targets.ts';
 
 /** Selects containers of an app. An empty `service` or `container` matches all. */
-export interface Wanted {
+export interface ContainerSelector {
   app: string;
   service: string;
   container: string;
 }
 
-export function isWanted({ service, container }: Wanted, { service: ownService, name }: Container): boolean {
+export function matchesContainerSelector(
+  { service, container }: ContainerSelector,
+  { service: ownService, name }: Container,
+): boolean {
   return (service === '' || ownService === service) && (container === '' || name === container);
 }
 
@@ -23,9 +26,9 @@ export function isWanted({ service, container }: Wanted, { service: ownService, 
  * Returns the matching containers on this node, in any state, sorted by name.
  * @throws CoveyError `not-found`, with a hint that lists the existing services or containers
  */
-export async function containersOf(
+export async function findAppContainers(
   { node, engine }: { node: string; engine: Pick<Engine, 'containers'> },
-  selector: Wanted,
+  selector: ContainerSelector,
   signal: AbortSignal,
 ): Promise<Container[]> {
   const { app, service, container } = selector;
@@ -41,7 +44,7 @@ export async function containersOf(
       hint: `Choose one of these services: ${services.join(', ')}.`,
     });
   }
-  const found = all.filter((one) => isWanted(selector, one));
+  const found = all.filter((one) => matchesContainerSelector(selector, one));
   if (found.length > 0) return found;
   throw new CoveyError('not-found', `${app} has no container ${container} on ${node}.`, {
     hint: `Choose one of these containers: ${all.map(({ name }) => name).join(', ')}.`,
@@ -53,11 +56,15 @@ export async function containersOf(
  * empty.
  * @throws CoveyError `refused` if the node runs no services of the app or is not alive
  */
-export function nodeMeant(existing: Existing, requested: string, members: readonly Member[]): string {
+export function resolveContainerNode(
+  existing: ExistingRecord,
+  requested: string,
+  members: readonly Member[],
+): string {
   const { name, record } = existing;
-  const live = liveNames(members);
+  const live = liveMemberNames(members);
   const node = requested === '' ? record.master : requested;
-  const appNodes = [record.master, ...furtherNodes(record)];
+  const appNodes = [record.master, ...additionalNodes(record)];
   if (node === record.master) assertMasterAlive(existing, live);
   else if (!appNodes.includes(node)) {
     throw new CoveyError('refused', `${name} runs no services on ${node}.`, {

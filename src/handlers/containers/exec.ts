@@ -6,17 +6,19 @@ import type { ExecSession } from '../../docker/exec.ts';
 import type { ExecInput, ExecInput__Output } from '../../generated/covey/v1/ExecInput.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { containersOf, nodeMeant } from './app-containers.ts';
+import { findAppContainers, resolveContainerNode } from './app-containers.ts';
 
 /** Runs a command in a container of an app, on the requested node or else on the app's master. */
-export function exec(deps: Pick<Deps, 'kv' | 'members' | 'peer' | 'logger'>): Handlers['Cluster']['Exec'] {
+export function execHandler(
+  deps: Pick<Deps, 'kv' | 'members' | 'peer' | 'logger'>,
+): RpcHandlers['Cluster']['Exec'] {
   return async function* (inputs, { signal, caller }) {
-    const { start, first, rest } = await readStart(inputs);
+    const { start, first, rest } = await readExecStart(inputs);
     const { app, service, container, argv } = start;
     const existing = findApp(await loadRecords(deps.kv, signal), app);
-    const on = nodeMeant(existing, start.node, await deps.members());
+    const on = resolveContainerNode(existing, start.node, await deps.members());
     deps.logger.info(
       { app, service, container, argv, caller: caller.name, on },
       "Forwarding an exec request to the app's node",
@@ -30,18 +32,18 @@ async function* prepend(first: ExecInput, rest: AsyncIterable<ExecInput>): Async
   yield* rest;
 }
 
-export interface ExecDeps {
+export interface ContainerExecDeps {
   node: string;
   engine: Pick<Engine, 'containers' | 'openExec'>;
   logger: Logger;
 }
 
 /** Runs a command in a container on this node. */
-export function containerExec(deps: ExecDeps): Handlers['Peer']['ContainerExec'] {
+export function containerExecHandler(deps: ContainerExecDeps): RpcHandlers['Peer']['ContainerExec'] {
   const { node, engine, logger } = deps;
   return async function* (inputs, { signal, caller }) {
-    const { start, rest } = await readStart(inputs);
-    const { id, name } = chooseContainer(await containersOf(deps, start, signal), start, node);
+    const { start, rest } = await readExecStart(inputs);
+    const { id, name } = chooseContainer(await findAppContainers(deps, start, signal), start, node);
     const { app, argv, size } = start;
     logger.info({ app, container: name, argv, from: caller.name }, 'Running a command in a container');
     const inputFailure = new AbortController();
@@ -131,7 +133,7 @@ export type ExecStart = z.output<typeof startSchema>;
  * remaining messages.
  * @throws CoveyError `invalid`
  */
-export async function readStart(
+export async function readExecStart(
   inputs: AsyncIterable<ExecInput__Output>,
 ): Promise<{ start: ExecStart; first: ExecInput; rest: AsyncIterable<ExecInput__Output> }> {
   const iterator = inputs[Symbol.asyncIterator]();

@@ -1,4 +1,4 @@
-import { servicesOn } from '../../app/definition/balanced.ts';
+import { balancedServicesOn } from '../../app/definition/balanced.ts';
 import { projectOf } from '../../app/identity.ts';
 import { APP_PREFIX } from '../../app/keys.ts';
 import { parseMoment } from '../../app/moment.ts';
@@ -12,10 +12,10 @@ import type { LogsEvent } from '../../generated/covey/v1/LogsEvent.ts';
 import type { LogsRequest__Output } from '../../generated/covey/v1/LogsRequest.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { createWatched } from '../../lib/watched.ts';
-import { isWanted, type Wanted } from './app-containers.ts';
+import { type ContainerSelector, matchesContainerSelector } from './app-containers.ts';
 import { createFunnel } from './merge.ts';
 
-export interface FollowDeps {
+export interface ContainerLogDeps {
   node: string;
   engine: Pick<Engine, 'containers' | 'watchContainers' | 'logLines'>;
   kv: Pick<Kv, 'watch'>;
@@ -29,10 +29,10 @@ export interface FollowDeps {
  * its master. If the request names this node, the stream stays open as long as the node runs
  * services of the app.
  */
-export async function* followLogs(
-  { node, engine, kv }: FollowDeps,
-  selector: Wanted & { node: string },
-  range: LogBounds,
+export async function* followContainerLogs(
+  { node, engine, kv }: ContainerLogDeps,
+  selector: ContainerSelector & { node: string },
+  range: LogRange,
   signal: AbortSignal,
 ): AsyncGenerator<LogsEvent, void> {
   const stop = new AbortController();
@@ -48,32 +48,36 @@ export async function* followLogs(
   };
 
   async function followContainers(): Promise<void> {
-    let initialRange: LogBounds | undefined = range;
+    let initialRange: LogRange | undefined = range;
     const onError = (error: Error) => funnel.end(error);
     for await (const all of engine.watchContainers({
       project: projectOf(selector.app),
       signal: followSignal,
       onError,
     })) {
-      present.set(new Map(all.filter((one) => isWanted(selector, one)).map((one) => [one.id, one])));
+      present.set(
+        new Map(all.filter((one) => matchesContainerSelector(selector, one)).map((one) => [one.id, one])),
+      );
       for (const id of present.get().keys()) {
         if (!tasks.has(id))
           tasks.set(
             id,
-            failStreamOnError(followContainer(id, initialRange ?? { tail: LONGEST_TAIL, since: undefined })),
+            failStreamOnError(
+              followContainer(id, initialRange ?? { tail: MAX_TAIL_LINES, since: undefined }),
+            ),
           );
       }
       initialRange = undefined;
     }
   }
 
-  async function followContainer(id: string, startRange: LogBounds): Promise<void> {
+  async function followContainer(id: string, startRange: LogRange): Promise<void> {
     let { tail, since }: { tail: number; since: number | string | undefined } = startRange;
     for (;;) {
       const container = present.get().get(id);
       if (container === undefined || followSignal.aborted) break;
       const last = await followRun(container, tail, since);
-      tail = LONGEST_TAIL;
+      tail = MAX_TAIL_LINES;
       since = last ?? since;
       const started = container.startedAt.getTime();
       await present.until((now) => now.get(id)?.startedAt.getTime() !== started || undefined, followSignal);
@@ -103,7 +107,7 @@ export async function* followLogs(
       })) {
         if (typeof since === 'string' && line.time <= since) continue;
         last = line.time;
-        await funnel.put(eventOf(container, line), followSignal);
+        await funnel.put(toLogsEvent(container, line), followSignal);
       }
     } catch (thrown) {
       // The container was removed before its log was opened, so it has no more lines.
@@ -116,7 +120,7 @@ export async function* followLogs(
   }
 
   const runsHere = (record: AppRecord): boolean =>
-    record.master === node || (selector.node === node && servicesOn(node, record).length > 0);
+    record.master === node || (selector.node === node && balancedServicesOn(node, record).length > 0);
 
   async function followRecord(): Promise<void> {
     const key = `${APP_PREFIX}${selector.app}`;
@@ -145,9 +149,9 @@ export async function* followLogs(
 }
 
 const DEFAULT_TAIL_LINES = 100;
-export const LONGEST_TAIL = 10_000;
+export const MAX_TAIL_LINES = 10_000;
 
-export interface LogBounds {
+export interface LogRange {
   tail: number;
   /** Microseconds since the epoch. */
   since: number | undefined;
@@ -157,17 +161,17 @@ export interface LogBounds {
  * Returns the range of lines that a request selects, with the defaults applied.
  * @throws CoveyError `invalid`
  */
-export function readBounds({ tail, since }: LogsRequest__Output): LogBounds {
-  const lines = tail ?? (since === '' ? DEFAULT_TAIL_LINES : LONGEST_TAIL);
-  if (lines < 0 || lines > LONGEST_TAIL) {
-    throw new CoveyError('invalid', `\`--tail\` must be between 0 and ${LONGEST_TAIL}, but is ${lines}.`, {
+export function parseLogRange({ tail, since }: LogsRequest__Output): LogRange {
+  const lines = tail ?? (since === '' ? DEFAULT_TAIL_LINES : MAX_TAIL_LINES);
+  if (lines < 0 || lines > MAX_TAIL_LINES) {
+    throw new CoveyError('invalid', `\`--tail\` must be between 0 and ${MAX_TAIL_LINES}, but is ${lines}.`, {
       hint: 'For older lines, run `docker logs` on the node, or search the system that collects your logs.',
     });
   }
   return { tail: lines, since: since === '' ? undefined : parseMoment(since, Date.now(), 'first') };
 }
 
-export function eventOf(
+export function toLogsEvent(
   { name, service }: Container,
   { stream, time, line, partial }: LogLine,
 ): LogsEvent & { time: string } {

@@ -3,11 +3,17 @@ import type { Container } from '../../docker/containers.ts';
 import type { LogLine } from '../../docker/log-lines.ts';
 import type { LogsEvent } from '../../generated/covey/v1/LogsEvent.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { containersOf, nodeMeant } from './app-containers.ts';
-import { eventOf, type FollowDeps, followLogs, LONGEST_TAIL, readBounds } from './follow-logs.ts';
-import { inOrder } from './merge.ts';
+import { findAppContainers, resolveContainerNode } from './app-containers.ts';
+import {
+  type ContainerLogDeps,
+  followContainerLogs,
+  MAX_TAIL_LINES,
+  parseLogRange,
+  toLogsEvent,
+} from './follow-logs.ts';
+import { mergeSorted } from './merge.ts';
 
 /** How long a log that is not followed may send nothing. Docker already has all of it. */
 const LOG_IDLE_TIMEOUT_MS = 60_000;
@@ -17,14 +23,14 @@ const LOG_IDLE_TIMEOUT_MS = 60_000;
  * `follow`, the stream switches to the new master when the app moves. If a node was requested, the
  * stream continues as long as that node runs services of the app.
  */
-export function logs(deps: Pick<Deps, 'kv' | 'members' | 'peer'>): Handlers['Cluster']['Logs'] {
+export function logsHandler(deps: Pick<Deps, 'kv' | 'members' | 'peer'>): RpcHandlers['Cluster']['Logs'] {
   return async function* (request, { signal }) {
-    readBounds(request);
+    parseLogRange(request);
     let nodeRequest = request;
     let previousNode: string | undefined;
     for (;;) {
       const existing = findApp(await loadRecords(deps.kv, signal), request.app);
-      const node = nodeMeant(existing, request.node, await deps.members());
+      const node = resolveContainerNode(existing, request.node, await deps.members());
       if (node === previousNode) {
         throw new CoveyError('unavailable', `${node} stopped streaming the logs of ${request.app}.`, {
           hint: 'Run the command again. The app may have just moved.',
@@ -36,25 +42,25 @@ export function logs(deps: Pick<Deps, 'kv' | 'members' | 'peer'>): Handlers['Clu
       if (!request.follow) return;
       previousNode = node;
       // All lines on the new node were written after the move, so all of them are requested.
-      nodeRequest = { ...request, tail: LONGEST_TAIL, since: '' };
+      nodeRequest = { ...request, tail: MAX_TAIL_LINES, since: '' };
     }
   };
 }
 
 /** Streams the logs of an app's containers on this node. */
-export function containerLogs(deps: FollowDeps): Handlers['Peer']['ContainerLogs'] {
+export function containerLogsHandler(deps: ContainerLogDeps): RpcHandlers['Peer']['ContainerLogs'] {
   return async function* (request, { signal }) {
-    const range = readBounds(request);
-    const found = await containersOf(deps, request, signal);
+    const range = parseLogRange(request);
+    const found = await findAppContainers(deps, request, signal);
     if (request.follow) {
-      yield* followLogs(deps, request, range, signal);
+      yield* followContainerLogs(deps, request, range, signal);
       return;
     }
     const sources = found.map((container) => {
       const options = { ...range, follow: false, name: container.name, signal };
       return toLogsEvents(container, deps.engine.logLines(container.id, options));
     });
-    yield* inOrder(sources, ({ time }) => time);
+    yield* mergeSorted(sources, ({ time }) => time);
   };
 }
 
@@ -62,5 +68,5 @@ async function* toLogsEvents(
   container: Container,
   lines: AsyncIterable<LogLine>,
 ): AsyncGenerator<LogsEvent & { time: string }, void> {
-  for await (const line of lines) yield eventOf(container, line);
+  for await (const line of lines) yield toLogsEvent(container, line);
 }

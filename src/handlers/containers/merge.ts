@@ -1,7 +1,7 @@
 import { unlessAborted } from '../../lib/unless-aborted.ts';
 
 /** Merges sorted sources into one sorted sequence. Buffers only one item per source. */
-export async function* inOrder<T>(
+export async function* mergeSorted<T>(
   sources: readonly AsyncGenerator<T, void>[],
   keyOf: (item: T) => string,
 ): AsyncGenerator<T, void> {

@@ -2,26 +2,32 @@ import { parseInternalRoot } from '../../app/internal-root.ts';
 import { INTERNAL_ROOT_KEY } from '../../app/keys.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { CaddyStorage } from '../../proxy/certificates/storage.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 
-export interface CertificateDeps {
+export interface CertificateHandlerDeps {
   storage: Pick<CaddyStorage, 'certificates' | 'root'>;
   /** False without TLS, in which case the caller is not authenticated and traffic can be read. */
   encrypted: boolean;
 }
 
 /** Sends the certificates and private keys of some hosts to another node, one per message. */
-export function certificates({ storage, encrypted }: CertificateDeps): Handlers['Peer']['Certificates'] {
+export function certificatesHandler({
+  storage,
+  encrypted,
+}: CertificateHandlerDeps): RpcHandlers['Peer']['Certificates'] {
   return async function* ({ hosts }) {
-    assertEncrypted(encrypted);
+    assertPeersUseTls(encrypted);
     yield* await storage.certificates(hosts);
   };
 }
 
-export function internalRoot({ storage, encrypted }: CertificateDeps): Handlers['Peer']['InternalRoot'] {
+export function internalRootHandler({
+  storage,
+  encrypted,
+}: CertificateHandlerDeps): RpcHandlers['Peer']['InternalRoot'] {
   return async ({ fingerprint }) => {
-    assertEncrypted(encrypted);
+    assertPeersUseTls(encrypted);
     const root = await storage.root();
     if (root?.fingerprint === fingerprint) return { certificate: root.certificate, key: root.key };
     throw new CoveyError(
@@ -35,7 +41,7 @@ export function internalRoot({ storage, encrypted }: CertificateDeps): Handlers[
  * Prevents keys from leaving the node without TLS.
  * @throws CoveyError `refused`
  */
-export function assertEncrypted(encrypted: boolean): void {
+export function assertPeersUseTls(encrypted: boolean): void {
   if (encrypted) return;
   throw new CoveyError('refused', 'Cannot send keys to another node, because the peers do not use TLS.', {
     hint: 'Set up node certificates. See docs/guides/node-certificates.md.',
@@ -46,7 +52,7 @@ export function assertEncrypted(encrypted: boolean): void {
  * Returns the root certificate of the internal CA that all nodes share. The certificate is public.
  * Its key is available only to peers.
  */
-export function rootCertificate({ kv }: Pick<Deps, 'kv'>): Handlers['Cluster']['RootCertificate'] {
+export function rootCertificateHandler({ kv }: Pick<Deps, 'kv'>): RpcHandlers['Cluster']['RootCertificate'] {
   return async (_, { signal }) => {
     const entry = await kv.get(INTERNAL_ROOT_KEY, { signal });
     if (entry !== undefined) return parseInternalRoot(entry.value);

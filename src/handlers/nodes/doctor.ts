@@ -1,16 +1,16 @@
-import type { Examine } from '../../doctor/check.ts';
+import type { RunNodeChecks } from '../../doctor/check.ts';
 import type { Finding } from '../../generated/covey/v1/Finding.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 
-type DoctorDeps = Pick<Deps, 'node' | 'members' | 'peer' | 'bounds'> & { examine: Examine };
+type DoctorDeps = Pick<Deps, 'node' | 'members' | 'peer' | 'bounds'> & { examine: RunNodeChecks };
 
 /**
  * Collects the results of the checks that each node runs on itself. This node's checks are called
  * directly, because the network may be what is broken.
  */
-export function doctor(deps: DoctorDeps): Handlers['Cluster']['Doctor'] {
+export function doctorHandler(deps: DoctorDeps): RpcHandlers['Cluster']['Doctor'] {
   return async ({ node, all }, { signal }) => {
     if (all && node !== '')
       throw new CoveyError('invalid', '`--all` cannot be combined with a node name.', {
@@ -24,7 +24,7 @@ export function doctor(deps: DoctorDeps): Handlers['Cluster']['Doctor'] {
   };
 }
 
-export function doctorHere(deps: Pick<DoctorDeps, 'node' | 'examine'>): Handlers['Peer']['Doctor'] {
+export function nodeDoctorHandler(deps: Pick<DoctorDeps, 'node' | 'examine'>): RpcHandlers['Peer']['Doctor'] {
   return async (_request, { signal }) => ({ findings: await checkThisNode(deps, signal) });
 }
 

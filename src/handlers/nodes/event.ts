@@ -2,7 +2,7 @@ import { appsOfEvent, readEvent } from '../../app/event.ts';
 import type { ClaimRecord } from '../../consul/claims.ts';
 import type { FiredEvent } from '../../generated/covey/v1/FiredEvent.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 
 type EventDeps = Pick<Deps, 'node' | 'logger' | 'events'>;
@@ -14,7 +14,7 @@ const MAX_EVENT_LIMIT = 1_000;
  * Fires a Consul event for the peers to handle. With `wait`, also streams the event's states until
  * a peer has finished handling it.
  */
-export function event({ node, logger, events }: EventDeps): Handlers['Cluster']['Event'] {
+export function eventHandler({ node, logger, events }: EventDeps): RpcHandlers['Cluster']['Event'] {
   return async function* ({ name, payload, wait }, { signal, caller }) {
     readEvent({ name, payload });
     if (!events.enabled) {
@@ -53,7 +53,9 @@ async function* watchEventStates(
   }
 }
 
-export function events({ events: { list, enabled } }: Pick<Deps, 'events'>): Handlers['Cluster']['Events'] {
+export function eventsHandler({
+  events: { list, enabled },
+}: Pick<Deps, 'events'>): RpcHandlers['Cluster']['Events'] {
   return async ({ limit }, { signal }) => {
     if (limit < 0 || limit > MAX_EVENT_LIMIT) {
       throw new CoveyError('invalid', `Cannot list ${limit} events: the limit is out of range.`, {

@@ -1,17 +1,17 @@
-import { liveNames } from '../../cluster/view.ts';
+import { liveMemberNames } from '../../cluster/view.ts';
 import type { LeaveReply } from '../../generated/covey/v1/LeaveReply.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { sleep, sleepOrThrow } from '../../lib/sleep.ts';
-import type { Handler, Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers, UnaryHandler } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import {
-  assertIdle,
-  assertMayLeave,
-  assertNoMember,
-  assertWithoutApps,
+  assertNodeHasNoApps,
+  assertNodeMayLeave,
+  assertNoOperationOnNode,
+  assertNoQuorumMember,
   type Membership,
-  noNode,
+  nodeNotFoundError,
 } from './membership.ts';
 
 const DRAIN_HINT = 'Run `covey drain NODE --replicas` to move its apps and replicas to other nodes.';
@@ -21,13 +21,13 @@ const LEFT_POLL_INTERVAL_MS = 200;
 /**
  * Permanently removes a live node from the cluster. No app or operation may still need the node.
  */
-export function leaveCluster(deps: Deps): Handlers['Cluster']['Leave'] {
+export function leaveHandler(deps: Deps): RpcHandlers['Cluster']['Leave'] {
   const { kv, logger } = deps;
   return async ({ node }, { signal, caller }) => {
-    assertMayLeave(node, await deps.members());
-    await assertNoMember(node, kv, signal);
-    await assertWithoutApps(node, { kv, hint: DRAIN_HINT, signal });
-    await assertIdle(node, kv, signal);
+    assertNodeMayLeave(node, await deps.members());
+    await assertNoQuorumMember(node, kv, signal);
+    await assertNodeHasNoApps(node, { kv, hint: DRAIN_HINT, signal });
+    await assertNoOperationOnNode(node, kv, signal);
     logger.info({ node, by: caller.name }, 'The node is leaving the cluster');
     // A node that removes itself cannot wait for confirmation, because its Consul agent stops.
     if (node === deps.node) await deps.membership.leave(signal);
@@ -53,10 +53,10 @@ async function requestLeave(deps: Deps, node: string, signal: AbortSignal): Prom
   }
 }
 
-export function leaveHere(deps: {
+export function nodeLeaveHandler(deps: {
   node: string;
   membership: Pick<Membership, 'leave'>;
-}): Handler<unknown, LeaveReply> {
+}): UnaryHandler<unknown, LeaveReply> {
   return async (_request, { signal }) => {
     await deps.membership.leave(signal);
     return { node: deps.node };
@@ -92,7 +92,7 @@ const FAILOVER_HINT =
  * Removes a permanently lost node from the cluster. A node that has already left is removed from
  * every node's member list.
  */
-export function removeNode(deps: Deps): Handlers['Cluster']['RemoveNode'] {
+export function removeNodeHandler(deps: Deps): RpcHandlers['Cluster']['RemoveNode'] {
   const { kv, logger, membership } = deps;
   return async ({ node }, { signal, caller }) => {
     const state = (await deps.members()).find(({ name }) => name === node)?.state;
@@ -101,7 +101,7 @@ export function removeNode(deps: Deps): Handlers['Cluster']['RemoveNode'] {
         hint: `Run \`covey drain ${node} --replicas\`, then \`covey leave ${node}\`. A node does not have to leave the cluster for a reboot.`,
       });
     }
-    await assertWithoutApps(node, { kv, hint: FAILOVER_HINT, signal });
+    await assertNodeHasNoApps(node, { kv, hint: FAILOVER_HINT, signal });
     if (state === 'failed') {
       logger.info({ node, by: caller.name }, 'Removing the failed node from the cluster');
       await membership.remove(node, { forget: false, signal });
@@ -112,7 +112,7 @@ export function removeNode(deps: Deps): Handlers['Cluster']['RemoveNode'] {
     } else {
       // This also runs if only other nodes still list the node, so that repeating the command
       // completes an interrupted removal.
-      if (!(await forgetEverywhere(deps, node, signal))) throw noNode(node);
+      if (!(await forgetEverywhere(deps, node, signal))) throw nodeNotFoundError(node);
       logger.info({ node, by: caller.name }, 'Removed the node from the member list');
     }
     return { node };
@@ -154,7 +154,7 @@ async function forgetEverywhere(
     return reason;
   }
 
-  const live = liveNames(await members());
+  const live = liveMemberNames(await members());
   const results = await Promise.all(live.map(async (at) => ({ at, reason: await forgetOn(at) })));
   signal.throwIfAborted();
   const failures = results.filter(({ reason }) => reason !== undefined);
@@ -168,10 +168,10 @@ async function forgetEverywhere(
   });
 }
 
-export function forgetHere({
+export function forgetHandler({
   members,
   membership,
-}: Pick<Deps, 'members'> & { membership: Pick<Membership, 'remove'> }): Handlers['Peer']['Forget'] {
+}: Pick<Deps, 'members'> & { membership: Pick<Membership, 'remove'> }): RpcHandlers['Peer']['Forget'] {
   return async ({ node }, { signal }) => {
     const stateHere = async () => (await members()).find(({ name }) => name === node)?.state;
     const state = await stateHere();

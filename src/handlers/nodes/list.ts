@@ -1,14 +1,14 @@
-import { servicesOn } from '../../app/definition/balanced.ts';
-import { recordedIn } from '../../cluster/view.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import { balancedServicesOn } from '../../app/definition/balanced.ts';
+import { recordedAppsIn } from '../../cluster/view.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import { clusterHealth } from '../status/outages.ts';
 
-export function nodes({ memory }: Pick<Deps, 'memory'>): Handlers['Cluster']['Nodes'] {
+export function nodesHandler({ memory }: Pick<Deps, 'memory'>): RpcHandlers['Cluster']['Nodes'] {
   return async () => {
     const { nodes: reports, members } = clusterHealth(memory);
     const statuses = new Map(reports.map((status) => [status.name, status]));
-    const records = recordedIn(memory.view());
+    const records = recordedAppsIn(memory.view());
     return {
       nodes: members.map(({ name, address, state }) => ({
         name,
@@ -18,7 +18,7 @@ export function nodes({ memory }: Pick<Deps, 'memory'>): Handlers['Cluster']['No
         commit: statuses.get(name)?.commit ?? '',
         masters: records.filter(({ record }) => record.master === name).length,
         slaves: records.filter(({ record }) => record.slave === name).length,
-        servicesOf: records.filter(({ record }) => servicesOn(name, record).length > 0).length,
+        servicesOf: records.filter(({ record }) => balancedServicesOn(name, record).length > 0).length,
         silent: statuses.get(name)?.reachable !== true,
         load: statuses.get(name)?.load ?? null,
       })),

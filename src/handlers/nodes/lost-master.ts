@@ -1,4 +1,4 @@
-import type { Existing } from '../../cluster/records.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Deps } from '../deps.ts';
 
@@ -21,7 +21,7 @@ const ACTIVE_STATES = new Set(['running', 'restarting', 'paused']);
 export function createLostMasterCheck(
   { peer, logger }: Pick<Deps, 'peer' | 'logger'>,
   signal: AbortSignal,
-): (app: Existing, live: readonly string[]) => Promise<void> {
+): (app: ExistingRecord, live: readonly string[]) => Promise<void> {
   const queried = new Set<string>();
 
   async function activeContainers(app: string, node: string): Promise<string[]> {

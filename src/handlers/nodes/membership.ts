@@ -1,9 +1,9 @@
 import { JOURNAL_PREFIX } from '../../app/keys.ts';
 import { loadRecords } from '../../cluster/records.ts';
-import { liveNames } from '../../cluster/view.ts';
+import { liveMemberNames } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Member } from '../../consul/members.ts';
-import { readJournal, unfinished } from '../../engine/journal.ts';
+import { readJournal, unfinishedSteps } from '../../engine/journal.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
 /** Permanent changes to the cluster's membership. */
@@ -24,10 +24,10 @@ export interface Membership {
 function findMember(node: string, members: readonly Member[]): Member {
   const member = members.find(({ name }) => name === node);
   if (member) return member;
-  throw noNode(node);
+  throw nodeNotFoundError(node);
 }
 
-export const noNode = (node: string): CoveyError =>
+export const nodeNotFoundError = (node: string): CoveyError =>
   new CoveyError('not-found', `There is no node ${node}.`, { hint: 'Run `covey nodes` to list the nodes.' });
 
 /**
@@ -35,7 +35,7 @@ export const noNode = (node: string): CoveyError =>
  * @throws CoveyError `not-found`, or `refused` if the node is not alive, is the only live node, or
  * is needed for Consul's majority
  */
-export function assertMayLeave(node: string, members: readonly Member[]): void {
+export function assertNodeMayLeave(node: string, members: readonly Member[]): void {
   const { state, server } = findMember(node, members);
   if (state !== 'alive') {
     throw new CoveyError(
@@ -47,14 +47,14 @@ export function assertMayLeave(node: string, members: readonly Member[]): void {
     );
   }
   const others = members.filter(({ name, state: otherState }) => name !== node && otherState !== 'left');
-  const alive = liveNames(others);
+  const alive = liveMemberNames(others);
   if (alive.length === 0) {
     throw new CoveyError('refused', `${node} cannot leave the cluster, because it is the only live node.`, {
       hint: 'To stop covey on the node, run `docker compose down` there.',
     });
   }
   const servers = others.filter((other) => other.server);
-  const liveServers = liveNames(servers);
+  const liveServers = liveMemberNames(servers);
   if (!server || liveServers.length > servers.length / 2) return;
   const failed = servers.filter(({ state: otherState }) => otherState !== 'alive').map(({ name }) => name);
   const hint = 'Bring the failed nodes back first, or remove them with `covey remove`.';
@@ -69,7 +69,7 @@ export function assertMayLeave(node: string, members: readonly Member[]): void {
  * Checks that the node is not the master or the slave of any app.
  * @throws CoveyError `refused`, also if a record is unreadable and may therefore name the node
  */
-export async function assertWithoutApps(
+export async function assertNodeHasNoApps(
   node: string,
   { kv, hint, signal }: { kv: Kv; hint: string; signal: AbortSignal },
 ): Promise<void> {
@@ -92,7 +92,7 @@ export async function assertWithoutApps(
  * Checks that the node runs no member of a quorum service.
  * @throws CoveyError `refused`
  */
-export async function assertNoMember(node: string, kv: Kv, signal: AbortSignal): Promise<void> {
+export async function assertNoQuorumMember(node: string, kv: Kv, signal: AbortSignal): Promise<void> {
   const { readable } = await loadRecords(kv, signal);
   const parts = readable.flatMap(({ name, record: { balanced } }) =>
     balanced?.quorum && balanced.nodes.includes(node) ? [`${balanced.quorum.join(', ')} of ${name}`] : [],
@@ -107,12 +107,12 @@ export async function assertNoMember(node: string, kv: Kv, signal: AbortSignal):
  * Checks that no unfinished operation has a step on the node.
  * @throws CoveyError `refused`
  */
-export async function assertIdle(node: string, kv: Kv, signal: AbortSignal): Promise<void> {
+export async function assertNoOperationOnNode(node: string, kv: Kv, signal: AbortSignal): Promise<void> {
   for (const { key } of await kv.list(JOURNAL_PREFIX, { signal, consistent: true })) {
     const app = key.slice(JOURNAL_PREFIX.length);
     const entry = (await readJournal(kv, app, signal))?.entry;
     if (!entry) continue;
-    const steps = entry.committed ? unfinished(entry) : entry.steps;
+    const steps = entry.committed ? unfinishedSteps(entry) : entry.steps;
     if (!steps.some((step) => step.node === node)) continue;
     throw new CoveyError('refused', `An unfinished ${entry.operation} of ${app} still needs ${node}.`, {
       hint: `Wait until \`covey history ${app}\` shows that it has finished. If its coordinator has died, another peer recovers the operation within a minute.`,

@@ -1,12 +1,12 @@
 import { lockKey } from '../../app/keys.ts';
-import { readHolder } from '../../consul/lock-holder.ts';
+import { parseLockHolder } from '../../consul/lock-holder.ts';
 import { loadHistory } from '../../engine/operations/log.ts';
 import { requestIdOf } from '../../engine/operations/request.ts';
 import type { Progress } from '../../generated/covey/v1/Progress.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
-import type { Handlers, StreamHandler } from '../../rpc/handler.ts';
+import type { RpcHandlers, StreamHandler } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 
 /** How many of this peer's latest operations are retained. Each takes a few KB. */
@@ -97,13 +97,13 @@ export function createProgressLog(): ProgressLog {
 }
 
 /** Streams the progress of an operation that this peer coordinates. */
-export const stepsHere =
-  (log: Pick<ProgressLog, 'follow'>): Handlers['Peer']['Steps'] =>
+export const nodeStepsHandler =
+  (log: Pick<ProgressLog, 'follow'>): RpcHandlers['Peer']['Steps'] =>
   ({ app, id }, { signal }) =>
     log.follow(app, id, signal);
 
 /** Streams the progress of any operation from its coordinator. */
-export function steps(deps: Pick<Deps, 'kv' | 'peer'>): Handlers['Cluster']['Steps'] {
+export function stepsHandler(deps: Pick<Deps, 'kv' | 'peer'>): RpcHandlers['Cluster']['Steps'] {
   return async function* ({ app, id }, { signal }) {
     yield* deps
       .peer(await coordinatorOf(deps, app, id, signal))
@@ -121,7 +121,7 @@ async function coordinatorOf(
   const finished = history?.findLast((each) => each.id === id);
   if (finished) return finished.coordinator;
   const lock = await kv.get(lockKey(app), { signal });
-  const holder = lock?.session === undefined ? undefined : readHolder(lock.value);
+  const holder = lock?.session === undefined ? undefined : parseLockHolder(lock.value);
   if (holder?.requestId === id) return holder.node;
   throw new CoveyError('not-found', `There is no operation ${id} on ${app}.`, {
     hint: `Run \`covey history ${app}\` to list the recent operations.`,

@@ -1,8 +1,8 @@
 import type { ActionOptions } from '../../engine/actions/action.ts';
 import { actionSchema, type NodeActions } from '../../engine/actions/table.ts';
 import type { Fences } from '../../engine/guards/fences.ts';
-import type { Turns } from '../../engine/guards/turns.ts';
-import { heard, streamed } from '../../engine/operations/progress.ts';
+import type { StepTurns } from '../../engine/guards/turns.ts';
+import { streamMessages, withHeartbeat } from '../../engine/operations/progress.ts';
 import type { Action } from '../../engine/plan.ts';
 import type { StepEvent } from '../../generated/covey/v1/StepEvent.ts';
 import type { StepRequest__Output } from '../../generated/covey/v1/StepRequest.ts';
@@ -14,13 +14,13 @@ export interface StepDeps {
   actions: NodeActions;
   fences: Fences;
   faults: Faults;
-  turns: Turns;
+  turns: StepTurns;
   /** Called before each step is run or undone. `by` is the name of the caller. */
   watch(app: string, by: string, action: Action, undoes: boolean): void;
 }
 
 /** Handles the Peer call `RunStep`, which runs one action of an operation on this node. */
-export function runStep(deps: StepDeps): StreamHandler<StepRequest__Output, StepEvent> {
+export function runStepHandler(deps: StepDeps): StreamHandler<StepRequest__Output, StepEvent> {
   return createStepHandler(deps, false, async (action, _result, options) => {
     await deps.faults.reach(`run:${action.kind}`, options.signal);
     const result = await deps.actions.run(action, options);
@@ -30,7 +30,7 @@ export function runStep(deps: StepDeps): StreamHandler<StepRequest__Output, Step
 }
 
 /** Handles the Peer call `UndoStep`, which undoes one action on this node. */
-export function undoStep(deps: StepDeps): StreamHandler<StepRequest__Output, StepEvent> {
+export function undoStepHandler(deps: StepDeps): StreamHandler<StepRequest__Output, StepEvent> {
   return createStepHandler(deps, true, async (action, result, options) => {
     await deps.faults.reach(`undo:${action.kind}`, options.signal);
     return deps.actions.undo(action, result, options);
@@ -43,7 +43,7 @@ function createStepHandler(
   work: (action: Action, result: unknown, options: ActionOptions) => Promise<unknown>,
 ): StreamHandler<StepRequest__Output, StepEvent> {
   return (request, context) =>
-    streamed(async (emit) => {
+    streamMessages(async (emit) => {
       const { app, fence, operationId: operation } = request;
       const action = readAction(request.action);
       await fences.pass(app, fence);
@@ -51,7 +51,7 @@ function createStepHandler(
       // The heartbeat needs a text, because events with an empty detail are not forwarded.
       let last = { percent: -1, detail: 'still in progress' };
       const emitLast = () => emit({ ...last, result: '' });
-      const result = await heard(emitLast, (resetHeartbeat) =>
+      const result = await withHeartbeat(emitLast, (resetHeartbeat) =>
         turns.take({ app, fence, undoes }, context.signal, (signal) => {
           watch(app, context.caller.name, action, undoes);
           return work(action, earlierResult, {

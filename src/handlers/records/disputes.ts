@@ -2,23 +2,23 @@ import { randomUUID } from 'node:crypto';
 import { withOperation } from '../../app/history.ts';
 import { projectOf } from '../../app/identity.ts';
 import { lockKey } from '../../app/keys.ts';
-import { type Dispute, readApp, type View } from '../../cluster/view.ts';
-import { type Survey, surveyResult } from '../../engine/actions/survey.ts';
+import { type ClusterView, type RecordConflict, readApp } from '../../cluster/view.ts';
+import { type NodeSurvey, surveyResult } from '../../engine/actions/survey.ts';
 import {
   acceptConsulRecord,
-  readRecord,
   recordChangedError,
   restoreKnownRecord,
+  tryReadRecord,
 } from '../../engine/operations/known-record.ts';
-import { noteOperation } from '../../engine/operations/log.ts';
-import { prepareByItself } from '../../engine/operations/prepare-by-itself.ts';
-import { volumeList } from '../../engine/planner/snapshot-choice.ts';
+import { updateHistory } from '../../engine/operations/log.ts';
+import { prepareInBackground } from '../../engine/operations/prepare-by-itself.ts';
+import { formatVolumeList } from '../../engine/planner/snapshot-choice.ts';
 import type { DisputedRecord } from '../../generated/covey/v1/DisputedRecord.ts';
 import type { DisputedVolume } from '../../generated/covey/v1/DisputedVolume.ts';
 import type { RecordSummary } from '../../generated/covey/v1/RecordSummary.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Problem } from '../../lib/problem.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import { liveMember } from '../apps/targets.ts';
 import type { Deps } from '../deps.ts';
 import { statusProblem } from '../status/reasons.ts';
@@ -26,10 +26,10 @@ import { statusProblem } from '../status/reasons.ts';
 /** How long a call waits until this node's view shows the resolved conflicts. */
 const VIEW_UPDATE_TIMEOUT_MS = 5_000;
 
-const disputesOf = (view: Pick<View, 'disputes'>): readonly Dispute[] => view.disputes ?? [];
+const disputesOf = (view: Pick<ClusterView, 'disputes'>): readonly RecordConflict[] => view.disputes ?? [];
 
 /** Returns a problem for each app whose record in Consul is missing or outdated. */
-export function disputeProblems(view: Pick<View, 'disputes'>): Problem[] {
+export function disputeProblems(view: Pick<ClusterView, 'disputes'>): Problem[] {
   return disputesOf(view).map(({ app, known, said: inConsul }) => {
     const describe = (value: string) => {
       const { master } = summarizeRecord(app, value);
@@ -48,9 +48,9 @@ export function disputeProblems(view: Pick<View, 'disputes'>): Problem[] {
 /**
  * Handles `Records`, which lists the apps whose record in Consul differs from the last known one.
  */
-export function records(
+export function recordsHandler(
   deps: Pick<Deps, 'memory' | 'fenceWithoutLock' | 'performerFor' | 'bounds'>,
-): Handlers['Cluster']['Records'] {
+): RpcHandlers['Cluster']['Records'] {
   return async (_, { signal }) => ({
     records: await Promise.all(
       disputesOf(deps.memory.view()).map(async (dispute) => {
@@ -68,7 +68,7 @@ export function records(
   });
 }
 
-export function settleRecords(deps: Deps): Handlers['Cluster']['SettleRecords'] {
+export function settleRecordsHandler(deps: Deps): RpcHandlers['Cluster']['SettleRecords'] {
   return async ({ apps, accept: accepts }, { signal, caller }) => {
     const all = disputesOf(deps.memory.view());
     const selected = apps.length === 0 ? all : [...new Set(apps)].map((app) => findDispute(all, app));
@@ -87,7 +87,7 @@ export function settleRecords(deps: Deps): Handlers['Cluster']['SettleRecords'] 
           { app, by: caller.name },
           `Resolved a record conflict with \`covey ${description.operation}\``,
         );
-        await noteOperation({ ...deps, app, guard: lock.guard }, (history) =>
+        await updateHistory({ ...deps, app, guard: lock.guard }, (history) =>
           withOperation(history, {
             ...description,
             id: requestId,
@@ -114,7 +114,7 @@ export function settleRecords(deps: Deps): Handlers['Cluster']['SettleRecords'] 
  */
 async function assertAcceptable(
   deps: Deps,
-  selected: readonly Dispute[],
+  selected: readonly RecordConflict[],
   signal: AbortSignal,
 ): Promise<void> {
   const members = await deps.members();
@@ -127,7 +127,7 @@ async function assertAcceptable(
   }
 }
 
-function findDispute(all: readonly Dispute[], app: string): Dispute {
+function findDispute(all: readonly RecordConflict[], app: string): RecordConflict {
   const found = all.find((each) => each.app === app);
   if (found) return found;
   throw new CoveyError('not-found', `${app} has no record conflict.`, {
@@ -141,7 +141,7 @@ function findDispute(all: readonly Dispute[], app: string): Dispute {
  */
 async function waitForView(
   { memory }: Deps,
-  selected: readonly Dispute[],
+  selected: readonly RecordConflict[],
   signal: AbortSignal,
 ): Promise<void> {
   const isOpen = () => disputesOf(memory.view()).some(({ app }) => selected.some((each) => each.app === app));
@@ -151,7 +151,7 @@ async function waitForView(
     if (!isOpen()) return;
 }
 
-const toDisputedRecord = ({ app, known, said: inConsul }: Dispute): DisputedRecord => ({
+const toDisputedRecord = ({ app, known, said: inConsul }: RecordConflict): DisputedRecord => ({
   app,
   known: summarizeRecord(app, known),
   consul: inConsul === null ? null : summarizeRecord(app, inConsul),
@@ -174,17 +174,17 @@ type SurveyDeps = Pick<Deps, 'fenceWithoutLock' | 'performerFor' | 'bounds'>;
  */
 async function surveyDisputedVolumes(
   deps: SurveyDeps,
-  { app, known, said: inConsul }: Pick<Dispute, 'app' | 'known' | 'said'>,
+  { app, known, said: inConsul }: Pick<RecordConflict, 'app' | 'known' | 'said'>,
   signal: AbortSignal,
 ): Promise<DisputedVolume[]> {
-  const current = readRecord(app, known);
-  const next = inConsul === null ? undefined : readRecord(app, inConsul);
+  const current = tryReadRecord(app, known);
+  const next = inConsul === null ? undefined : tryReadRecord(app, inConsul);
   if (next === undefined || next.master === current?.master) return [];
   const local = [next, current].flatMap((record) => record?.outside?.volumes ?? []);
   const volumes = [...new Set([...next.volumes, ...local])];
   if (volumes.length === 0) return [];
   const nextSurvey = await surveyVolumes(deps, { app, node: next.master, volumes }, signal);
-  const isAbsent = (volume: string, { volumes, replicas }: Survey) =>
+  const isAbsent = (volume: string, { volumes, replicas }: NodeSurvey) =>
     !volumes.includes(volume) && !(volume in replicas);
   // Compose does not create a volume that no service uses, so a volume that is on neither node is
   // not missing.
@@ -211,7 +211,7 @@ function assertHasData(app: string, master: string, volumes: readonly DisputedVo
   const hint = `To move the app with its data, run \`covey records restore ${app}\`, then \`covey move ${app} --to ${master}\`.`;
   throw new CoveyError(
     'refused',
-    `Consul's record of ${app} names ${master} as the master, but that node has neither a live copy nor a snapshot of ${volumeList(missing)}.`,
+    `Consul's record of ${app} names ${master} as the master, but that node has neither a live copy nor a snapshot of ${formatVolumeList(missing)}.`,
     { hint },
   );
 }
@@ -220,10 +220,14 @@ async function surveyVolumes(
   { fenceWithoutLock: fenceOfNobody, performerFor, bounds }: SurveyDeps,
   { app, node, volumes }: { app: string; node: string; volumes: string[] },
   signal: AbortSignal,
-): Promise<Survey> {
+): Promise<NodeSurvey> {
   const deadline = AbortSignal.any([signal, AbortSignal.timeout(bounds.examine)]);
   const query = { name: app, project: projectOf(app), volumes, replicas: true };
-  return prepareByItself({ node, fenceWithoutLock: fenceOfNobody, performerFor }, app, deadline, async (step) =>
-    surveyResult.parse(await step('inspect the volumes and snapshots', { kind: 'survey', ...query })),
+  return prepareInBackground(
+    { node, fenceWithoutLock: fenceOfNobody, performerFor },
+    app,
+    deadline,
+    async (step) =>
+      surveyResult.parse(await step('inspect the volumes and snapshots', { kind: 'survey', ...query })),
   );
 }

@@ -1,7 +1,7 @@
 import { basename, join } from 'node:path';
 import type { ReleaseRequest__Output } from '../../generated/covey/v1/ReleaseRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 
 export interface ReleaseDeps {
   /** Returns the full paths of an app's release directories on this node. */
@@ -18,7 +18,7 @@ export interface ReleaseDeps {
  * Returns the path of the requested release directory. The name is only compared with existing
  * directories and never used to build a path. Errors: `not-found`.
  */
-export async function folderOf(
+export async function findReleaseDirectory(
   { deployments, putAway }: Pick<ReleaseDeps, 'deployments' | 'putAway'>,
   { app, folder, gitOnly }: Pick<ReleaseRequest__Output, 'app' | 'folder' | 'gitOnly'>,
 ): Promise<string> {
@@ -33,9 +33,9 @@ export async function folderOf(
  * Handles the Peer call `Release`, which sends a release to a node that runs version 0.1.0 or has
  * no certificates.
  */
-export function release(deps: ReleaseDeps): Handlers['Peer']['Release'] {
+export function releaseHandler(deps: ReleaseDeps): RpcHandlers['Peer']['Release'] {
   return async function* (request, { signal }) {
-    const dir = await folderOf(deps, request);
+    const dir = await findReleaseDirectory(deps, request);
     let total = 0;
     for await (const data of deps.pack(request.gitOnly ? join(dir, '.git') : dir, signal)) {
       total += data.length;

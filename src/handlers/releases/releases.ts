@@ -1,27 +1,33 @@
 import { projectOf } from '../../app/identity.ts';
 import { RELEASES_PREFIX } from '../../app/keys.ts';
 import { parseDeployDate } from '../../app/record.ts';
-import { findRelease, idsOf, movedTo, type PastRelease, parseReleases } from '../../app/releases.ts';
-import type { Existing } from '../../cluster/records.ts';
+import {
+  findRelease,
+  type PastRelease,
+  parseReleases,
+  releaseImageIds,
+  releaseMovedTo,
+} from '../../app/releases.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
 import { findApp, loadRecords } from '../../cluster/records.ts';
 import { loadReleases } from '../../cluster/releases.ts';
-import { liveNames } from '../../cluster/view.ts';
+import { liveMemberNames } from '../../cluster/view.ts';
 import type { DeployInput } from '../../engine/planner/deploy-input.ts';
-import type { Choice } from '../../engine/planner/snapshot-choice.ts';
+import type { SnapshotChoice } from '../../engine/planner/snapshot-choice.ts';
 import type { NodeSnapshotsReply } from '../../generated/covey/v1/NodeSnapshotsReply.ts';
 import type { PastRelease as PastReleaseMessage } from '../../generated/covey/v1/PastRelease.ts';
 import type { ReleasesReply } from '../../generated/covey/v1/ReleasesReply.ts';
 import type { RollbackRequest__Output } from '../../generated/covey/v1/RollbackRequest.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import { assertSnapshotName, parseSnapshotName } from '../../volumes/snapshot-name.ts';
 import type { Deps } from '../deps.ts';
 
-export function releases(deps: Deps): Handlers['Cluster']['Releases'] {
+export function releasesHandler(deps: Deps): RpcHandlers['Cluster']['Releases'] {
   return async ({ app }, { signal }) => {
     if (app === '') return await allReleases(deps, signal);
     const existing = findApp(await loadRecords(deps.kv, signal), app);
-    return await releasesOf(deps, existing, signal);
+    return await listAppReleases(deps, existing, signal);
   };
 }
 
@@ -55,9 +61,9 @@ const summarizeRelease = ({ record, ended }: PastRelease) => ({
  * Lists an app's releases, with their missing snapshots and the node that has their images. Errors:
  * `invalid` if the stored list is unreadable.
  */
-export async function releasesOf(
+export async function listAppReleases(
   deps: Pick<Deps, 'kv' | 'peer' | 'bounds' | 'members' | 'insecure'>,
-  { name: app, record }: Existing,
+  { name: app, record }: ExistingRecord,
   signal: AbortSignal,
 ): Promise<{ problem: string; releases: PastReleaseMessage[] }> {
   const stored = await loadReleases(deps.kv, app, signal);
@@ -65,15 +71,17 @@ export async function releasesOf(
   let masterReply: NodeSnapshotsReply = {};
   let problem = '';
   try {
-    masterReply = await deps.peer(record.master).Snapshots(heldOf(app, stored), { signal: deadline });
+    masterReply = await deps
+      .peer(record.master)
+      .Snapshots(releaseInventoryRequest(app, stored), { signal: deadline });
   } catch (thrown) {
     problem = `${record.master}: ${asCoveyError(thrown).message}`;
   }
   const { master } = record;
   const { images: here = [] } = masterReply;
-  const ids = problem === '' ? stored.flatMap(({ images }) => idsOf(images)) : [];
+  const ids = problem === '' ? stored.flatMap(({ images }) => releaseImageIds(images)) : [];
   const hasAllImages = ids.every((id) => here.includes(id));
-  const lookup = { app, master, live: hasAllImages ? [] : liveNames(await deps.members()), signal };
+  const lookup = { app, master, live: hasAllImages ? [] : liveMemberNames(await deps.members()), signal };
   const holders = await findImagesByNode(deps, lookup, { ids, here });
   return {
     problem,
@@ -88,7 +96,7 @@ export async function releasesOf(
         missing: problem === '' ? snapshots.filter((name) => !masterReply.snapshots?.includes(name)) : [],
         hasImages: from === master,
         imagesFrom: from === master ? '' : (from ?? ''),
-        movedTo: movedTo(stored, at) ?? '',
+        movedTo: releaseMovedTo(stored, at) ?? '',
       };
     }),
   };
@@ -97,13 +105,13 @@ export async function releasesOf(
 /**
  * Returns the `Snapshots` request that asks a node for the snapshots and images of these releases.
  */
-export function heldOf(
+export function releaseInventoryRequest(
   app: string,
   releases: readonly PastRelease[],
 ): { project: string; volumes: string[]; images: string[] } {
   const names = releases.flatMap(({ ended }) => Object.values(ended?.snapshots ?? {}));
   const volumes = names.flatMap((name) => parseSnapshotName(name)?.volume ?? []);
-  const images = releases.flatMap((release) => idsOf(release.images));
+  const images = releases.flatMap((release) => releaseImageIds(release.images));
   return { project: projectOf(app), volumes: [...new Set(volumes)], images: [...new Set(images)] };
 }
 
@@ -142,7 +150,7 @@ async function findImagesByNode(
 function queryNodes(
   { peer, bounds }: Pick<Deps, 'peer' | 'bounds'>,
   nodes: readonly string[],
-  request: ReturnType<typeof heldOf>,
+  request: ReturnType<typeof releaseInventoryRequest>,
   signal: AbortSignal,
 ): Promise<(NodeSnapshotsReply & { node: string })[]> {
   const replies = nodes.map(async (node) => {
@@ -164,7 +172,7 @@ function imageSourceOf(
   holders: ImagesByNode,
   master: string,
 ): string | undefined {
-  const ids = idsOf(images);
+  const ids = releaseImageIds(images);
   const has = (node: string, id: string) => holders.get(node)?.includes(id) ?? false;
   const missing = ids.filter((id) => !has(master, id));
   if (ids.length === 0) return undefined;
@@ -182,7 +190,7 @@ export async function locateImages(
   images: PastRelease['images'],
 ): Promise<DeployInput['images']> {
   const { app, master, signal } = lookup;
-  const ids = idsOf(images);
+  const ids = releaseImageIds(images);
   const request = { project: projectOf(app), volumes: [], images: ids };
   const { images: here = [] } = await deps.peer(master).Snapshots(request, { signal });
   const node = imageSourceOf(images, await findImagesByNode(deps, lookup, { ids, here }), master);
@@ -194,8 +202,8 @@ export async function locateImages(
  * @throws CoveyError those of `findRelease`; `conflict` if the running release is not the one for
  * which the plan was shown
  */
-export function findTarget(
-  { name, record }: Existing,
+export function findRollbackTarget(
+  { name, record }: ExistingRecord,
   releases: readonly PastRelease[],
   { to, from }: Pick<RollbackRequest__Output, 'to' | 'from'>,
 ): PastRelease {
@@ -214,12 +222,12 @@ export function findTarget(
  * Checks, before anything is changed, that the app's master has every snapshot to be restored.
  * @throws CoveyError `refused`, naming the missing snapshots and the nodes that have them
  */
-export async function assertHeld(
+export async function assertSnapshotsOnMaster(
   deps: Pick<Deps, 'peer' | 'bounds'>,
   options: {
-    existing: Existing;
+    existing: ExistingRecord;
     target: PastRelease;
-    choices: readonly Choice[];
+    choices: readonly SnapshotChoice[];
     held: NodeSnapshotsReply;
     live: readonly string[];
     signal: AbortSignal;
@@ -230,7 +238,7 @@ export async function assertHeld(
   const missing = choices.filter(({ snapshot }) => !held.snapshots?.includes(snapshot.name));
   if (missing.length === 0) return;
   const others = live.filter((node) => node !== master);
-  const elsewhere = await queryNodes(deps, others, heldOf(existing.name, [target]), signal);
+  const elsewhere = await queryNodes(deps, others, releaseInventoryRequest(existing.name, [target]), signal);
   const lines = missing.map(({ volume, snapshot: { name } }) => {
     const holders = elsewhere.filter(({ snapshots }) => snapshots?.includes(name)).map(({ node }) => node);
     const where = holders.length > 0 ? `found on ${holders.join(', ')}` : 'not found on any live node';
@@ -246,7 +254,7 @@ export async function assertHeld(
 }
 
 /** Returns the snapshots that were retained with a release, limited to `volumes`. */
-export function choicesOf({ ended }: PastRelease, volumes: readonly string[]): Choice[] {
+export function releaseSnapshotChoices({ ended }: PastRelease, volumes: readonly string[]): SnapshotChoice[] {
   return Object.entries(ended?.snapshots ?? {})
     .filter(([volume]) => volumes.includes(volume))
     .map(([volume, name]) => ({ volume, snapshot: assertSnapshotName(name) }));

@@ -1,7 +1,7 @@
 import { CoveyError } from '../../lib/errors.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { SecretKey } from '../../secrets/cipher.ts';
-import { assertEncrypted } from '../nodes/certificates.ts';
+import { assertPeersUseTls } from '../nodes/certificates.ts';
 
 export interface SecretKeyDeps {
   /** False without TLS, in which case the caller is not authenticated and traffic can be read. */
@@ -15,9 +15,9 @@ export interface SecretKeyDeps {
  * Sends the encryption key for secrets to another node. If the request has `from`, fetches the key
  * from that node instead.
  */
-export function secretKey({ encrypted, find, take }: SecretKeyDeps): Handlers['Peer']['SecretKey'] {
+export function secretKeyHandler({ encrypted, find, take }: SecretKeyDeps): RpcHandlers['Peer']['SecretKey'] {
   return async ({ fingerprint, from }, { signal }) => {
-    assertEncrypted(encrypted);
+    assertPeersUseTls(encrypted);
     if (from !== '') {
       await take(fingerprint, from, signal);
       return {};

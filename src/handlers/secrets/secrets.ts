@@ -1,22 +1,27 @@
 import { findIdentity } from '../../app/identity.ts';
 import type { AppRecord } from '../../app/record.ts';
-import { assertReadable, known, loadRecords, noApp } from '../../cluster/records.ts';
+import {
+  appNotFoundError,
+  assertRecordReadable,
+  existingAppsOf,
+  loadRecords,
+} from '../../cluster/records.ts';
 import { assertBranch, assertRepo } from '../../git/names.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { CallContext, Handlers } from '../../rpc/handler.ts';
-import type { Holder } from '../../secrets/cipher.ts';
+import type { CallContext, RpcHandlers } from '../../rpc/handler.ts';
+import type { SecretHolder } from '../../secrets/cipher.ts';
 import { SECRET_NAME } from '../../secrets/kept.ts';
-import { MOST_BYTES } from '../../secrets/vault.ts';
+import { MAX_SECRET_BYTES } from '../../secrets/vault.ts';
 import type { Deps } from '../deps.ts';
 
-export type SecretsDeps = Pick<Deps, 'kv' | 'logger' | 'vault' | 'openPlace'>;
+export type SecretHandlerDeps = Pick<Deps, 'kv' | 'logger' | 'vault' | 'openPlace'>;
 
-type Cluster = Handlers['Cluster'];
+type Cluster = RpcHandlers['Cluster'];
 
 /**
  * Lists an app's stored secrets, and those that it needs but does not have. Never returns a value.
  */
-export function secrets(deps: SecretsDeps): Cluster['Secrets'] {
+export function secretsHandler(deps: SecretHandlerDeps): Cluster['Secrets'] {
   return async (request, call) => {
     const { app, owner, record } = await resolveApp(deps, request, call);
     const stored = await deps.vault.list({ app, owner }, call.signal);
@@ -31,7 +36,7 @@ export function secrets(deps: SecretsDeps): Cluster['Secrets'] {
   };
 }
 
-export function setSecret(deps: SecretsDeps): Cluster['SetSecret'] {
+export function setSecretHandler(deps: SecretHandlerDeps): Cluster['SetSecret'] {
   return async (request, call) => {
     const { signal, caller } = call;
     const { name } = request;
@@ -41,10 +46,10 @@ export function setSecret(deps: SecretsDeps): Cluster['SetSecret'] {
       throw new CoveyError('invalid', `The value of the secret ${name} is empty.`, {
         hint: 'Provide a value, or remove the secret with `covey secret remove`.',
       });
-    if (value.length > MOST_BYTES)
+    if (value.length > MAX_SECRET_BYTES)
       throw new CoveyError(
         'invalid',
-        `The value of the secret ${name} is larger than ${MOST_BYTES / 1024} KB.`,
+        `The value of the secret ${name} is larger than ${MAX_SECRET_BYTES / 1024} KB.`,
         {
           hint: 'Store larger data in a volume.',
         },
@@ -61,7 +66,7 @@ export function setSecret(deps: SecretsDeps): Cluster['SetSecret'] {
 const NO_TOKEN = 'none';
 
 async function createConsulToken(
-  { openPlace }: SecretsDeps,
+  { openPlace }: SecretHandlerDeps,
   { place, value }: { place: string; value: Uint8Array },
   { signal, caller }: CallContext,
 ): Promise<Buffer> {
@@ -84,7 +89,7 @@ async function createConsulToken(
   return Buffer.from((await openPlace(place, signal)) ?? NO_TOKEN);
 }
 
-export function removeSecret(deps: SecretsDeps): Cluster['RemoveSecret'] {
+export function removeSecretHandler(deps: SecretHandlerDeps): Cluster['RemoveSecret'] {
   return async (request, call) => {
     const { signal, caller } = call;
     const { name, force } = request;
@@ -109,7 +114,7 @@ export function removeSecret(deps: SecretsDeps): Cluster['RemoveSecret'] {
 }
 
 /** Re-encrypts all secrets with a new key. */
-export function rotateSecrets({ vault, logger }: SecretsDeps): Cluster['RotateSecrets'] {
+export function rotateSecretsHandler({ vault, logger }: SecretHandlerDeps): Cluster['RotateSecrets'] {
   return async (_, { signal, caller }) => {
     const result = await vault.rotate(signal);
     logger.info({ by: caller.name, ...result }, 'Re-encrypted all secrets with a new key');
@@ -142,22 +147,22 @@ const FULL_APP_NAME = /^[A-Za-z0-9._+-]+\.[0-9a-f]{5}$/;
  * assumed to belong to the caller. Errors: `not-found`, `invalid`, `conflict`.
  */
 async function resolveApp(
-  { kv, vault }: SecretsDeps,
+  { kv, vault }: SecretHandlerDeps,
   request: { app: string; repo: string; branch: string },
   { signal, caller }: CallContext,
-): Promise<Holder & { record: AppRecord | undefined }> {
+): Promise<SecretHolder & { record: AppRecord | undefined }> {
   const { repo, branch } = request;
   const records = await loadRecords(kv, signal);
   if (repo !== '') {
     assertRepo(repo);
     assertBranch(branch);
   }
-  const app = repo === '' ? request.app : findIdentity(repo, branch, known(records)).name;
-  assertReadable(records, app);
+  const app = repo === '' ? request.app : findIdentity(repo, branch, existingAppsOf(records)).name;
+  assertRecordReadable(records, app);
   const record = records.readable.find(({ name }) => name === app)?.record;
   const holder = { app, owner: record ? record.owner : caller.tenant?.name };
   if (record || repo !== '' || FULL_APP_NAME.test(app)) return { ...holder, record };
   // A destroyed app may still have secrets.
-  if (!/^[^/]+$/.test(app) || (await vault.list(holder, signal)).size === 0) throw noApp(app);
+  if (!/^[^/]+$/.test(app) || (await vault.list(holder, signal)).size === 0) throw appNotFoundError(app);
   return { ...holder, record };
 }

@@ -3,9 +3,9 @@ import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning } from '../../lib/warnings.ts';
-import type { Holder } from '../../secrets/cipher.ts';
+import type { SecretHolder } from '../../secrets/cipher.ts';
 import type { Vault } from '../../secrets/vault.ts';
-import { API_TOKEN } from '../apps/follow.ts';
+import { GIT_SERVER_TOKEN_SECRET } from '../apps/follow.ts';
 
 /**
  * Compares the app's stored secrets with those that the release requests. Returns a warning for the
@@ -14,7 +14,7 @@ import { API_TOKEN } from '../apps/follow.ts';
 export async function secretWarnings(
   vault: Pick<Vault, 'list'>,
   { host, variables = [] }: Pick<Release, 'host' | 'variables'>,
-  holder: Holder,
+  holder: SecretHolder,
   signal: AbortSignal,
 ): Promise<Problem[]> {
   // An older peer does not report what the release requests.
@@ -29,7 +29,7 @@ export async function secretWarnings(
     return [createWarning('secrets-unreadable', { message })];
   }
   const files = host.external.filter(({ kind }) => kind === 'secret');
-  const requested = new Set([API_TOKEN, ...[...files, ...variables].map(({ name }) => name)]);
+  const requested = new Set([GIT_SERVER_TOKEN_SECRET, ...[...files, ...variables].map(({ name }) => name)]);
   const unreceived = [...stored.keys()].filter((name) => !requested.has(name)).sort();
   const unset = variables
     .filter(({ name }) => !stored.has(name))

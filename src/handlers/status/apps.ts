@@ -1,11 +1,11 @@
-import { volumesOfEach } from '../../app/definition/schedules.ts';
+import { perNodeBtrfsVolumes } from '../../app/definition/schedules.ts';
 import type { Follow } from '../../app/follow.ts';
 import { lockKey } from '../../app/keys.ts';
-import { stayingPlaces } from '../../app/outside.ts';
+import { unreplicatedLocations } from '../../app/outside.ts';
 import { siteUrls } from '../../app/record.ts';
-import type { Existing } from '../../cluster/records.ts';
-import { noApp, type Records, recordsOf } from '../../cluster/records.ts';
-import { readHolder } from '../../consul/lock-holder.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
+import { type AppRecords, appNotFoundError, recordsOf } from '../../cluster/records.ts';
+import { parseLockHolder } from '../../consul/lock-holder.ts';
 import { loadHistory } from '../../engine/operations/log.ts';
 import type { App } from '../../generated/covey/v1/App.ts';
 import type { AppImage__Output as AppImage } from '../../generated/covey/v1/AppImage.ts';
@@ -13,25 +13,25 @@ import type { AppReply } from '../../generated/covey/v1/AppReply.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { releasesOf } from '../releases/releases.ts';
+import { listAppReleases } from '../releases/releases.ts';
 import { replicationProblems } from '../volumes/problems.ts';
 import { volumeRows } from '../volumes/volumes.ts';
-import { followingOf, followProblems } from './following.ts';
-import { ifHeard } from './happen.ts';
-import { told } from './history.ts';
+import { followProblems, toFollowingMessage } from './following.ts';
+import { ifAvailable } from './happen.ts';
+import { toPastOperationMessage } from './history.ts';
 import {
-  appState,
+  appHealthState,
   type ClusterHealth,
   clusterHealth,
   deadMasterProblems,
   lostSlaveProblems,
   unreachableNodeProblem,
 } from './outages.ts';
-import { queryImages } from './outdated.ts';
+import { queryAppImages } from './outdated.ts';
 import { type StatusReason, statusProblem } from './reasons.ts';
-import { balancedRows, quorumOf } from './services.ts';
+import { balancedRows, quorumRows } from './services.ts';
 import { siteCertificateProblems } from './site-certificates.ts';
 import { runtimeProblems } from './status.ts';
 
@@ -40,18 +40,18 @@ interface AppRow extends App {
   error: string;
 }
 
-export function apps({ memory }: Pick<Deps, 'memory'>): Handlers['Cluster']['Apps'] {
+export function appsHandler({ memory }: Pick<Deps, 'memory'>): RpcHandlers['Cluster']['Apps'] {
   return async () => {
     const { apps: cachedApps, maintenance } = memory.view();
     // The records are cached on disk, so they are listed even before any node has reported.
-    const health = ifHeard(() => clusterHealth(memory));
+    const health = ifAvailable(() => clusterHealth(memory));
     return { apps: appRows(recordsOf(cachedApps), maintenance, health, memory.follows()) };
   };
 }
 
 /** Returns a row for each record, sorted by name. The row of an unreadable record has the error. */
 function appRows(
-  records: Records,
+  records: AppRecords,
   inMaintenance: ReadonlySet<string>,
   health: ClusterHealth | undefined,
   follows: ReadonlyMap<string, Follow>,
@@ -59,7 +59,7 @@ function appRows(
   const readable = records.readable.map(({ name, record, index }) => ({
     ...balanceFieldsOf({ name, record, index }, health?.nodes),
     name,
-    state: health ? appState({ name, record, index }, health) : 'unknown',
+    state: health ? appHealthState({ name, record, index }, health) : 'unknown',
     repo: record.repo_url,
     branch: record.branch,
     master: record.master,
@@ -75,7 +75,7 @@ function appRows(
     owner: record.owner ?? '',
     cpus: record.takes?.cpus ?? 0,
     memoryBytes: record.takes?.memory ?? 0,
-    following: followingOf(follows.get(name)),
+    following: toFollowingMessage(follows.get(name)),
     trial: record.trial ? { of: record.trial.of, until: record.trial.until } : null,
   }));
   const unreadable = records.unreadable.map(({ name, index, error }) => ({
@@ -90,9 +90,9 @@ function appRows(
 /**
  * Returns the locations of the app's data that no other node has. Per-node volumes are excluded.
  */
-function unreplicatedOf(record: Existing['record']): string[] {
-  const perNode = volumesOfEach(record);
-  const locations = record.outside ? stayingPlaces(record.outside) : [];
+function unreplicatedOf(record: ExistingRecord['record']): string[] {
+  const perNode = perNodeBtrfsVolumes(record);
+  const locations = record.outside ? unreplicatedLocations(record.outside) : [];
   return [...locations.filter((location) => !perNode.includes(location)), ...(record.unnamed ?? [])];
 }
 
@@ -100,27 +100,27 @@ function unreplicatedOf(record: Existing['record']): string[] {
  * Returns the fields that describe how an app runs on several nodes. `even` is true if all of its
  * services are quorum services.
  */
-function balanceFieldsOf(app: Existing, nodes: readonly NodeStatus[] | undefined) {
+function balanceFieldsOf(app: ExistingRecord, nodes: readonly NodeStatus[] | undefined) {
   const balanced = balancedRows(app, nodes);
   const quorumServices = app.record.balanced?.quorum ?? [];
   const even =
     quorumServices.length > 0 && Object.keys(app.record.ct).every((each) => quorumServices.includes(each));
-  return { balanced, quorum: quorumOf(app, balanced), even };
+  return { balanced, quorum: quorumRows(app, balanced), even };
 }
 
-export function app(deps: Deps): Handlers['Cluster']['App'] {
+export function appHandler(deps: Deps): RpcHandlers['Cluster']['App'] {
   return async ({ app: name }, { signal }) => {
     const { apps, maintenance } = deps.memory.view();
     const records = recordsOf(apps.filter((each) => each.name === name));
     const health = clusterHealth(deps.memory);
     const follows = deps.memory.follows();
     const [row] = appRows(records, maintenance, health, follows);
-    if (row === undefined) throw noApp(name);
+    if (row === undefined) throw appNotFoundError(name);
     const [existing] = records.readable;
     const [outdatedImages, retained, lock, last] = await Promise.all([
       existing ? newerImages(deps, existing, signal) : [],
       // The releases of an unreadable record are not listed.
-      tryRead(async () => existing && releasesOf(deps, existing, signal)),
+      tryRead(async () => existing && listAppReleases(deps, existing, signal)),
       tryRead(() => loadLockHolder(deps, name, signal)),
       tryRead(async () => (await loadHistory(deps.kv, name, signal))?.at(-1)),
     ]);
@@ -146,7 +146,7 @@ export function app(deps: Deps): Handlers['Cluster']['App'] {
       releases,
       releasesKnown: problem === '',
       lock: lock.value ?? null,
-      lastOperation: last.value ? told(last.value) : null,
+      lastOperation: last.value ? toPastOperationMessage(last.value) : null,
       outdated: outdatedImages,
       details: problems.map((each) => ({ ...each, since: deps.problemTimes.since(each) })),
       problems: problems.map(problemText),
@@ -159,10 +159,10 @@ const REGISTRY_WAIT_MS = 1_000;
 
 async function newerImages(
   { peer }: Pick<Deps, 'peer'>,
-  { name: app, record }: Existing,
+  { name: app, record }: ExistingRecord,
   signal: AbortSignal,
 ): Promise<AppImage[]> {
-  const query = queryImages(peer, record.master, { app, now: false, withinMs: REGISTRY_WAIT_MS }, signal);
+  const query = queryAppImages(peer, record.master, { app, now: false, withinMs: REGISTRY_WAIT_MS }, signal);
   // The error is ignored: an unreachable master is reported as a problem, and an older one does not
   // have this call.
   const images = await query.catch(() => []);
@@ -187,7 +187,7 @@ async function tryRead<T>(read: () => Promise<T>): Promise<{ value?: T; error?: 
 async function loadLockHolder({ kv }: Pick<Deps, 'kv'>, name: string, signal: AbortSignal) {
   const entry = await kv.get(lockKey(name), { signal });
   if (entry?.session === undefined) return undefined;
-  const holder = readHolder(entry.value);
+  const holder = parseLockHolder(entry.value);
   if (holder === undefined) return {};
   const { operation, node, by = '', since, requestId } = holder;
   return { operation, node, by, since: Date.parse(since) || 0, requestId };
@@ -196,7 +196,7 @@ async function loadLockHolder({ kv }: Pick<Deps, 'kv'>, name: string, signal: Ab
 /** Describes an app from the nodes' reports. `records` must contain only this app. */
 function describeApp(
   row: App,
-  records: Records,
+  records: AppRecords,
   health: ClusterHealth,
   now: number,
 ): Required<Pick<AppReply, 'app' | 'nodes' | 'containers' | 'volumes' | 'quarantines'>> & {

@@ -1,6 +1,6 @@
 import type { Follow } from '../../app/follow.ts';
 import { formatHours } from '../../app/hours.ts';
-import type { Existing } from '../../cluster/records.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
 import type { Following } from '../../generated/covey/v1/Following.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { statusProblem } from './reasons.ts';
@@ -8,7 +8,7 @@ import { statusProblem } from './reasons.ts';
 type Follows = ReadonlyMap<string, Follow>;
 
 /** Converts an app's follow settings to their API message. Returns null if it follows no branch. */
-export function followingOf(follow: Follow | undefined): Following | null {
+export function toFollowingMessage(follow: Follow | undefined): Following | null {
   if (follow === undefined) return null;
   const { by, hours, waiting, trials = '', reportError } = follow;
   return {
@@ -21,7 +21,7 @@ export function followingOf(follow: Follow | undefined): Following | null {
 }
 
 /** Returns a problem for each failed automatic deploy and each failed merge request preview. */
-export function followProblems(apps: readonly Existing[], follows: Follows): Problem[] {
+export function followProblems(apps: readonly ExistingRecord[], follows: Follows): Problem[] {
   const deploys = waitingCommits(apps, follows).flatMap(
     ({ app, branch, waiting: { commit, why, failed } }) => {
       if (!failed) return [];
@@ -56,7 +56,7 @@ export function followProblems(apps: readonly Existing[], follows: Follows): Pro
 }
 
 /** Returns a notice for each new commit whose automatic deploy is delayed on purpose. */
-export function followNotices(apps: readonly Existing[], follows: Follows): Problem[] {
+export function followNotices(apps: readonly ExistingRecord[], follows: Follows): Problem[] {
   return waitingCommits(apps, follows)
     .filter(({ waiting }) => !waiting.failed)
     .map(({ app, branch, waiting: { commit, why } }) =>
@@ -70,7 +70,7 @@ export function followNotices(apps: readonly Existing[], follows: Follows): Prob
 
 const shortCommit = (commit: string): string => commit.slice(0, 10);
 
-function waitingCommits(apps: readonly Existing[], follows: Follows) {
+function waitingCommits(apps: readonly ExistingRecord[], follows: Follows) {
   return apps.flatMap(({ name: app, record: { branch } }) => {
     const waiting = follows.get(app)?.waiting;
     return waiting ? [{ app, branch, waiting }] : [];

@@ -1,9 +1,14 @@
-import { recordedIn, type View } from '../../cluster/view.ts';
+import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sleep.ts';
-import { diff } from '../../occurrences/diff.ts';
-import type { Occurrence } from '../../occurrences/occurrence.ts';
-import { carriedOver, hasTold, type Replica, type Seen } from '../../occurrences/seen.ts';
+import { diffObservations } from '../../occurrences/diff.ts';
+import type { ClusterEvent } from '../../occurrences/occurrence.ts';
+import {
+  type ClusterObservation,
+  fillFromPrevious,
+  hasReportedState,
+  type ObservedReplica,
+} from '../../occurrences/seen.ts';
 import { replicationProblems } from '../volumes/problems.ts';
 import { volumeRows } from '../volumes/volumes.ts';
 import type { Memory } from './memory.ts';
@@ -12,25 +17,25 @@ import type { ProblemTimes } from './problem-times.ts';
 /** The longest time between two observations. A replica can become late without any change. */
 const OBSERVE_INTERVAL_MS = 5_000;
 
-export interface Happened {
-  occurrence: Occurrence;
-  seen: Seen;
+export interface ObservedClusterEvent {
+  occurrence: ClusterEvent;
+  seen: ClusterObservation;
 }
 
 /**
  * Yields the cluster events that this node observes from now on. Calls `ready` after the first
  * observation, with which later ones are compared.
  */
-export async function* happen(
-  deps: SeeingDeps,
+export async function* watchClusterEvents(
+  deps: ClusterEventDeps,
   signal: AbortSignal,
   ready: () => void = () => undefined,
-): AsyncGenerator<Happened, void, undefined> {
-  let previous: Seen | undefined;
+): AsyncGenerator<ObservedClusterEvent, void, undefined> {
+  let previous: ClusterObservation | undefined;
   for await (const _ of atLeastEvery(OBSERVE_INTERVAL_MS, deps.memory.changes, signal)) {
     const current = observeCluster(deps, Date.now());
-    const seen = previous === undefined ? current : carriedOver(previous, current);
-    const events = previous === undefined ? [] : diff(previous, seen);
+    const seen = previous === undefined ? current : fillFromPrevious(previous, current);
+    const events = previous === undefined ? [] : diffObservations(previous, seen);
     if (previous === undefined) ready();
     previous = seen;
     for (const occurrence of events) yield { occurrence, seen };
@@ -62,7 +67,7 @@ async function* atLeastEvery(
   }
 }
 
-export type SeeingDeps = {
+export type ClusterEventDeps = {
   /** The name of this node. */
   node: string;
   memory: Pick<Memory, 'nodes' | 'members' | 'view' | 'consulAnswers' | 'changes'>;
@@ -71,9 +76,12 @@ export type SeeingDeps = {
 };
 
 /** Returns the current state of the cluster according to this node's cache. */
-function observeCluster({ node: self, memory, problemTimes }: SeeingDeps, at: number): Seen {
-  const nodes = ifHeard(() => memory.nodes()) ?? [];
-  const view = ifHeard(() => memory.view());
+function observeCluster(
+  { node: self, memory, problemTimes }: ClusterEventDeps,
+  at: number,
+): ClusterObservation {
+  const nodes = ifAvailable(() => memory.nodes()) ?? [];
+  const view = ifAvailable(() => memory.view());
   return {
     at,
     self,
@@ -81,7 +89,7 @@ function observeCluster({ node: self, memory, problemTimes }: SeeingDeps, at: nu
     view,
     problems: problemTimes?.lasting() ?? [],
     consulAnswers: memory.consulAnswers(),
-    members: ifHeard(() => memory.members()),
+    members: ifAvailable(() => memory.members()),
     replicas: view === undefined ? [] : replicasOf(view, nodes, at),
   };
 }
@@ -90,7 +98,7 @@ function observeCluster({ node: self, memory, problemTimes }: SeeingDeps, at: nu
  * Returns undefined if `read` throws `unavailable`, as it does on a peer that has just started and
  * has not received the data yet.
  */
-export function ifHeard<T>(read: () => T): T | undefined {
+export function ifAvailable<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch (thrown) {
@@ -99,10 +107,10 @@ export function ifHeard<T>(read: () => T): T | undefined {
   }
 }
 
-function replicasOf(view: View, nodes: Seen['nodes'], at: number): Replica[] {
-  const records = recordedIn(view);
+function replicasOf(view: ClusterView, nodes: ClusterObservation['nodes'], at: number): ObservedReplica[] {
+  const records = recordedAppsIn(view);
   // The replication state is unknown for a master that has not reported yet.
-  const reporting = nodes.filter((node) => node.reachable === true && hasTold(node));
+  const reporting = nodes.filter((node) => node.reachable === true && hasReportedState(node));
   const names = new Set(reporting.map(({ name }) => name));
   const rows = volumeRows(records, reporting, at).filter(
     ({ slave, intervalMs }) => slave !== '' && intervalMs > 0,

@@ -4,7 +4,7 @@ import { loadHistory } from '../../engine/operations/log.ts';
 import type { PastOperation as PastOperationMessage } from '../../generated/covey/v1/PastOperation.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import { statusProblem } from './reasons.ts';
 
@@ -13,7 +13,7 @@ const MAX_HISTORY_LIMIT = 1_000;
 
 type AppOperation = PastOperation & { app: string };
 
-export function history({ kv }: Pick<Deps, 'kv'>): Handlers['Cluster']['History'] {
+export function historyHandler({ kv }: Pick<Deps, 'kv'>): RpcHandlers['Cluster']['History'] {
   return async ({ app, limit }, { signal }) => {
     if (limit < 0 || limit > MAX_HISTORY_LIMIT) {
       throw new CoveyError('invalid', `${limit} is not a valid limit for the number of operations.`, {
@@ -23,7 +23,7 @@ export function history({ kv }: Pick<Deps, 'kv'>): Handlers['Cluster']['History'
     const { operations, problems } =
       app === '' ? await loadForAllApps() : { operations: await loadForApp(app), problems: [] };
     return {
-      operations: newestOperations(operations, limit || DEFAULT_HISTORY_LIMIT).map(told),
+      operations: newestOperations(operations, limit || DEFAULT_HISTORY_LIMIT).map(toPastOperationMessage),
       details: problems,
       problems: problems.map(problemText),
     };
@@ -56,7 +56,12 @@ export function history({ kv }: Pick<Deps, 'kv'>): Handlers['Cluster']['History'
   };
 }
 
-export function told({ from, to, error, ...operation }: AppOperation): PastOperationMessage {
+export function toPastOperationMessage({
+  from,
+  to,
+  error,
+  ...operation
+}: AppOperation): PastOperationMessage {
   return {
     ...operation,
     errorCode: error?.code ?? '',

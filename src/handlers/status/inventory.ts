@@ -1,32 +1,32 @@
-import { replicateEvery, retentionOn, snapshotted } from '../../app/definition/schedules.ts';
+import { replicationIntervalMs, retentionOn, snapshottedVolumes } from '../../app/definition/schedules.ts';
 import { projectOf } from '../../app/identity.ts';
-import type { View } from '../../cluster/view.ts';
+import type { ClusterView } from '../../cluster/view.ts';
 import type { Fact } from '../../observed/facts.ts';
-import type { Replicas, Replication } from '../../volumes/replicas.ts';
-import { DIVERGED, isOnlyCopy, newestOf } from '../../volumes/snapshot-name.ts';
-import type { Snapshot, Store } from '../../volumes/store.ts';
-import type { Pins } from '../../volumes/transfer/pins.ts';
+import type { ReplicationState, ReplicationStates } from '../../volumes/replicas.ts';
+import { DIVERGED_LABEL, isOnlyCopy, newestSnapshotOf } from '../../volumes/snapshot-name.ts';
+import type { VolumeSnapshot, VolumeStore } from '../../volumes/store.ts';
+import type { SnapshotPins } from '../../volumes/transfer/pins.ts';
 
 /**
  * Returns the facts that a node publishes about its BTRFS volumes. An app's volume is included if
  * the node has the volume or snapshots of it, must replicate it, or has a problem with it. A volume
  * that belongs to no app is included if one of its snapshots may be the only copy of some data.
  */
-export function inventory(input: {
+export function volumeInventory(input: {
   node: string;
-  view: View | undefined;
+  view: ClusterView | undefined;
   live: readonly string[];
-  snapshots: readonly Snapshot[];
-  replicas: Pick<Replicas, 'of'>;
-  pins: Pick<Pins, 'common'>;
+  snapshots: readonly VolumeSnapshot[];
+  replicas: Pick<ReplicationStates, 'of'>;
+  pins: Pick<SnapshotPins, 'common'>;
   /**
    * Returns why the node's clock cannot be trusted for a volume, or null if nothing contradicts it.
    */
-  doubt: (volume: string, snapshots: readonly Snapshot[]) => string | null;
+  doubt: (volume: string, snapshots: readonly VolumeSnapshot[]) => string | null;
   /** Unix milliseconds. */
   now: number;
-  subvolumes: Awaited<ReturnType<Store['subvolumes']>>;
-  troubles: Awaited<ReturnType<Store['troubles']>>;
+  subvolumes: Awaited<ReturnType<VolumeStore['subvolumes']>>;
+  troubles: Awaited<ReturnType<VolumeStore['troubles']>>;
   /** The UUIDs of the snapshots that live volumes were restored from. */
   origins: ReadonlySet<string>;
   /** Volumes that containers on this node mount from outside the store. */
@@ -37,7 +37,7 @@ export function inventory(input: {
   const byVolume = Map.groupBy(input.snapshots, ({ volume }) => volume);
   const localFacts = (volume: string) => {
     const snapshots = byVolume.get(volume) ?? [];
-    const newest = newestOf(snapshots.filter(({ subvolume }) => subvolume.readonly));
+    const newest = newestSnapshotOf(snapshots.filter(({ subvolume }) => subvolume.readonly));
     const kept = snapshots.filter((one) => isOnlyCopy(one) && !origins.has(one.subvolume.uuid));
     return {
       volume,
@@ -52,44 +52,46 @@ export function inventory(input: {
     if (!('record' in app)) return [];
     const { name, record } = app;
     const withSavedData = volumesWithSavedData(projectOf(name), input.snapshots);
-    return [...new Set([...snapshotted(record), ...withSavedData])].flatMap((volume): Fact<'volume'>[] => {
-      const snapshots = byVolume.get(volume) ?? [];
-      const isReplicatedFromHere = record.master === node && record.volumes.includes(volume);
-      const to = isReplicatedFromHere ? record.slave : null;
-      const trouble = input.troubles.find((each) => each.volume === volume);
-      const isMisplaced = isReplicatedFromHere && (input.outsideStore?.has(volume) ?? false);
-      if (!live.has(volume) && snapshots.length === 0 && to === null && !trouble && !isMisplaced) return [];
-      const state = to === null ? null : replicas.of(volume, to);
-      const clockDoubt = (retentionOn(node, record, volume) && doubt(volume, snapshots)) ?? '';
-      // Another node may have dated the common snapshots, so a wrong clock cannot compute their
-      // age.
-      const common = to === null || clockDoubt !== '' ? [] : pins.common(volume, to);
-      return [
-        {
-          ...localFacts(volume),
-          app: name,
-          diverged: snapshots
-            .filter(({ kind, mark }) => kind === 'aside' && mark === DIVERGED)
-            .map((one) => one.name),
-          replicatedTo: to ?? '',
-          replicatedAt: state === null ? 0 : lastInSyncAt(state, snapshots, common, now),
-          intervalMs: to === null ? 0 : replicateEvery(record, volume),
-          replicationError: state?.failure?.error ?? '',
-          clockDoubt,
-          subvolumes: input.subvolumes.get(volume) ?? [],
-          trouble: '',
-          ...(trouble && {
-            trouble: `${trouble.path} is in the way of volume ${volume}: ${trouble.error}`,
-            troubleReason: 'volume-blocked',
-          }),
-          ...(isMisplaced && {
-            live: false,
-            trouble: `Volume ${volume} is not replicated or backed up: Docker mounts an older volume of that name, which is not on BTRFS.`,
-            troubleReason: 'volume-not-on-btrfs',
-          }),
-        },
-      ];
-    });
+    return [...new Set([...snapshottedVolumes(record), ...withSavedData])].flatMap(
+      (volume): Fact<'volume'>[] => {
+        const snapshots = byVolume.get(volume) ?? [];
+        const isReplicatedFromHere = record.master === node && record.volumes.includes(volume);
+        const to = isReplicatedFromHere ? record.slave : null;
+        const trouble = input.troubles.find((each) => each.volume === volume);
+        const isMisplaced = isReplicatedFromHere && (input.outsideStore?.has(volume) ?? false);
+        if (!live.has(volume) && snapshots.length === 0 && to === null && !trouble && !isMisplaced) return [];
+        const state = to === null ? null : replicas.of(volume, to);
+        const clockDoubt = (retentionOn(node, record, volume) && doubt(volume, snapshots)) ?? '';
+        // Another node may have dated the common snapshots, so a wrong clock cannot compute their
+        // age.
+        const common = to === null || clockDoubt !== '' ? [] : pins.common(volume, to);
+        return [
+          {
+            ...localFacts(volume),
+            app: name,
+            diverged: snapshots
+              .filter(({ kind, mark }) => kind === 'aside' && mark === DIVERGED_LABEL)
+              .map((one) => one.name),
+            replicatedTo: to ?? '',
+            replicatedAt: state === null ? 0 : lastInSyncAt(state, snapshots, common, now),
+            intervalMs: to === null ? 0 : replicationIntervalMs(record, volume),
+            replicationError: state?.failure?.error ?? '',
+            clockDoubt,
+            subvolumes: input.subvolumes.get(volume) ?? [],
+            trouble: '',
+            ...(trouble && {
+              trouble: `${trouble.path} is in the way of volume ${volume}: ${trouble.error}`,
+              troubleReason: 'volume-blocked',
+            }),
+            ...(isMisplaced && {
+              live: false,
+              trouble: `Volume ${volume} is not replicated or backed up: Docker mounts an older volume of that name, which is not on BTRFS.`,
+              troubleReason: 'volume-not-on-btrfs',
+            }),
+          },
+        ];
+      },
+    );
   });
   if (view === undefined) return [];
   const reported = new Set(appVolumes.map(({ volume }) => volume));
@@ -106,8 +108,8 @@ export function inventory(input: {
  * record.
  */
 function lastInSyncAt(
-  replicated: Replication,
-  snapshots: readonly Snapshot[],
+  replicated: ReplicationState,
+  snapshots: readonly VolumeSnapshot[],
   common: readonly string[],
   now: number,
 ): number {
@@ -132,9 +134,9 @@ const WITHOUT_APP = {
  * Returns the project's volumes that have an only-copy or diverged snapshot. The current release
  * may no longer declare them.
  */
-function volumesWithSavedData(project: string, snapshots: readonly Snapshot[]): string[] {
+function volumesWithSavedData(project: string, snapshots: readonly VolumeSnapshot[]): string[] {
   return snapshots
-    .filter((one) => isOnlyCopy(one) || (one.kind === 'aside' && one.mark === DIVERGED))
+    .filter((one) => isOnlyCopy(one) || (one.kind === 'aside' && one.mark === DIVERGED_LABEL))
     .filter(({ volume }) => volume.startsWith(`${project}_`))
     .map(({ volume }) => volume);
 }

@@ -1,9 +1,9 @@
 import type { Follow } from '../../app/follow.ts';
-import type { KnownBackups } from '../../backups/last.ts';
-import type { View } from '../../cluster/view.ts';
+import type { BackupState } from '../../backups/last.ts';
+import type { ClusterView } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
-import type { SeenLease } from '../../lease/signs.ts';
+import type { ObservedLease } from '../../lease/signs.ts';
 import type { Fact } from '../../observed/facts.ts';
 
 /** This peer's cached state of the cluster, from gossip and from Consul. Reading it never waits. */
@@ -16,15 +16,15 @@ export interface Memory {
   /** The members in Consul's last response. Errors: `unavailable` before the first response. */
   members(): readonly Member[];
   /** The newest records. Errors: `unavailable` before any were read. */
-  view(): View;
+  view(): ClusterView;
   /** The apps that follow their branch, by name. Empty until they have been read from Consul. */
   follows(): ReadonlyMap<string, Follow>;
   /** Another node's lease for automatic failover, as this node has observed it. */
-  lease(node: string): SeenLease | undefined;
+  lease(node: string): ObservedLease | undefined;
   /** The site certificates that a node has last reported as missing or overdue. */
   faultyCertificates(node: string): readonly Fact<'certificate'>[];
   /** The outcome of the last backups. Undefined until it has been read from Consul. */
-  backups(): KnownBackups | undefined;
+  backups(): BackupState | undefined;
   /** Whether Consul is reachable. If not, members and records are as old as its last response. */
   consulAnswers(): boolean;
   /** Returns undefined if the local Consul agent cannot be queried. */

@@ -1,14 +1,14 @@
-import { furtherNodes, majorityOf } from '../../app/definition/balanced.ts';
-import type { Existing } from '../../cluster/records.ts';
+import { additionalNodes, majorityOf } from '../../app/definition/balanced.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
 import type { Member } from '../../consul/members.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
-import { quoted } from '../../lib/command.ts';
+import { shellQuote } from '../../lib/command.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { redactText } from '../../lib/redact.ts';
-import { ifHeard } from './happen.ts';
+import { ifAvailable } from './happen.ts';
 import type { Memory } from './memory.ts';
 import { statusProblem } from './reasons.ts';
-import { balancedRows, hasFaults, runsOnMaster } from './services.ts';
+import { balancedRows, hasServiceFaults, runsOnMaster } from './services.ts';
 
 /** One consistent reading of the nodes and of Consul, as this peer sees them. */
 export interface ClusterHealth {
@@ -19,7 +19,7 @@ export interface ClusterHealth {
   hasLeader: boolean | undefined;
 }
 
-export type AppState = 'live' | 'degraded' | 'down' | 'unknown';
+export type AppHealthState = 'live' | 'degraded' | 'down' | 'unknown';
 
 /** Errors: those of `Memory.nodes`. */
 export function clusterHealth(memory: Memory): ClusterHealth {
@@ -31,7 +31,7 @@ export function clusterHealth(memory: Memory): ClusterHealth {
     });
   return {
     nodes,
-    members: ifHeard(() => memory.members()) ?? lastKnown(),
+    members: ifAvailable(() => memory.members()) ?? lastKnown(),
     consulAnswers: memory.consulAnswers(),
     hasLeader: memory.consulHasLeader(),
   };
@@ -98,7 +98,7 @@ function unreachableFix(health: ClusterHealth, node: string): string {
     : `If this lasts, check that the containers covey-peer and covey-consul are running on ${node}.`;
 }
 
-export function appState(app: Existing, health: ClusterHealth): AppState {
+export function appHealthState(app: ExistingRecord, health: ClusterHealth): AppHealthState {
   const { master } = app.record;
   const runsElsewhere = balancedRows(app, health.nodes).some(
     ({ node, state }) => node !== master && state === 'up',
@@ -107,14 +107,14 @@ export function appState(app: Existing, health: ClusterHealth): AppState {
   if (isDead(health, master)) return withoutMaster;
   if (!isReachable(health, master)) return runsElsewhere ? 'degraded' : 'unknown';
   if (!runsOnMaster(app, health.nodes)) return withoutMaster;
-  const hasUnreachableNode = furtherNodes(app.record).some(
+  const hasUnreachableNode = additionalNodes(app.record).some(
     (node) => health.nodes.some(({ name }) => name === node) && !isReachable(health, node),
   );
-  return hasUnreachableNode || hasFaults(app, health.nodes) ? 'degraded' : 'live';
+  return hasUnreachableNode || hasServiceFaults(app, health.nodes) ? 'degraded' : 'live';
 }
 
 /** Returns a problem for each app whose master is dead, with the way to bring the app back. */
-export function deadMasterProblems(apps: readonly Existing[], health: ClusterHealth): Problem[] {
+export function deadMasterProblems(apps: readonly ExistingRecord[], health: ClusterHealth): Problem[] {
   return apps
     .filter(({ record }) => isDead(health, record.master))
     .map((app) => {
@@ -124,13 +124,13 @@ export function deadMasterProblems(apps: readonly Existing[], health: ClusterHea
       return statusProblem('master-down', {
         app: app.name,
         node: master,
-        message: `${app.name} is ${appState(app, health)}${caveat}: its master ${master} is not alive.`,
+        message: `${app.name} is ${appHealthState(app, health)}${caveat}: its master ${master} is not alive.`,
         fix: recoveryFix(app, health),
       });
     });
 }
 
-function recoveryFix(app: Existing, health: ClusterHealth): string {
+function recoveryFix(app: ExistingRecord, health: ClusterHealth): string {
   const { master, slave } = app.record;
   if (slave === null) return `Start ${master}. A failover is not possible without a slave.`;
   if (!isAlive(health, slave))
@@ -140,7 +140,7 @@ function recoveryFix(app: Existing, health: ClusterHealth): string {
 }
 
 /** Returns a problem for each app that a failover has left without the slave that it had. */
-export function lostSlaveProblems(apps: readonly Existing[]): Problem[] {
+export function lostSlaveProblems(apps: readonly ExistingRecord[]): Problem[] {
   return apps
     .filter(({ record }) => hasLostSlave(record))
     .map((app) => {
@@ -156,18 +156,18 @@ export function lostSlaveProblems(apps: readonly Existing[]): Problem[] {
 }
 
 /** An older peer that gives the app a slave leaves `slave_lost` as it is. */
-export const hasLostSlave = (record: Existing['record']): boolean =>
+export const hasLostSlave = (record: ExistingRecord['record']): boolean =>
   record.slave === null && record.slave_lost === true;
 
 /** Problems are also sent to webhooks, so the command has no credentials. */
-const deployCommand = ({ record }: Existing): string =>
-  `covey deploy ${quoted(redactText(record.repo_url))} ${quoted(record.branch)}`;
+const deployCommand = ({ record }: ExistingRecord): string =>
+  `covey deploy ${shellQuote(redactText(record.repo_url))} ${shellQuote(record.branch)}`;
 
 /**
  * Returns a problem for each app whose master or slave is unreachable. A tenant sees only the
  * problems of their apps, so the node's own problem is not enough.
  */
-export function unreachableNodeProblems(apps: readonly Existing[], health: ClusterHealth): Problem[] {
+export function unreachableNodeProblems(apps: readonly ExistingRecord[], health: ClusterHealth): Problem[] {
   return health.nodes.flatMap(({ name: node = '', reachable }) => {
     if (reachable) return [];
     const isNodeDead = isDead(health, node);
@@ -179,7 +179,7 @@ export function unreachableNodeProblems(apps: readonly Existing[], health: Clust
 
 /** Describes the effect on an app of one of its nodes being unreachable. */
 export function unreachableNodeProblem(
-  { name: app, record }: Existing,
+  { name: app, record }: ExistingRecord,
   node: string,
   health: ClusterHealth,
 ): Problem {

@@ -3,7 +3,7 @@ import type { AppImage, AppImage__Output } from '../../generated/covey/v1/AppIma
 import type { NodeOutdatedRequest__Output } from '../../generated/covey/v1/NodeOutdatedRequest.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { type Problem, problemText } from '../../lib/problem.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { PeerClients } from '../../rpc/peer-client.ts';
 import type { Deps } from '../deps.ts';
 import { statusProblem } from './reasons.ts';
@@ -12,9 +12,12 @@ import { statusProblem } from './reasons.ts';
  * Returns the images that an app runs on this node, its master, and the newest ones in their
  * registries.
  */
-export type OutdatedHere = (request: NodeOutdatedRequest__Output, signal: AbortSignal) => Promise<AppImage[]>;
+export type CheckLocalImages = (
+  request: NodeOutdatedRequest__Output,
+  signal: AbortSignal,
+) => Promise<AppImage[]>;
 
-export function outdatedHere(deps: { outdated: OutdatedHere }): Handlers['Peer']['Outdated'] {
+export function nodeOutdatedHandler(deps: { outdated: CheckLocalImages }): RpcHandlers['Peer']['Outdated'] {
   return async (request, { signal }) => ({ images: await deps.outdated(request, signal) });
 }
 
@@ -22,7 +25,7 @@ export function outdatedHere(deps: { outdated: OutdatedHere }): Handlers['Peer']
 const RESPONSE_MARGIN_MS = 5_000;
 
 /** Returns the images that an app runs on its master, and the newest ones in their registries. */
-export async function queryImages(
+export async function queryAppImages(
   peer: PeerClients,
   master: string,
   request: NodeOutdatedRequest__Output,
@@ -35,14 +38,17 @@ export async function queryImages(
 /** The total time for registry queries while a client is waiting. */
 const REGISTRY_TIMEOUT_MS = 40_000;
 
-export function outdated({ memory, peer }: Pick<Deps, 'memory' | 'peer'>): Handlers['Cluster']['Outdated'] {
+export function outdatedHandler({
+  memory,
+  peer,
+}: Pick<Deps, 'memory' | 'peer'>): RpcHandlers['Cluster']['Outdated'] {
   return async ({ app }, { signal }) => {
     const records = recordsOf(memory.view().apps);
     const apps = app === '' ? records.readable : [findApp(records, app)];
     const problems: Problem[] = [];
     const queries = apps.map(async ({ name, record: { master } }) => {
       try {
-        return await queryImages(
+        return await queryAppImages(
           peer,
           master,
           { app: name, now: false, withinMs: REGISTRY_TIMEOUT_MS },

@@ -1,6 +1,6 @@
-import type { KnownBackups } from '../../backups/last.ts';
-import { OWN } from '../../backups/store.ts';
-import type { Existing } from '../../cluster/records.ts';
+import type { BackupState } from '../../backups/last.ts';
+import { CLUSTER_APP_NAME } from '../../backups/store.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import { backupProblems } from '../backups/problems.ts';
 import { balancedRows } from './services.ts';
@@ -17,17 +17,17 @@ export interface BackupHealth {
 
 /** Returns the state of the backups of these apps and of Consul's data that are in use. */
 export function backupHealth(
-  state: KnownBackups | undefined,
-  apps: readonly Existing[],
+  state: BackupState | undefined,
+  apps: readonly ExistingRecord[],
   now: number,
 ): BackupHealth[] {
   if (state === undefined) return [];
-  const healthOf = (app: string, records: readonly Existing[]): BackupHealth => {
+  const healthOf = (app: string, records: readonly ExistingRecord[]): BackupHealth => {
     const last = state.last.get(app);
     const only = { ...state, last: new Map(last && [[app, last]]), upkeep: undefined };
     return { app, lastGoodAt: last?.good?.at, isUnhealthy: backupProblems(only, records, now).length > 0 };
   };
-  const all = [...apps.map((app) => healthOf(app.name, [app])), healthOf(OWN, [])];
+  const all = [...apps.map((app) => healthOf(app.name, [app])), healthOf(CLUSTER_APP_NAME, [])];
   return all.filter(({ app, isUnhealthy }) => isUnhealthy || state.every > 0 || state.last.has(app));
 }
 
@@ -40,7 +40,7 @@ export interface MemberHealth {
 }
 
 /** Returns every member that the quorum services should have. One on a dead node is unhealthy. */
-export function memberHealth(apps: readonly Existing[], nodes: readonly NodeStatus[]): MemberHealth[] {
+export function memberHealth(apps: readonly ExistingRecord[], nodes: readonly NodeStatus[]): MemberHealth[] {
   return apps.flatMap((app) =>
     (app.record.balanced?.quorum ?? []).flatMap((service) =>
       balancedRows(app, nodes).map(({ node, members }) => ({

@@ -1,26 +1,26 @@
 import { SWARM_PREFIX } from '../../app/keys.ts';
 import { loadRecords } from '../../cluster/records.ts';
-import type { Quarantined } from '../../cluster/served.ts';
+import type { QuarantinedPart } from '../../cluster/served.ts';
 import type { RenderReply } from '../../generated/covey/v1/RenderReply.ts';
 import type { RenderRequest__Output } from '../../generated/covey/v1/RenderRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { difference, type Texts } from '../../proxy/texts.ts';
-import type { Handler, Handlers } from '../../rpc/handler.ts';
+import { diffProxyFile, type ProxyFiles } from '../../proxy/texts.ts';
+import type { RpcHandlers, UnaryHandler } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 
 /**
  * Returns the proxy configuration that the records call for on this node, the live configuration,
  * and the parts that are in quarantine.
  */
-export type ShowProxies = (
+export type InspectProxyConfig = (
   app: string | undefined,
-) => Promise<{ wanted: Texts; live: Texts; refused: readonly Quarantined[] }>;
+) => Promise<{ wanted: ProxyFiles; live: ProxyFiles; refused: readonly QuarantinedPart[] }>;
 
 /**
  * Forwards the request to the target node, because only that node has its own settings and its live
  * configuration.
  */
-export function render(deps: Pick<Deps, 'node' | 'kv' | 'peer'>): Handlers['Cluster']['Render'] {
+export function renderHandler(deps: Pick<Deps, 'node' | 'kv' | 'peer'>): RpcHandlers['Cluster']['Render'] {
   return async (request, { signal }) => {
     // A swarm key has no master. Its configuration is the same on every node.
     const hasMaster = request.app !== '' && !request.app.startsWith(SWARM_PREFIX);
@@ -44,16 +44,16 @@ async function masterOf(app: string, { kv }: Pick<Deps, 'kv'>, signal: AbortSign
   });
 }
 
-export function renderHere(deps: {
+export function nodeRenderHandler(deps: {
   node: string;
-  show: ShowProxies;
-}): Handler<RenderRequest__Output, RenderReply> {
+  show: InspectProxyConfig;
+}): UnaryHandler<RenderRequest__Output, RenderReply> {
   return async ({ app, diff }) => {
     const { wanted, live, refused } = await deps.show(app === '' ? undefined : app);
-    const names = Object.keys(wanted) as (keyof Texts)[];
+    const names = Object.keys(wanted) as (keyof ProxyFiles)[];
     const all = names.map((name) => ({
       name,
-      text: diff ? difference(name, live[name], wanted[name]) : wanted[name],
+      text: diff ? diffProxyFile(name, live[name], wanted[name]) : wanted[name],
     }));
     const files = diff ? all.filter(({ text }) => text !== '') : all;
     return {

@@ -1,8 +1,8 @@
-import { furtherNodes, majorityOf, servicesOn } from '../../app/definition/balanced.ts';
+import { additionalNodes, balancedServicesOn, majorityOf } from '../../app/definition/balanced.ts';
 import { upstreamsOf } from '../../app/definition/sites.ts';
 import type { AppRecord } from '../../app/record.ts';
-import type { Existing } from '../../cluster/records.ts';
-import { recordedIn, type ViewedApp } from '../../cluster/view.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
+import { recordedAppsIn, type ViewedApp } from '../../cluster/view.ts';
 import type { BalancedNode__Output as BalancedNode } from '../../generated/covey/v1/BalancedNode.ts';
 import type { ContainerStatus } from '../../generated/covey/v1/ContainerStatus.ts';
 import type { Member } from '../../generated/covey/v1/Member.ts';
@@ -23,7 +23,7 @@ interface ServiceHealth {
   runs: boolean;
 }
 
-export interface ServiceHere {
+export interface LocalServiceState {
   app: string;
   service: string;
   runs: boolean;
@@ -33,23 +33,26 @@ export interface ServiceHere {
  * Returns whether a container has exited with status 0 and is not meant to run again, like a
  * one-shot migration. Docker marks it as unhealthy if it has a healthcheck.
  */
-export const isCompleted = ({ state, down }: ContainerStatus): boolean => state === 'exited' && down !== true;
+export const isContainerCompleted = ({ state, down }: ContainerStatus): boolean =>
+  state === 'exited' && down !== true;
 
 /** Returns whether a container is a problem, regardless of the other containers of its service. */
 function isFailing(container: ContainerStatus): boolean {
   const { state, health } = container;
-  return state === 'restarting' || state === 'dead' || (health === 'unhealthy' && !isCompleted(container));
+  return (
+    state === 'restarting' || state === 'dead' || (health === 'unhealthy' && !isContainerCompleted(container))
+  );
 }
 
 /** Returns whether the master's last report has a running container of the app. */
-export function runsOnMaster({ name, record }: Existing, nodes: readonly NodeStatus[]): boolean {
+export function runsOnMaster({ name, record }: ExistingRecord, nodes: readonly NodeStatus[]): boolean {
   const containers = nodes.find((node) => node.name === record.master)?.containers;
   return containersOf(name, containers).some(({ state }) => state === 'running');
 }
 
 /** Returns whether a reachable node reports a failed service or container of the app. */
-export function hasFaults(app: Existing, nodes: readonly NodeStatus[]): boolean {
-  const appNodes = [app.record.master, ...furtherNodes(app.record)];
+export function hasServiceFaults(app: ExistingRecord, nodes: readonly NodeStatus[]): boolean {
+  const appNodes = [app.record.master, ...additionalNodes(app.record)];
   const reachableNodes = nodes.filter(({ name = '', reachable }) => reachable && appNodes.includes(name));
   return (
     serviceProblems(app, reachableNodes).length > 0 ||
@@ -57,12 +60,12 @@ export function hasFaults(app: Existing, nodes: readonly NodeStatus[]): boolean 
   );
 }
 
-export function servicesHere(
+export function localServiceStates(
   node: string,
   apps: readonly ViewedApp[],
   containers: readonly ContainerStatus[],
-): ServiceHere[] {
-  return recordedIn({ apps }).flatMap(({ name, record }) => {
+): LocalServiceState[] {
+  return recordedAppsIn({ apps }).flatMap(({ name, record }) => {
     const services = servicesExpectedOn(node, record);
     if (services.length === 0) return [];
     const appContainers = containersOf(name, containers);
@@ -90,9 +93,9 @@ export function containerProblems(nodes: readonly NodeStatus[]): Problem[] {
 }
 
 /** Returns the problems of an app's services, except those that `containerProblems` covers. */
-export function serviceProblems(app: Existing, nodes: readonly NodeStatus[]): Problem[] {
+export function serviceProblems(app: ExistingRecord, nodes: readonly NodeStatus[]): Problem[] {
   const { name, record } = app;
-  return [record.master, ...furtherNodes(record)].flatMap((node) => {
+  return [record.master, ...additionalNodes(record)].flatMap((node) => {
     const status = nodes.find((each) => each.name === node);
     if (status?.reachable !== true) return [];
     const appContainers = containersOf(name, status.containers);
@@ -123,7 +126,7 @@ export function serviceProblems(app: Existing, nodes: readonly NodeStatus[]): Pr
  * Counts the healthy members of each quorum service.
  * @param rows the result of `balancedRows`
  */
-export function quorumOf({ record }: Existing, rows: readonly BalancedNode[]): Quorum[] {
+export function quorumRows({ record }: ExistingRecord, rows: readonly BalancedNode[]): Quorum[] {
   return (record.balanced?.quorum ?? []).map((service) => ({
     service,
     members: rows.length,
@@ -139,17 +142,20 @@ const rolesOn = ({ members }: BalancedNode, service: string) =>
  * Returns whether a quorum service has too few healthy members. Its members may then be waiting for
  * each other.
  */
-export const lacksMembers = (app: Existing, nodes: readonly NodeStatus[] | undefined): boolean =>
-  quorumOf(app, balancedRows(app, nodes)).some(({ well, needed }) => well < needed);
+export const lacksQuorum = (app: ExistingRecord, nodes: readonly NodeStatus[] | undefined): boolean =>
+  quorumRows(app, balancedRows(app, nodes)).some(({ well, needed }) => well < needed);
 
 /**
  * Checks that every quorum service can afford to lose its member on the master.
  * @throws CoveyError `refused`
  */
-export function assertMasterSpared(app: Existing, nodes: readonly NodeStatus[] | undefined): void {
+export function assertQuorumWithoutMaster(
+  app: ExistingRecord,
+  nodes: readonly NodeStatus[] | undefined,
+): void {
   const rows = balancedRows(app, nodes);
   const [master] = rows;
-  const atRisk = quorumOf(app, rows).find(
+  const atRisk = quorumRows(app, rows).find(
     ({ service, well, needed }) => well <= needed && master && rolesOn(master, service).length > 0,
   );
   if (atRisk === undefined) return;
@@ -161,10 +167,10 @@ export function assertMasterSpared(app: Existing, nodes: readonly NodeStatus[] |
 }
 
 /** Returns the problems of the app's quorum services: too few healthy members, or no leader. */
-export function quorumProblems(app: Existing, nodes: readonly NodeStatus[]): Problem[] {
+export function quorumProblems(app: ExistingRecord, nodes: readonly NodeStatus[]): Problem[] {
   const { name } = app;
   const rows = balancedRows(app, nodes);
-  return quorumOf(app, rows).flatMap(({ service, members, well, needed }) => {
+  return quorumRows(app, rows).flatMap(({ service, members, well, needed }) => {
     const fix = `Run \`covey app ${name}\` to see the state of each member.`;
     const problem = (reason: StatusReason, message: string) =>
       statusProblem(reason, {
@@ -209,7 +215,7 @@ function serviceHealth(
   if (running.some(({ health }) => health === 'starting'))
     return { state: 'starting', fault: `${service} is starting${detail}`, runs: true };
   if (running.length > 0) return { state: 'down', fault: `${service} is unhealthy${detail}`, runs: true };
-  const isDone = serviceContainers.some(isCompleted);
+  const isDone = serviceContainers.some(isContainerCompleted);
   if (isDone && !receivesRequests(record, service)) return { state: 'up', runs: true };
   // Docker still reports a health for an exited container, but it is meaningless.
   const containerState = serviceContainers[0]?.state;
@@ -222,7 +228,7 @@ function serviceHealth(
  * Returns the app's services that belong on the node, without those that have no container.
  */
 function servicesExpectedOn(node: string, record: AppRecord): readonly string[] {
-  return node === record.master ? Object.keys(record.ct) : servicesOn(node, record);
+  return node === record.master ? Object.keys(record.ct) : balancedServicesOn(node, record);
 }
 
 /** Returns whether sites send requests to the service, in which case it is not a one-shot task. */
@@ -236,9 +242,9 @@ function receivesRequests(record: AppRecord, service: string): boolean {
  * reports. The first row is the master's. Returns no rows if the app runs only on its master.
  * @param nodes undefined if no node has reported yet
  */
-export function balancedRows(app: Existing, nodes: readonly NodeStatus[] | undefined): BalancedNode[] {
+export function balancedRows(app: ExistingRecord, nodes: readonly NodeStatus[] | undefined): BalancedNode[] {
   const { name, record } = app;
-  const additional = furtherNodes(record);
+  const additional = additionalNodes(record);
   if (additional.length === 0) return [];
   return [record.master, ...additional].map((node) => {
     const services = record.balanced?.services ?? [];

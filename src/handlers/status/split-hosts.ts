@@ -1,10 +1,10 @@
 import { findSharedHosts, isSplit } from '../../app/shared-hosts.ts';
-import type { Existing } from '../../cluster/records.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { statusProblem } from './reasons.ts';
 
 /** Returns a problem for each app that shares a host with an app on another node. */
-export function splitHostProblems(apps: readonly Pick<Existing, 'name' | 'record'>[]): Problem[] {
+export function splitHostProblems(apps: readonly Pick<ExistingRecord, 'name' | 'record'>[]): Problem[] {
   return findSharedHosts(apps).flatMap(([host, sharing]) =>
     sharing.flatMap((app) => {
       const others = sharing.filter((other) => isSplit(host, app, other));

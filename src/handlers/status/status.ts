@@ -1,16 +1,16 @@
-import { furtherNodes } from '../../app/definition/balanced.ts';
+import { additionalNodes } from '../../app/definition/balanced.ts';
 import { SWARM_PREFIX } from '../../app/keys.ts';
-import { type Records, recordsOf } from '../../cluster/records.ts';
-import type { View } from '../../cluster/view.ts';
+import { type AppRecords, recordsOf } from '../../cluster/records.ts';
+import type { ClusterView } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { StatusReply } from '../../generated/covey/v1/StatusReply.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import { type Problem, problemText, statusTexts } from '../../lib/problem.ts';
 import { sleep } from '../../lib/sleep.ts';
-import type { Handlers } from '../../rpc/handler.ts';
-import { proofRows } from '../backups/backups.ts';
-import { backupProblems, proofProblems } from '../backups/problems.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
+import { verificationRows } from '../backups/backups.ts';
+import { backupProblems, verificationProblems } from '../backups/problems.ts';
 import type { Deps } from '../deps.ts';
 import { disputeProblems } from '../records/disputes.ts';
 import {
@@ -24,7 +24,7 @@ import {
 import { volumeRows } from '../volumes/volumes.ts';
 import { findingProblems } from './findings.ts';
 import { followNotices, followProblems } from './following.ts';
-import { ifHeard } from './happen.ts';
+import { ifAvailable } from './happen.ts';
 import {
   clusterHealth,
   consulProblems,
@@ -37,13 +37,13 @@ import { statusProblem } from './reasons.ts';
 import { balancedRows, containerProblems, quorumProblems, serviceProblems } from './services.ts';
 import { siteCertificateProblems } from './site-certificates.ts';
 import { splitHostProblems } from './split-hosts.ts';
-import { lackingNotices, takeoverNotices } from './takeover-readiness.ts';
+import { failoverNotices, missingReleaseNotices } from './takeover-readiness.ts';
 
 const POLL_INTERVAL_MS = 30_000;
 
 type StatusDeps = Pick<Deps, 'node' | 'memory' | 'problemTimes'>;
 
-export function status(deps: StatusDeps): Handlers['Cluster']['Status'] {
+export function statusHandler(deps: StatusDeps): RpcHandlers['Cluster']['Status'] {
   return async () => statusReply(deps);
 }
 
@@ -51,7 +51,7 @@ export function status(deps: StatusDeps): Handlers['Cluster']['Status'] {
 export async function pollProblems(deps: StatusDeps, signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
     await sleep(POLL_INTERVAL_MS, signal);
-    ifHeard(() => statusReply(deps));
+    ifAvailable(() => statusReply(deps));
   }
 }
 
@@ -81,13 +81,13 @@ function statusReply({ node, memory, problemTimes }: StatusDeps): StatusReply {
     ...lostSlaveProblems(apps),
     ...followProblems(apps, follows),
     ...backupProblems(memory.backups(), apps, now),
-    ...proofProblems(memory.backups(), apps, now),
+    ...verificationProblems(memory.backups(), apps, now),
     ...maintenanceNotices(view),
     ...divergedNotices(nodes),
     ...subvolumeNotices(nodes),
     ...safetySnapshotNotices(apps, nodes),
-    ...(ifHeard(() => takeoverNotices(memory, apps, now)) ?? []),
-    ...lackingNotices(nodes),
+    ...(ifAvailable(() => failoverNotices(memory, apps, now)) ?? []),
+    ...missingReleaseNotices(nodes),
     ...followNotices(apps, follows),
   ];
   const times = problemTimes.update(problems).map(({ problem, ...time }) => ({
@@ -101,13 +101,15 @@ function statusReply({ node, memory, problemTimes }: StatusDeps): StatusReply {
     ...statusTexts(problems),
     times,
     balanced: apps.flatMap((app) => balancedRows(app, nodes)),
-    proofs: proofRows(memory.backups()).filter(({ app }) => view.apps.some(({ name }) => name === app)),
+    proofs: verificationRows(memory.backups()).filter(({ app }) =>
+      view.apps.some(({ name }) => name === app),
+    ),
     owners: Object.fromEntries(apps.flatMap(({ name, record: { owner } }) => (owner ? [[name, owner]] : []))),
   };
 }
 
 /** Returns a notice for each app whose maintenance state was written back after Consul lost it. */
-function maintenanceNotices({ apps, kept = [], maintenance }: View): Problem[] {
+function maintenanceNotices({ apps, kept = [], maintenance }: ClusterView): Problem[] {
   return apps
     .filter(({ name }) => kept.includes(name))
     .map(({ name: app }) => {
@@ -126,7 +128,7 @@ function maintenanceNotices({ apps, kept = [], maintenance }: View): Problem[] {
  * reported while Consul still lists it.
  */
 function membershipProblems(
-  { readable }: Records,
+  { readable }: AppRecords,
   nodes: readonly NodeStatus[],
   all: readonly Member[],
 ): Problem[] {
@@ -139,7 +141,7 @@ function membershipProblems(
       { reason: 'slave-not-member', nodes: slave ? [slave] : [], effect: 'has no replica: its slave' },
       {
         reason: 'node-not-member',
-        nodes: furtherNodes(record).filter(isForgotten),
+        nodes: additionalNodes(record).filter(isForgotten),
         effect: 'runs on fewer nodes until its next deploy:',
       },
     ] as const;
@@ -177,7 +179,10 @@ function linkProblems(nodes: readonly NodeStatus[], now: number): Problem[] {
 }
 
 /** Returns the problems of records, proxy configurations, containers and services. */
-export function runtimeProblems({ readable, unreadable }: Records, nodes: readonly NodeStatus[]): Problem[] {
+export function runtimeProblems(
+  { readable, unreadable }: AppRecords,
+  nodes: readonly NodeStatus[],
+): Problem[] {
   const reachableNodes = nodes.filter(({ reachable }) => reachable);
   return [
     ...unreadable.map(({ name: app, error }) =>

@@ -1,8 +1,8 @@
-import { takeoverBounds } from '../../app/definition/takeover.ts';
-import type { Existing } from '../../cluster/records.ts';
+import { failoverLimits } from '../../app/definition/takeover.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
 import type { Member } from '../../consul/members.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
-import { hindrance, type Situation } from '../../lease/decision.ts';
+import { type FailoverSituation, failoverObstacle } from '../../lease/decision.ts';
 import type { Problem } from '../../lib/problem.ts';
 import type { Memory } from './memory.ts';
 import { statusProblem } from './reasons.ts';
@@ -11,7 +11,7 @@ import { statusProblem } from './reasons.ts';
 const MIN_CONSUL_SERVERS = 3;
 
 /** Returns the other reachable nodes whose peers can reach the peer of `node`. */
-export function reachersOf(memory: Pick<Memory, 'nodes'>, node: string): string[] {
+export function nodesThatReach(memory: Pick<Memory, 'nodes'>, node: string): string[] {
   return memory
     .nodes()
     .filter(({ name, reachable }) => reachable && name !== node)
@@ -24,13 +24,13 @@ export function reachersOf(memory: Pick<Memory, 'nodes'>, node: string): string[
  * Returns undefined if the app has no automatic failover or no slave.
  * @param now Unix milliseconds
  */
-export function situationOf(
+export function failoverSituationOf(
   memory: Memory,
-  { name, record }: Pick<Existing, 'name' | 'record'>,
+  { name, record }: Pick<ExistingRecord, 'name' | 'record'>,
   now: number,
-): Situation | undefined {
+): FailoverSituation | undefined {
   const { master, slave } = record;
-  const limits = takeoverBounds(record);
+  const limits = failoverLimits(record);
   if (limits === undefined || slave === null) return undefined;
   const lease = memory.lease(master);
   return {
@@ -38,7 +38,7 @@ export function situationOf(
     ...limits,
     isConsulReachable: memory.consulAnswers(),
     state: memory.members().find((member) => member.name === master)?.state,
-    reachedBy: reachersOf(memory, master),
+    reachedBy: nodesThatReach(memory, master),
     lease: lease && {
       covers: lease.lease.apps.includes(name),
       guarded: lease.lease.guarded,
@@ -85,7 +85,7 @@ function replicaAgeOf(
 }
 
 /** Returns a notice for everything that would prevent a configured automatic failover. */
-export function takeoverNotices(memory: Memory, records: readonly Existing[], now: number): Problem[] {
+export function failoverNotices(memory: Memory, records: readonly ExistingRecord[], now: number): Problem[] {
   const automatic = records.filter(({ record }) => record.takeover);
   const perApp = automatic.flatMap(({ name: app, record }) => {
     const { master, slave } = record;
@@ -95,8 +95,8 @@ export function takeoverNotices(memory: Memory, records: readonly Existing[], no
         message: `${app} has automatic failover enabled, but no slave.`,
         fix: 'Deploy the app with `--slave NODE`.',
       });
-    const situation = situationOf(memory, { name: app, record }, now);
-    const cause = situation && hindrance(situation);
+    const situation = failoverSituationOf(memory, { name: app, record }, now);
+    const cause = situation && failoverObstacle(situation);
     if (situation === undefined || cause === undefined) return [];
     const verb = situation.state === 'alive' ? 'would not' : 'will not';
     return statusProblem('failover-blocked', {
@@ -126,7 +126,7 @@ function majorityNotices(members: readonly Member[]): Problem[] {
  * Returns a notice for each slave that does not have its app's release. This is not a problem,
  * because an older master sends no images and an upgrade continues only if there are no problems.
  */
-export function lackingNotices(nodes: readonly NodeStatus[]): Problem[] {
+export function missingReleaseNotices(nodes: readonly NodeStatus[]): Problem[] {
   return nodes.flatMap(({ name: node, reachable, lacking = [] }) =>
     (reachable ? lacking : []).map(({ app, error }) =>
       statusProblem('release-missing', {

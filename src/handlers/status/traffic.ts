@@ -1,32 +1,32 @@
 import { projectOf } from '../../app/identity.ts';
-import { noApp } from '../../cluster/records.ts';
+import { appNotFoundError } from '../../cluster/records.ts';
 import type { Engine } from '../../docker/engine.ts';
 import type { HeldCertificate } from '../../generated/covey/v1/HeldCertificate.ts';
 import type { PastUse } from '../../generated/covey/v1/PastUse.ts';
 import type { ServiceUse } from '../../generated/covey/v1/ServiceUse.ts';
 import type { SiteTraffic__Output as SiteSeries, SiteTraffic } from '../../generated/covey/v1/SiteTraffic.ts';
 import { asCoveyError } from '../../lib/errors.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 
 /**
  * Returns an app's request counts and past resource usage on this node, as series with one value
  * per interval. `since` is the start of the last interval.
  */
-export type SitesHere = (app: string) => { since: number; sites: SiteTraffic[]; past: PastUse[] };
+export type LocalSiteTraffic = (app: string) => { since: number; sites: SiteTraffic[]; past: PastUse[] };
 
 type SiteCertificate = Required<HeldCertificate>;
 
 /**
  * Reports an app's traffic on this node. The containers' current usage is measured for each call.
  */
-export function trafficHere(deps: {
+export function nodeTrafficHandler(deps: {
   node: string;
   engine: Pick<Engine, 'containers' | 'usage'>;
-  sites: SitesHere;
+  sites: LocalSiteTraffic;
   /** Returns the certificates that this node's Caddy has for an app's sites. */
   held: (app: string) => Promise<SiteCertificate[]>;
-}): Handlers['Peer']['Traffic'] {
+}): RpcHandlers['Peer']['Traffic'] {
   const { node, engine, sites, held } = deps;
   return async ({ app }, { signal }) => {
     const containers = await engine.containers({ project: projectOf(app), signal });
@@ -52,9 +52,11 @@ export function trafficHere(deps: {
  * Merges the traffic of all live nodes, because a node that the app has left still has the counts
  * for the requests that it served.
  */
-export function traffic(deps: Pick<Deps, 'memory' | 'peer' | 'bounds'>): Handlers['Cluster']['Traffic'] {
+export function trafficHandler(
+  deps: Pick<Deps, 'memory' | 'peer' | 'bounds'>,
+): RpcHandlers['Cluster']['Traffic'] {
   return async ({ app }, { signal }) => {
-    if (!deps.memory.view().apps.some(({ name }) => name === app)) throw noApp(app);
+    if (!deps.memory.view().apps.some(({ name }) => name === app)) throw appNotFoundError(app);
     const live = deps.memory.members().filter(({ state }) => state === 'alive');
     const problems: string[] = [];
     const replies = await Promise.all(

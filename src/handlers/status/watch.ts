@@ -1,30 +1,30 @@
 import { JOURNAL_PREFIX, OPERATIONS_PREFIX } from '../../app/keys.ts';
 import type { Kv, KvEntry } from '../../consul/kv.ts';
 import { asCoveyError } from '../../lib/errors.ts';
-import { createBacklog } from '../../occurrences/backlog.ts';
-import { isWanted, type Occurrence, readKinds } from '../../occurrences/occurrence.ts';
-import { beginnings, endings } from '../../occurrences/operations.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import { createEventBacklog } from '../../occurrences/backlog.ts';
+import { type ClusterEvent, matchesEventFilter, parseEventKinds } from '../../occurrences/occurrence.ts';
+import { diffFinishedOperations, diffStartedOperations } from '../../occurrences/operations.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 
-import { happen, type SeeingDeps } from './happen.ts';
+import { type ClusterEventDeps, watchClusterEvents } from './happen.ts';
 
 /** The maximum number of cluster events that are queued for a slow client. */
 const MAX_BACKLOG_EVENTS = 1_000;
 
-export function watch(
-  deps: SeeingDeps & { kv: Pick<Kv, 'watch'>; most?: number },
-): Handlers['Cluster']['Watch'] {
+export function watchHandler(
+  deps: ClusterEventDeps & { kv: Pick<Kv, 'watch'>; most?: number },
+): RpcHandlers['Cluster']['Watch'] {
   return async function* ({ app, node, kinds }, { signal }) {
-    const filter = { app, node, kinds: readKinds(kinds) };
+    const filter = { app, node, kinds: parseEventKinds(kinds) };
     const stop = new AbortController();
     const watchSignal = AbortSignal.any([signal, stop.signal]);
-    const backlog = createBacklog({ maxSize: deps.most ?? MAX_BACKLOG_EVENTS, now: Date.now });
-    const publish = (occurrence: Occurrence): void => {
-      if (isWanted(filter, occurrence)) backlog.push(occurrence);
+    const backlog = createEventBacklog({ maxSize: deps.most ?? MAX_BACKLOG_EVENTS, now: Date.now });
+    const publish = (occurrence: ClusterEvent): void => {
+      if (matchesEventFilter(filter, occurrence)) backlog.push(occurrence);
     };
     const [clusterReady, operationsReady] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     const work = Promise.all([
-      publishAll(happen(deps, watchSignal, clusterReady.resolve), publish),
+      publishAll(watchClusterEvents(deps, watchSignal, clusterReady.resolve), publish),
       followOperations(deps, watchSignal, publish, operationsReady.resolve),
     ]).then(
       () => backlog.end(),
@@ -42,13 +42,13 @@ export function watch(
 }
 
 async function publishAll(
-  events: ReturnType<typeof happen>,
-  publish: (occurrence: Occurrence) => void,
+  events: ReturnType<typeof watchClusterEvents>,
+  publish: (occurrence: ClusterEvent) => void,
 ): Promise<void> {
   for await (const { occurrence } of events) publish(occurrence);
 }
 
-function watchStartedEvent({ node, memory }: SeeingDeps): Occurrence {
+function watchStartedEvent({ node, memory }: ClusterEventDeps): ClusterEvent {
   const caveat = memory.consulAnswers() ? '' : '; it cannot reach Consul, so operations are not reported';
   return {
     kind: 'watch.begun',
@@ -59,7 +59,7 @@ function watchStartedEvent({ node, memory }: SeeingDeps): Occurrence {
   };
 }
 
-type DiffEntries = (before: readonly KvEntry[], after: readonly KvEntry[], at: number) => Occurrence[];
+type DiffEntries = (before: readonly KvEntry[], after: readonly KvEntry[], at: number) => ClusterEvent[];
 
 /**
  * Publishes an event whenever an operation starts or finishes on any node, until the signal aborts.
@@ -70,7 +70,7 @@ type DiffEntries = (before: readonly KvEntry[], after: readonly KvEntry[], at: n
 async function followOperations(
   { kv }: { kv: Pick<Kv, 'watch'> },
   signal: AbortSignal,
-  publish: (occurrence: Occurrence) => void,
+  publish: (occurrence: ClusterEvent) => void,
   ready: () => void,
 ): Promise<void> {
   let pendingWatches = 2;
@@ -87,7 +87,10 @@ async function followOperations(
       markReady();
     }
   };
-  await Promise.all([follow(JOURNAL_PREFIX, beginnings), follow(OPERATIONS_PREFIX, endings)]);
+  await Promise.all([
+    follow(JOURNAL_PREFIX, diffStartedOperations),
+    follow(OPERATIONS_PREFIX, diffFinishedOperations),
+  ]);
 }
 
 function once(work: () => void): () => void {

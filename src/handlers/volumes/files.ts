@@ -1,23 +1,23 @@
 import { projectOf } from '../../app/identity.ts';
-import { deployFolder } from '../../app/record.ts';
-import { findApp, loadRecords, noApp } from '../../cluster/records.ts';
-import { liveNames, recordOf } from '../../cluster/view.ts';
+import { deployDirectory } from '../../app/record.ts';
+import { appNotFoundError, findApp, loadRecords } from '../../cluster/records.ts';
+import { liveMemberNames, recordOf } from '../../cluster/view.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { Handlers } from '../../rpc/handler.ts';
-import type { Entry } from '../../volumes/look.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
+import type { VolumeEntry } from '../../volumes/look.ts';
 import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
 import { assertMasterAlive } from '../apps/targets.ts';
-import { chosen } from '../backups/restore.ts';
+import { selectAppBackup } from '../backups/restore.ts';
 import type { Deps } from '../deps.ts';
 import type { NodeDeps } from '../nodes/node.ts';
-import { fullSnapshotName, ownVolumes } from './own-volumes.ts';
+import { fullSnapshotName, resolveAppVolumes } from './own-volumes.ts';
 
 /**
  * Reads files from an app's volume, snapshot or release directory on its master, or from a backup.
  */
-export function files(
+export function filesHandler(
   deps: Pick<Deps, 'kv' | 'members' | 'peer' | 'logger' | 'backups'>,
-): Handlers['Cluster']['Files'] {
+): RpcHandlers['Cluster']['Files'] {
   return async function* (request, { signal, caller }) {
     const { app, path, release } = request;
     if (request.fromBackup) {
@@ -31,7 +31,7 @@ export function files(
     const existing = findApp(await loadRecords(deps.kv, signal), app);
     if (release && (request.volume || request.snapshot))
       throw new CoveyError('invalid', 'Specify either the release directory or a volume, not both.');
-    const [volume = ''] = release ? [] : ownVolumes(existing, [request.volume]);
+    const [volume = ''] = release ? [] : resolveAppVolumes(existing, [request.volume]);
     const snapshot = fullSnapshotName(app, [volume], request.snapshot);
     if (snapshot !== '' && parseSnapshotName(snapshot)?.volume !== volume) {
       throw new CoveyError(
@@ -42,7 +42,7 @@ export function files(
         },
       );
     }
-    assertMasterAlive(existing, liveNames(await deps.members()));
+    assertMasterAlive(existing, liveMemberNames(await deps.members()));
     const location = { app, volume, snapshot, path, release };
     deps.logger.info(
       { ...location, caller: caller.name },
@@ -58,7 +58,7 @@ async function* readFromBackup(
   { app, volume, path, at }: { app: string; volume: string; path: string; at: string },
   signal: AbortSignal,
 ) {
-  const backup = await chosen(deps, { app, at, snapshots: [] }, signal);
+  const backup = await selectAppBackup(deps, { app, at, snapshots: [] }, signal);
   const fullName = [volume, `${projectOf(app)}_${volume}`].find((name) => backup.volumes.includes(name));
   const names = path.split('/').filter((name) => name !== '');
   if (fullName === undefined || names.some((name) => name === '.' || name === '..'))
@@ -69,22 +69,22 @@ async function* readFromBackup(
     yield toFilesMessage(item);
 }
 
-const toFilesMessage = (item: Entry | Buffer) =>
+const toFilesMessage = (item: VolumeEntry | Buffer) =>
   Buffer.isBuffer(item) ? { data: item } : { entry: { ...item, kind: ENTRY_KINDS[item.kind] } };
 
 const ENTRY_KINDS = { file: 'FILE', folder: 'FOLDER', link: 'LINK', other: 'OTHER' } as const;
 
 /** Reads files from a volume, a snapshot or a release directory on this node. */
-export function filesHere({
+export function volumeFilesHandler({
   store,
   lookAt,
   view,
   deployRoot,
-}: Pick<NodeDeps, 'store' | 'lookAt' | 'view' | 'deployRoot'>): Handlers['Peer']['VolumeFiles'] {
+}: Pick<NodeDeps, 'store' | 'lookAt' | 'view' | 'deployRoot'>): RpcHandlers['Peer']['VolumeFiles'] {
   const releaseRoot = (app: string) => {
     const record = recordOf(view(), app);
-    if (record === undefined) throw noApp(app);
-    return deployFolder(deployRoot, app, record);
+    if (record === undefined) throw appNotFoundError(app);
+    return deployDirectory(deployRoot, app, record);
   };
   return async function* ({ app, volume, snapshot, path, release }, { signal }) {
     const volumeRoot = () => (snapshot === '' ? store.volumePath(volume) : store.snapshotPath(snapshot));

@@ -1,7 +1,7 @@
-import { volumesNamed, writtenVolumes } from '../../app/claims.ts';
-import { snapshotted } from '../../app/definition/schedules.ts';
+import { referencedVolumes, writtenVolumes } from '../../app/claims.ts';
+import { snapshottedVolumes } from '../../app/definition/schedules.ts';
 import { projectOf } from '../../app/identity.ts';
-import type { Existing, Records } from '../../cluster/records.ts';
+import type { AppRecords, ExistingRecord } from '../../cluster/records.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { assertVolumeName } from '../../volumes/snapshot-name.ts';
 
@@ -11,8 +11,8 @@ import { assertVolumeName } from '../../volumes/snapshot-name.ts';
  * @throws CoveyError `refused` if a volume is not on BTRFS or does not exist, or if the app has no
  * such volumes
  */
-export function ownVolumes({ name, record }: Existing, requested: readonly string[]): string[] {
-  const all = snapshotted(record);
+export function resolveAppVolumes({ name, record }: ExistingRecord, requested: readonly string[]): string[] {
+  const all = snapshottedVolumes(record);
   if (all.length === 0) {
     throw new CoveyError('refused', `${name} has no replicated volumes.`, {
       hint: `Only volumes that use covey's BTRFS driver have snapshots. To declare one, see docs/reference/apps.md, "Volumes".`,
@@ -34,7 +34,7 @@ export function ownVolumes({ name, record }: Existing, requested: readonly strin
  * per-node volumes.
  * @throws CoveyError `refused`
  */
-export function replaceableVolumes(app: Existing, requested: readonly string[]): string[] {
+export function resolveReplaceableVolumes(app: ExistingRecord, requested: readonly string[]): string[] {
   const { name, record } = app;
   const perNodeVolume = record.balanced?.volumes?.find((volume) =>
     requested.length === 0
@@ -42,7 +42,7 @@ export function replaceableVolumes(app: Existing, requested: readonly string[]):
       : requested.some((each) => isNamed(name, volume, each)),
   );
   if (perNodeVolume === undefined)
-    return ownVolumes(app, requested).filter((volume) => record.volumes.includes(volume));
+    return resolveAppVolumes(app, requested).filter((volume) => record.volumes.includes(volume));
   const quorum = record.balanced?.quorum;
   if (quorum === undefined)
     throw new CoveyError(
@@ -80,10 +80,10 @@ export function fullSnapshotName(app: string, volumes: readonly string[], snapsh
  * replaced, that app would keep writing to the old data.
  * @throws CoveyError `refused`
  */
-export function assertAlone(
-  { name, record }: Existing,
+export function assertVolumesNotShared(
+  { name, record }: ExistingRecord,
   volumes: readonly string[],
-  { readable }: Records,
+  { readable }: AppRecords,
 ): void {
   for (const other of readable) {
     if (other.name === name || other.record.master !== record.master) continue;
@@ -106,14 +106,14 @@ const DOCKER_VOLUME_NAME = /^[A-Za-z0-9][A-Za-z0-9_.-]+$/;
  * Checks that `to` can be used as the name of a copy of a volume.
  * @throws CoveyError `invalid` if it is not a valid volume name, or `refused` if a record uses it
  */
-export function assertFree(to: string, records: Records): void {
+export function assertVolumeNameUnused(to: string, records: AppRecords): void {
   assertVolumeName(to);
   if (!DOCKER_VOLUME_NAME.test(to)) {
     throw new CoveyError('invalid', `${JSON.stringify(to)} is not a valid Docker volume name.`, {
       hint: 'Use at least two letters, digits, "_", "." or "-", starting with a letter or a digit.',
     });
   }
-  const owner = records.readable.find(({ record }) => volumesNamed(record).includes(to));
+  const owner = records.readable.find(({ record }) => referencedVolumes(record).includes(to));
   if (owner) {
     throw new CoveyError('refused', `Volume ${to} belongs to ${owner.name}.`, {
       hint: "Choose a name that no app uses. To restore the app's own volumes, omit `--to`.",

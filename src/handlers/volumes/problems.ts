@@ -1,11 +1,11 @@
 import { parseDeployDate } from '../../app/record.ts';
-import type { Existing } from '../../cluster/records.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Volume__Output as VolumeRow } from '../../generated/covey/v1/Volume.ts';
 import type { VolumeStatus } from '../../generated/covey/v1/VolumeStatus.ts';
 import { formatDuration } from '../../lib/durations.ts';
 import type { Problem } from '../../lib/problem.ts';
-import { REMOVED, UNDONE } from '../../volumes/snapshot-name.ts';
+import { REMOVED_LABEL, UNDONE_LABEL } from '../../volumes/snapshot-name.ts';
 import { statusProblem } from '../status/reasons.ts';
 
 /** A younger replica is never late, because a failed replication is retried within this time. */
@@ -16,7 +16,7 @@ const MAX_LISTED_SUBVOLUMES = 3;
 /** Returns a problem for each late or failed replica. An unreachable master has its own problem. */
 export function replicationProblems(
   rows: readonly VolumeRow[],
-  records: readonly Existing[],
+  records: readonly ExistingRecord[],
   nodes: readonly NodeStatus[],
   now: number,
 ): Problem[] {
@@ -84,13 +84,13 @@ export function volumeProblems(nodes: readonly NodeStatus[]): Problem[] {
       node,
       volume,
       message: `${app} on ${node}: ${trouble}`,
-      fix: troubleFix(status),
+      fix: volumeTroubleFix(status),
     });
   });
 }
 
 /** Returns undefined for an older peer, which sends no reason and includes the fix in `trouble`. */
-export function troubleFix({ troubleReason }: VolumeStatus): string | undefined {
+export function volumeTroubleFix({ troubleReason }: VolumeStatus): string | undefined {
   if (troubleReason === 'volume-not-on-btrfs') return 'Deploy the app again to copy its data to BTRFS.';
   if (troubleReason !== 'volume-blocked') return undefined;
   return (
@@ -100,12 +100,15 @@ export function troubleFix({ troubleReason }: VolumeStatus): string | undefined 
 }
 
 const SAFETY_SNAPSHOTS = [
-  { label: REMOVED, reason: 'removed-data', event: 'before the volume was removed' },
-  { label: UNDONE, reason: 'undone-data', event: 'before an operation was undone' },
+  { label: REMOVED_LABEL, reason: 'removed-data', event: 'before the volume was removed' },
+  { label: UNDONE_LABEL, reason: 'undone-data', event: 'before an operation was undone' },
 ] as const;
 
 /** Returns notices for a volume's newest safety snapshots, and for volumes that a master lost. */
-export function safetySnapshotNotices(records: readonly Existing[], nodes: readonly NodeStatus[]): Problem[] {
+export function safetySnapshotNotices(
+  records: readonly ExistingRecord[],
+  nodes: readonly NodeStatus[],
+): Problem[] {
   return perVolume(nodes, (node, status) => {
     const { volume = '', live, newest = '', kept = [], trouble } = status;
     const mastered = records.find(({ record }) => record.master === node && record.volumes.includes(volume));

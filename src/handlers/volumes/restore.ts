@@ -1,52 +1,62 @@
-import { snapshotted } from '../../app/definition/schedules.ts';
+import { snapshottedVolumes } from '../../app/definition/schedules.ts';
 import { parseMoment } from '../../app/moment.ts';
 import type { Plan } from '../../engine/plan.ts';
-import { planRestore, planRestoreTo } from '../../engine/planner/restore.ts';
+import { planRestore, planRestoreToVolume } from '../../engine/planner/restore.ts';
 import { planClone, planSnapshot } from '../../engine/planner/snapshot.ts';
 import {
-  type Choice,
+  chooseNamedSnapshots,
+  chooseNewestSnapshots,
   type MasterSnapshots,
-  named,
-  newestOfEach,
+  type SnapshotChoice,
 } from '../../engine/planner/snapshot-choice.ts';
 import type { RestoreRequest__Output } from '../../generated/covey/v1/RestoreRequest.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import { parseSnapshotName } from '../../volumes/snapshot-name.ts';
-import { type Found, onMaster } from '../apps/on-master.ts';
+import { type MasterPlanInput, operateOnMaster } from '../apps/on-master.ts';
 import type { Deps } from '../deps.ts';
-import { assertAlone, assertFree, fullSnapshotName, ownVolumes, replaceableVolumes } from './own-volumes.ts';
+import {
+  assertVolumeNameUnused,
+  assertVolumesNotShared,
+  fullSnapshotName,
+  resolveAppVolumes,
+  resolveReplaceableVolumes,
+} from './own-volumes.ts';
 
 /**
  * Restores an app's volumes from snapshots on its master. With `to`, restores one snapshot into
  * another volume instead.
  */
-export function restore(deps: Deps): Handlers['Cluster']['Restore'] {
+export function restoreSnapshotsHandler(deps: Deps): RpcHandlers['Cluster']['Restore'] {
   return (request, call) => {
     const { app, to, wait, planOnly } = request;
     const alsoHeld = to === '' ? [] : [to];
-    return onMaster(deps, { app, kind: 'restore', wait, planOnly, alsoHeld }, call, (found) =>
+    return operateOnMaster(deps, { app, kind: 'restore', wait, planOnly, alsoHeld }, call, (found) =>
       planRestoreRequest(deps, request, found),
     );
   };
 }
 
-async function planRestoreRequest(deps: Deps, request: RestoreRequest__Output, found: Found): Promise<Plan> {
+async function planRestoreRequest(
+  deps: Deps,
+  request: RestoreRequest__Output,
+  found: MasterPlanInput,
+): Promise<Plan> {
   const { to } = request;
   const { existing, project, signal } = found;
   const { master } = existing.record;
-  const volumes = snapshotted(existing.record);
-  if (to !== '') assertFree(to, found.records);
+  const volumes = snapshottedVolumes(existing.record);
+  if (to !== '') assertVolumeNameUnused(to, found.records);
   const reply = await deps.peer(master).Snapshots({ project, volumes }, { signal });
   const { snapshots = [], unfinished = [] } = reply;
   const now = Date.now();
   const choices = chooseSnapshots(request, found, { node: master, snapshots, unfinished }, now);
   if (to === '') {
-    const replaced = replaceableVolumes(
+    const replaced = resolveReplaceableVolumes(
       existing,
       choices.map(({ volume }) => volume),
     );
-    assertAlone(existing, replaced, found.records);
+    assertVolumesNotShared(existing, replaced, found.records);
     return planRestore({ ...found, choices, now });
   }
   const [choice, second] = choices;
@@ -59,20 +69,20 @@ async function planRestoreRequest(deps: Deps, request: RestoreRequest__Output, f
       },
     );
   }
-  return planRestoreTo({ ...found, choices, choice, to, now });
+  return planRestoreToVolume({ ...found, choices, choice, to, now });
 }
 
 function chooseSnapshots(
   { volumes, at, snapshots, to }: RestoreRequest__Output,
-  { existing, project, survey }: Found,
+  { existing, project, survey }: MasterPlanInput,
   available: MasterSnapshots,
   now: number,
-): Choice[] {
+): SnapshotChoice[] {
   const until = at === '' ? null : parseMoment(at, now);
   if (snapshots.length === 0) {
-    const selected = (to === '' ? replaceableVolumes : ownVolumes)(existing, volumes);
+    const selected = (to === '' ? resolveReplaceableVolumes : resolveAppVolumes)(existing, volumes);
     const missing = selected.filter((volume) => !survey.volumes.includes(volume));
-    return newestOfEach(selected, available, until, missing);
+    return chooseNewestSnapshots(selected, available, until, missing);
   }
   if (volumes.length > 0 || until !== null) {
     throw new CoveyError('invalid', '`--snapshot` cannot be used together with `--volume` or `--at`.', {
@@ -81,25 +91,25 @@ function chooseSnapshots(
   }
   // A volume that the app no longer declares can only be restored into another volume.
   const isOwn = (volume: string) =>
-    snapshotted(existing.record).includes(volume) || (to !== '' && volume.startsWith(`${project}_`));
+    snapshottedVolumes(existing.record).includes(volume) || (to !== '' && volume.startsWith(`${project}_`));
   const availableVolumes = available.snapshots.flatMap((name) => parseSnapshotName(name)?.volume ?? []);
-  const candidates = [...snapshotted(existing.record), ...availableVolumes];
+  const candidates = [...snapshottedVolumes(existing.record), ...availableVolumes];
   const fullNames = snapshots.map((name) => fullSnapshotName(existing.name, candidates, name));
-  return named(fullNames, available, isOwn);
+  return chooseNamedSnapshots(fullNames, available, isOwn);
 }
 
-export function snapshot(deps: Deps): Handlers['Cluster']['Snapshot'] {
+export function snapshotHandler(deps: Deps): RpcHandlers['Cluster']['Snapshot'] {
   return ({ app, volumes, stop, wait, planOnly }, call) =>
-    onMaster(deps, { app, kind: 'snapshot', wait, planOnly }, call, (found) =>
-      planSnapshot({ ...found, volumes: ownVolumes(found.existing, volumes), stop }),
+    operateOnMaster(deps, { app, kind: 'snapshot', wait, planOnly }, call, (found) =>
+      planSnapshot({ ...found, volumes: resolveAppVolumes(found.existing, volumes), stop }),
     );
 }
 
-export function clone(deps: Deps): Handlers['Cluster']['Clone'] {
+export function cloneHandler(deps: Deps): RpcHandlers['Cluster']['Clone'] {
   return ({ app, volume, to, wait, planOnly }, call) =>
-    onMaster(deps, { app, kind: 'clone', wait, planOnly, alsoHeld: [to] }, call, (found) => {
-      const [source = ''] = ownVolumes(found.existing, [volume]);
-      assertFree(to, found.records);
+    operateOnMaster(deps, { app, kind: 'clone', wait, planOnly, alsoHeld: [to] }, call, (found) => {
+      const [source = ''] = resolveAppVolumes(found.existing, [volume]);
+      assertVolumeNameUnused(to, found.records);
       if (found.survey.volumes.includes(to)) {
         const { master } = found.existing.record;
         throw new CoveyError('conflict', `Volume ${to} already exists on ${master}.`, {

@@ -1,12 +1,12 @@
-import { furtherNodes } from '../../app/definition/balanced.ts';
-import { retentionOn, snapshotted, volumesOfEach } from '../../app/definition/schedules.ts';
-import type { Existing } from '../../cluster/records.ts';
-import { namedByReleases } from '../../cluster/releases.ts';
+import { additionalNodes } from '../../app/definition/balanced.ts';
+import { perNodeBtrfsVolumes, retentionOn, snapshottedVolumes } from '../../app/definition/schedules.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
+import { loadRollbackSnapshots } from '../../cluster/releases.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Retention } from '../../generated/covey/v1/Retention.ts';
 import { parseRetention } from '../../lib/durations.ts';
 import { asCoveyError } from '../../lib/errors.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
 import type { NodeDeps } from '../nodes/node.ts';
 
@@ -16,9 +16,9 @@ import type { NodeDeps } from '../nodes/node.ts';
  * other nodes.
  * @param app the name of one app, or empty for all
  */
-export async function retentionOfAll(
+export async function queryRetention(
   { peer, bounds }: Pick<Deps, 'peer' | 'bounds'>,
-  records: readonly Existing[],
+  records: readonly ExistingRecord[],
   app: string,
   signal: AbortSignal,
 ): Promise<Retention[]> {
@@ -26,7 +26,7 @@ export async function retentionOfAll(
     records.flatMap(({ record }) => [
       record.master,
       ...(record.slave === null ? [] : [record.slave]),
-      ...(volumesOfEach(record).length > 0 ? furtherNodes(record) : []),
+      ...(perNodeBtrfsVolumes(record).length > 0 ? additionalNodes(record) : []),
     ]),
   );
   const replies = await Promise.all(
@@ -53,19 +53,21 @@ export async function retentionOfAll(
 }
 
 /** Returns what a purge would remove on this node, according to its cached records. */
-export function retentionHere({
+export function retentionHandler({
   node,
   view,
   purger,
   kv,
-}: Pick<NodeDeps, 'node' | 'view' | 'purger'> & { kv: Pick<Kv, 'get'> }): Handlers['Peer']['Retention'] {
+}: Pick<NodeDeps, 'node' | 'view' | 'purger'> & { kv: Pick<Kv, 'get'> }): RpcHandlers['Peer']['Retention'] {
   return async ({ app: requested }, { signal }) => {
     const apps = (view()?.apps ?? []).filter(({ name }) => requested === '' || name === requested);
     const purged = apps.flatMap((app) => ('record' in app ? purgedVolumes(node, app.name, app.record) : []));
     // The releases are read once per app, because many apps have several volumes.
     const names = [...new Set(purged.map(({ app }) => app))];
     const releaseSnapshots = new Map(
-      await Promise.all(names.map(async (app) => [app, await namedByReleases(kv, app, signal)] as const)),
+      await Promise.all(
+        names.map(async (app) => [app, await loadRollbackSnapshots(kv, app, signal)] as const),
+      ),
     );
     const retention = purged.map(async ({ app, volume, pattern, partner }): Promise<Retention> => {
       const releases = releaseSnapshots.get(app) ?? null;
@@ -77,8 +79,8 @@ export function retentionHere({
 }
 
 /** Returns the volumes of an app whose snapshots a node purges. */
-function purgedVolumes(node: string, app: string, record: Existing['record']) {
-  return snapshotted(record).flatMap((volume) => {
+function purgedVolumes(node: string, app: string, record: ExistingRecord['record']) {
+  return snapshottedVolumes(record).flatMap((volume) => {
     const retention = retentionOn(node, record, volume);
     return retention === null ? [] : [{ app, volume, ...retention }];
   });

@@ -1,30 +1,30 @@
-import { snapshotted } from '../../app/definition/schedules.ts';
+import { snapshottedVolumes } from '../../app/definition/schedules.ts';
 import { projectOf } from '../../app/identity.ts';
 import { loadRecords } from '../../cluster/records.ts';
 import type { Member } from '../../consul/members.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { keptName } from '../../docker/images/image-name.ts';
+import { retainedImageName } from '../../docker/images/image-name.ts';
 import type { HeldSnapshot } from '../../generated/covey/v1/HeldSnapshot.ts';
 import type { NodeSnapshotsReply } from '../../generated/covey/v1/NodeSnapshotsReply.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import {
   bySnapshotDate,
-  newestOf,
+  newestSnapshotOf,
   parseSnapshotName,
   type SnapshotName,
 } from '../../volumes/snapshot-name.ts';
 import type { Deps } from '../deps.ts';
-import { noNode } from '../nodes/membership.ts';
+import { nodeNotFoundError } from '../nodes/membership.ts';
 import type { NodeDeps } from '../nodes/node.ts';
 
 /** Lists this node's snapshots of an app's volumes, and which of the requested images it has. */
-export function snapshotsHere({
+export function nodeSnapshotsHandler({
   store,
   engine,
 }: Pick<NodeDeps, 'store'> & {
   engine: Pick<Engine, 'hasImage' | 'pulledAs'>;
-}): Handlers['Peer']['Snapshots'] {
+}): RpcHandlers['Peer']['Snapshots'] {
   return async ({ project, volumes, images, origins }, { signal }) => {
     const all = (await store.snapshots()).filter(
       ({ volume }) => volumes.includes(volume) || (project !== '' && volume.startsWith(`${project}_`)),
@@ -33,11 +33,11 @@ export function snapshotsHere({
       all.filter(({ subvolume }) => subvolume.readonly === readonly).map(({ name }) => name);
     // The retained name is checked first, because the image may have another ID on this node.
     const hasImage = async (id: string) =>
-      (await engine.hasImage(keptName(project, id), { signal })) || engine.hasImage(id, { signal });
+      (await engine.hasImage(retainedImageName(project, id), { signal })) || engine.hasImage(id, { signal });
     const isPresent = await Promise.all(images.map(hasImage));
     const presentImages = images.filter((_, index) => isPresent[index]);
     const pulledAs = async (id: string) => {
-      const name = keptName(project, id);
+      const name = retainedImageName(project, id);
       const reference = (await engine.hasImage(name, { signal })) ? name : id;
       return [id, await engine.pulledAs(reference, { signal })] as const;
     };
@@ -53,12 +53,12 @@ export function snapshotsHere({
   };
 }
 
-export function snapshots(deps: Deps): Handlers['Cluster']['Snapshots'] {
+export function snapshotsHandler(deps: Deps): RpcHandlers['Cluster']['Snapshots'] {
   return async ({ app, node }, { signal }) => {
     const { readable, unreadable } = await loadRecords(deps.kv, signal);
     const record = readable.find(({ name }) => name === app)?.record;
     const hasRecord = record !== undefined || unreadable.some(({ name }) => name === app);
-    const query = { project: projectOf(app), volumes: record ? snapshotted(record) : [] };
+    const query = { project: projectOf(app), volumes: record ? snapshottedVolumes(record) : [] };
     const problems: string[] = [];
     const targets = membersToQuery(await deps.members(), node);
     const rowsByNode = await Promise.all(
@@ -91,7 +91,7 @@ function membersToQuery(members: Member[], node: string): Member[] {
   if (node === '') return members.filter(({ state }) => state !== 'left');
   const found = members.filter(({ name }) => name === node);
   if (found.length > 0) return found;
-  throw noNode(node);
+  throw nodeNotFoundError(node);
 }
 
 async function querySnapshots(
@@ -117,7 +117,7 @@ function rowsOf(
 ): (HeldSnapshot & { node: string; parsed: SnapshotName })[] {
   const complete = snapshots.flatMap((name) => parseSnapshotName(name) ?? []);
   const byVolume = Map.groupBy(complete, ({ volume }) => volume);
-  const newest = new Set([...byVolume.values()].flatMap((names) => newestOf(names)?.name ?? []));
+  const newest = new Set([...byVolume.values()].flatMap((names) => newestSnapshotOf(names)?.name ?? []));
   const row = (parsed: SnapshotName, kind: string) => ({
     node,
     volume: parsed.volume,

@@ -1,26 +1,26 @@
-import { replicateEvery } from '../../app/definition/schedules.ts';
-import type { Existing } from '../../cluster/records.ts';
+import { replicationIntervalMs } from '../../app/definition/schedules.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
 import { findApp, recordsOf } from '../../cluster/records.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Volume__Output as VolumeRow } from '../../generated/covey/v1/Volume.ts';
 import type { VolumeStatus } from '../../generated/covey/v1/VolumeStatus.ts';
 import { problemText } from '../../lib/problem.ts';
-import type { Handlers } from '../../rpc/handler.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
 import type { Deps } from '../deps.ts';
-import { troubleFix } from './problems.ts';
-import { retentionOfAll } from './retention.ts';
+import { volumeTroubleFix } from './problems.ts';
+import { queryRetention } from './retention.ts';
 
 /**
  * Lists the replicated volumes of one app or of all apps, with their newest snapshots and the age
  * of their replicas. With `retention`, also lists what a purge would remove.
  */
-export function volumes(deps: Deps): Handlers['Cluster']['Volumes'] {
+export function volumesHandler(deps: Deps): RpcHandlers['Cluster']['Volumes'] {
   return async ({ app, retention }, { signal }) => {
     const records = recordsOf(deps.memory.view().apps);
     const apps = app === '' ? records.readable : [findApp(records, app)];
     return {
       volumes: volumeRows(apps, deps.memory.nodes(), Date.now()),
-      retention: retention ? await retentionOfAll(deps, apps, app, signal) : [],
+      retention: retention ? await queryRetention(deps, apps, app, signal) : [],
     };
   };
 }
@@ -29,7 +29,7 @@ export function volumes(deps: Deps): Handlers['Cluster']['Volumes'] {
  * Returns a row for each replicated volume, from the nodes' reports. Times are Unix milliseconds.
  */
 export function volumeRows(
-  records: readonly Existing[],
+  records: readonly ExistingRecord[],
   nodes: readonly NodeStatus[],
   now: number,
 ): VolumeRow[] {
@@ -37,7 +37,7 @@ export function volumeRows(
 }
 
 function rowOf(
-  { name, record }: Existing,
+  { name, record }: ExistingRecord,
   volume: string,
   nodes: readonly NodeStatus[],
   now: number,
@@ -56,7 +56,7 @@ function rowOf(
   const onMaster = statusOn(master);
   const blocker =
     onMaster?.live === false && onMaster.trouble
-      ? problemText({ message: onMaster.trouble, fix: troubleFix(onMaster) })
+      ? problemText({ message: onMaster.trouble, fix: volumeTroubleFix(onMaster) })
       : '';
   return {
     app: name,
@@ -67,7 +67,7 @@ function rowOf(
     lastSnapshotAt: Number(last?.newestAt ?? 0),
     lastReplicatedAt: replicatedAt,
     lagMs: replicatedAt === 0 ? -1 : Math.max(0, now - replicatedAt),
-    intervalMs: blocker ? 0 : replicateEvery(record, volume),
+    intervalMs: blocker ? 0 : replicationIntervalMs(record, volume),
     error: blocker || (sending?.replicationError ?? ''),
     diverged: nodes.flatMap(({ name: node = '' }) =>
       (statusOn(node)?.diverged ?? []).map((snapshot) => ({ node, snapshot })),

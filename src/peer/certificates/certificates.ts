@@ -1,32 +1,32 @@
 import type { Config } from '../../config/schema.ts';
 import type { Kv } from '../../consul/kv.ts';
-import type { Members } from '../../consul/members.ts';
-import type { Roots } from '../../doctor/certificates.ts';
-import type { TakeCertificates } from '../../engine/actions/routes.ts';
-import type { CertificateDeps } from '../../handlers/nodes/certificates.ts';
+import type { ConsulMembers } from '../../consul/members.ts';
+import type { RootFingerprints } from '../../doctor/certificates.ts';
+import type { CopyCertificatesFromNode } from '../../engine/actions/routes.ts';
+import type { CertificateHandlerDeps } from '../../handlers/nodes/certificates.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { type CaddyStorage, openCaddyStorage } from '../../proxy/certificates/storage.ts';
 import type { PeerDirectory } from '../../rpc/peer-client.ts';
-import type { Proxies } from '../proxies/proxies.ts';
-import { copies } from '../schedule/copies.ts';
-import type { Kind } from '../schedule/schedule.ts';
-import { createCertificateTaker, createGivers } from './givers.ts';
-import { createReissuer } from './reissue.ts';
-import { followRoot, rootsOf } from './root.ts';
+import type { NodeProxies } from '../proxies/proxies.ts';
+import { certificateCopyJobs } from '../schedule/copies.ts';
+import type { JobKind } from '../schedule/schedule.ts';
+import { createCertificateClient, createCertificateFetcher } from './givers.ts';
+import { createCertificateReissuer } from './reissue.ts';
+import { readRootFingerprints, runInternalRootSync } from './root.ts';
 
 /**
  * Manages the site certificates in this node's Caddy storage and exchanges them with other nodes.
  */
-export interface Certificates {
-  here: CertificateDeps & { storage: CaddyStorage };
-  take: TakeCertificates;
+export interface SiteCertificates {
+  here: CertificateHandlerDeps & { storage: CaddyStorage };
+  take: CopyCertificatesFromNode;
   /** Returns the root CA fingerprints of this node and of the cluster. Undefined without TLS. */
-  roots: ((signal: AbortSignal) => Promise<Roots>) | undefined;
+  roots: ((signal: AbortSignal) => Promise<RootFingerprints>) | undefined;
   /**
    * The jobs that copy the certificates of the apps whose slave this node is. Empty without TLS.
    */
-  jobKinds: Kind[];
+  jobKinds: JobKind[];
   run(signal: AbortSignal): Promise<void>;
 }
 
@@ -35,23 +35,23 @@ interface SiteCertificatesDeps extends PeerDirectory {
   /** False without TLS, in which case this node neither sends nor requests private keys. */
   encrypted: boolean;
   kv: Kv;
-  members: Members;
-  proxies: Pick<Proxies, 'waitForView' | 'show' | 'reload' | 'detour'>;
+  members: ConsulMembers;
+  proxies: Pick<NodeProxies, 'waitForView' | 'show' | 'reload' | 'detour'>;
   logger: Logger;
 }
 
-export function createCertificates(deps: SiteCertificatesDeps): Certificates {
+export function createSiteCertificates(deps: SiteCertificatesDeps): SiteCertificates {
   const { config, encrypted, kv, members, proxies, logger } = deps;
   const { node } = config;
   const { reload, detour } = proxies;
   const storage = openCaddyStorage(config.caddyStorage);
-  const client = createGivers(deps);
-  const take = createCertificateTaker({ storage, client });
+  const client = createCertificateClient(deps);
+  const take = createCertificateFetcher({ storage, client });
   return {
     here: { storage, encrypted },
     take,
-    roots: encrypted ? (signal) => rootsOf({ kv, storage }, signal) : undefined,
-    jobKinds: encrypted ? [copies({ node, fetchCertificates: take, reload, logger })] : [],
+    roots: encrypted ? (signal) => readRootFingerprints({ kv, storage }, signal) : undefined,
+    jobKinds: encrypted ? [certificateCopyJobs({ node, fetchCertificates: take, reload, logger })] : [],
     run: async (signal) => {
       await storage
         .sweep()
@@ -60,8 +60,8 @@ export function createCertificates(deps: SiteCertificatesDeps): Certificates {
       await proxies.waitForView(signal);
       const listMembers = () => members.list();
       const live = async () => (await proxies.show(undefined)).live.Caddyfile;
-      const reissue = createReissuer({ storage, detour, reload, logger });
-      await followRoot(
+      const reissue = createCertificateReissuer({ storage, detour, reload, logger });
+      await runInternalRootSync(
         { node, kv, members: listMembers, storage, client, live, reload, reissue, logger },
         signal,
       );

@@ -1,8 +1,8 @@
-import type { TakeCertificates } from '../../engine/actions/routes.ts';
+import type { CopyCertificatesFromNode } from '../../engine/actions/routes.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { checkedNames, type SiteCertificate } from '../../proxy/certificates/names.ts';
+import { type SiteCertificate, validateReceivedCertificate } from '../../proxy/certificates/names.ts';
 import type { CaddyStorage } from '../../proxy/certificates/storage.ts';
-import { checkedRoot, type Root } from '../../proxy/certificates/x509.ts';
+import { type RootKeyPair, validateReceivedRoot } from '../../proxy/certificates/x509.ts';
 import { connectionTo, type PeerDirectory } from '../../rpc/peer-client.ts';
 import { peerMethods } from '../../rpc/proto.ts';
 
@@ -11,7 +11,7 @@ const IDLE_TIMEOUT_MS = 15_000;
 const ROOT_TIMEOUT_MS = 5_000;
 
 /** Fetches and validates certificates from other nodes. Errors never quote the received data. */
-export interface Givers {
+export interface CertificateClient {
   /**
    * Yields the certificates that the node's Caddy stores for these hosts. Errors: `invalid`, and
    * those of a gRPC call.
@@ -21,10 +21,10 @@ export interface Givers {
    * Returns the cluster's internal root CA with its key. Errors: `not-found`, `invalid`, and those
    * of a gRPC call.
    */
-  root(node: string, fingerprint: string, signal: AbortSignal): Promise<Root>;
+  root(node: string, fingerprint: string, signal: AbortSignal): Promise<RootKeyPair>;
 }
 
-export function createGivers(peers: PeerDirectory): Givers {
+export function createCertificateClient(peers: PeerDirectory): CertificateClient {
   return {
     certificates: async function* (node, hosts, signal) {
       const peer = await connectionTo(peers, node);
@@ -33,18 +33,21 @@ export function createGivers(peers: PeerDirectory): Givers {
         signal,
         idle: IDLE_TIMEOUT_MS,
       }))
-        yield checkedNames(received, hosts);
+        yield validateReceivedCertificate(received, hosts);
     },
     root: async (node, fingerprint, signal) => {
       const peer = await connectionTo(peers, node);
       const options = { signal, deadline: ROOT_TIMEOUT_MS };
-      return checkedRoot(await peer.call(peerMethods.InternalRoot, { fingerprint }, options), fingerprint);
+      return validateReceivedRoot(
+        await peer.call(peerMethods.InternalRoot, { fingerprint }, options),
+        fingerprint,
+      );
     },
   };
 }
 
 /** @throws CoveyError `failed` if Caddy's storage volume is not mounted in the peer's container */
-export async function assertSeen(storage: Pick<CaddyStorage, 'isAccessible'>): Promise<void> {
+export async function assertCaddyStorageMounted(storage: Pick<CaddyStorage, 'isAccessible'>): Promise<void> {
   if (await storage.isAccessible()) return;
   throw new CoveyError('failed', "The peer cannot access Caddy's certificate directory.", {
     hint:
@@ -57,16 +60,16 @@ export async function assertSeen(storage: Pick<CaddyStorage, 'isAccessible'>): P
  * Returns a function that fetches the certificates of hosts from another node and stores the useful
  * ones for Caddy.
  */
-export function createCertificateTaker({
+export function createCertificateFetcher({
   storage,
   client,
 }: {
   storage: Pick<CaddyStorage, 'isAccessible' | 'store'>;
-  client: Pick<Givers, 'certificates'>;
-}): TakeCertificates {
+  client: Pick<CertificateClient, 'certificates'>;
+}): CopyCertificatesFromNode {
   return async (node, hosts, signal) => {
-    await assertSeen(storage);
-    const results: Awaited<ReturnType<TakeCertificates>> = [];
+    await assertCaddyStorageMounted(storage);
+    const results: Awaited<ReturnType<CopyCertificatesFromNode>> = [];
     for await (const received of client.certificates(node, hosts, signal)) {
       const { host, issuer } = received;
       results.push({ host, issuer, outcome: await storage.store(received) });

@@ -2,11 +2,15 @@ import { CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { sleepOrThrow } from '../../lib/sleep.ts';
 import type { CaddyDetour } from '../../proxy/caddy/caddy.ts';
-import { internalIn, withBoth, withInterim } from '../../proxy/certificates/interim.ts';
+import {
+  internalIssuerMatcher,
+  withInterimAndManaged,
+  withInterimCertificates,
+} from '../../proxy/certificates/interim.ts';
 import type { CaddyStorage } from '../../proxy/certificates/storage.ts';
-import { endsIn, type Root } from '../../proxy/certificates/x509.ts';
+import { isSignedByRoot, type RootKeyPair } from '../../proxy/certificates/x509.ts';
 
-export interface ReissueDeps {
+export interface CertificateReissuerDeps {
   storage: Pick<CaddyStorage, 'listFromOtherRoots' | 'certificates' | 'remove' | 'store'>;
   detour: CaddyDetour['detour'];
   /** Makes Caddy reload its regular configuration. */
@@ -32,26 +36,32 @@ const BATCH_SIZE = 200;
  * The function returns whether there is nothing left to do for now. It also returns false if Caddy
  * has not loaded any sites yet.
  */
-export function createReissuer({ storage, detour, reload, logger, times = TIMES_MS }: ReissueDeps) {
+export function createCertificateReissuer({
+  storage,
+  detour,
+  reload,
+  logger,
+  times = TIMES_MS,
+}: CertificateReissuerDeps) {
   let notBefore = 0;
 
-  return async (root: Root, signal: AbortSignal): Promise<boolean> => {
+  return async (root: RootKeyPair, signal: AbortSignal): Promise<boolean> => {
     if (Date.now() < notBefore) return true;
     const foreign = await storage.listFromOtherRoots(root);
     if (foreign.length === 0) return true;
     let isLastBatch = true;
     try {
       const isDone = await detour(async (live, load) => {
-        const isInternal = internalIn(live);
+        const isInternal = internalIssuerMatcher(live);
         const all = foreign.filter(({ name }) => isInternal(name));
         const batch = all.slice(0, BATCH_SIZE);
         isLastBatch = batch.length === all.length;
         if (batch.length === 0) return;
         signal.throwIfAborted();
-        await load(withInterim(live, batch, root.certificate));
+        await load(withInterimCertificates(live, batch, root.certificate));
         try {
           for (const each of batch) await storage.remove(each);
-          await load(withBoth(live, batch, root.certificate));
+          await load(withInterimAndManaged(live, batch, root.certificate));
           await waitUntilIssued(batch, root, signal);
         } catch (thrown) {
           // Caddy keeps serving the old certificates, and cannot renew one without its file.
@@ -75,7 +85,7 @@ export function createReissuer({ storage, detour, reload, logger, times = TIMES_
 
   async function waitUntilIssued(
     batch: readonly { issuer: string; host: string; name: string }[],
-    { certificate: root }: Root,
+    { certificate: root }: RootKeyPair,
     signal: AbortSignal,
   ): Promise<void> {
     const deadline = Date.now() + times.longest;
@@ -99,6 +109,6 @@ export function createReissuer({ storage, detour, reload, logger, times = TIMES_
     root: string,
   ): Promise<boolean> {
     const found = await storage.certificates([host]);
-    return found.some((each) => each.issuer === issuer && endsIn(each.certificate, root));
+    return found.some((each) => each.issuer === issuer && isSignedByRoot(each.certificate, root));
   }
 }

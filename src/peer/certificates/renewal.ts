@@ -1,18 +1,18 @@
 import { X509Certificate } from 'node:crypto';
 import { dirname, join } from 'node:path';
 import { CERTIFICATE_PREFIX } from '../../app/keys.ts';
-import { type Config, renewedIn } from '../../config/schema.ts';
+import { type Config, renewedCertificatePath } from '../../config/schema.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Member } from '../../consul/members.ts';
-import { readIfThere, writeIfChanged } from '../../lib/files.ts';
+import { readIfExists, writeIfChanged } from '../../lib/files.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { poll } from '../../lib/retry.ts';
-import type { Renewer } from '../../rpc/ca.ts';
+import type { CertificateRenewer } from '../../rpc/ca.ts';
 import { type LiveTls, renewalOf, type TlsPaths } from '../../rpc/tls.ts';
 
 const POLL_INTERVAL_MS = 60_000;
 
-export interface RenewalDeps {
+export interface CertificateRenewalDeps {
   node: string;
   paths: TlsPaths & { renewed: string };
   tls: Pick<LiveTls, 'refresh' | 'cert' | 'ca'>;
@@ -21,9 +21,9 @@ export interface RenewalDeps {
   logger: Pick<Logger, 'info' | 'warn'>;
 }
 
-export function tlsPathsOf({ tls, state }: Pick<Config, 'tls' | 'state'>): RenewalDeps['paths'] {
+export function tlsPathsOf({ tls, state }: Pick<Config, 'tls' | 'state'>): CertificateRenewalDeps['paths'] {
   const { ca, cert, key } = tls;
-  return { ca, cert, key, renewed: renewedIn(state) };
+  return { ca, cert, key, renewed: renewedCertificatePath(state) };
 }
 
 /**
@@ -32,9 +32,12 @@ export function tlsPathsOf({ tls, state }: Pick<Config, 'tls' | 'state'>): Renew
  * peer that has `ca.key` next to its `ca.pem`, or by an operator with `covey ca renew`. This goes
  * through Consul because Consul still works when the peers no longer trust each other.
  */
-export async function followCertificate(deps: RenewalDeps, signal: AbortSignal): Promise<void> {
+export async function runCertificateRenewal(
+  deps: CertificateRenewalDeps,
+  signal: AbortSignal,
+): Promise<void> {
   await poll(
-    () => lookAtCertificates(deps, signal),
+    () => syncNodeCertificates(deps, signal),
     {
       intervalMs: POLL_INTERVAL_MS,
       onError: ({ message }) => deps.logger.warn(`Cannot renew node certificates: ${message}`),
@@ -47,7 +50,7 @@ export async function followCertificate(deps: RenewalDeps, signal: AbortSignal):
  * Publishes this node's certificate or installs its renewal. If this node has the CA key, it also
  * renews the certificates of all nodes.
  */
-export async function lookAtCertificates(deps: RenewalDeps, signal: AbortSignal): Promise<void> {
+export async function syncNodeCertificates(deps: CertificateRenewalDeps, signal: AbortSignal): Promise<void> {
   const { node, paths, tls, kv, logger } = deps;
   await tls.refresh();
   if (tls.cert === '') return;
@@ -70,7 +73,7 @@ export async function lookAtCertificates(deps: RenewalDeps, signal: AbortSignal)
  * that have left. If several peers renew one, the first write wins.
  */
 async function renewPublished(
-  { paths, kv, members, logger }: RenewalDeps,
+  { paths, kv, members, logger }: CertificateRenewalDeps,
   signal: AbortSignal,
 ): Promise<void> {
   const renewer = await loadRenewer(dirname(paths.ca));
@@ -89,8 +92,8 @@ async function renewPublished(
 }
 
 /** Returns undefined if the directory does not contain the CA key. */
-async function loadRenewer(directory: string): Promise<Renewer | undefined> {
-  if ((await readIfThere(join(directory, 'ca.key'))) === undefined) return undefined;
+async function loadRenewer(directory: string): Promise<CertificateRenewer | undefined> {
+  if ((await readIfExists(join(directory, 'ca.key'))) === undefined) return undefined;
   // Imported lazily, because the X.509 library takes as long to load as everything else together.
   const { openRenewer } = await import('../../rpc/ca.ts');
   return await openRenewer(directory);

@@ -2,22 +2,25 @@ import { formatInternalRoot, type InternalRoot, parseInternalRoot } from '../../
 import { INTERNAL_ROOT_KEY } from '../../app/keys.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Member } from '../../consul/members.ts';
-import type { Roots } from '../../doctor/certificates.ts';
+import type { RootFingerprints } from '../../doctor/certificates.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { poll } from '../../lib/retry.ts';
 import type { CaddyStorage } from '../../proxy/certificates/storage.ts';
-import type { Root } from '../../proxy/certificates/x509.ts';
-import { askOthers, LOOKS } from '../others.ts';
-import { assertSeen, type Givers } from './givers.ts';
+import type { RootKeyPair } from '../../proxy/certificates/x509.ts';
+import { fetchFromAnyNode, PEER_POLL_TIMES_MS } from '../others.ts';
+import { assertCaddyStorageMounted, type CertificateClient } from './givers.ts';
 
-export interface RootDeps {
+export interface InternalRootDeps {
   node: string;
   kv: Pick<Kv, 'get' | 'cas'>;
   members: () => Promise<Member[]>;
-  storage: Pick<CaddyStorage, 'isAccessible' | 'root' | 'isConsistent' | 'installRoot' | 'removeFromOtherRoots'>;
-  client: Pick<Givers, 'root'>;
+  storage: Pick<
+    CaddyStorage,
+    'isAccessible' | 'root' | 'isConsistent' | 'installRoot' | 'removeFromOtherRoots'
+  >;
+  client: Pick<CertificateClient, 'root'>;
   live: () => Promise<string>;
   /** Makes Caddy reload its configuration, which also reloads its root CA. */
   reload: () => void;
@@ -25,9 +28,9 @@ export interface RootDeps {
    * Makes Caddy reissue the certificates that chain to another root CA. Returns whether there is
    * nothing left to do for now.
    */
-  reissue: (root: Root, signal: AbortSignal) => Promise<boolean>;
+  reissue: (root: RootKeyPair, signal: AbortSignal) => Promise<boolean>;
   logger: Logger;
-  times?: typeof LOOKS;
+  times?: typeof PEER_POLL_TIMES_MS;
 }
 
 /**
@@ -35,8 +38,8 @@ export interface RootDeps {
  * the root's certificate, and its key is fetched from a peer. The first node to check publishes its
  * own root as the cluster's. Caddy keeps using its current root until the key has been fetched.
  */
-export async function followRoot(deps: RootDeps, signal: AbortSignal): Promise<void> {
-  const { logger, times = LOOKS } = deps;
+export async function runInternalRootSync(deps: InternalRootDeps, signal: AbortSignal): Promise<void> {
+  const { logger, times = PEER_POLL_TIMES_MS } = deps;
   const logFailure = ({ message, hint = '' }: CoveyError) =>
     logger.warn(
       `Internal certificates may not chain to the cluster's root CA: ${joinSentences([message, hint])}`,
@@ -52,9 +55,9 @@ export async function followRoot(deps: RootDeps, signal: AbortSignal): Promise<v
  * Returns whether this node has the cluster's root CA and no certificate is left to reissue for
  * now.
  */
-async function syncRoot(deps: RootDeps, signal: AbortSignal): Promise<boolean> {
+async function syncRoot(deps: InternalRootDeps, signal: AbortSignal): Promise<boolean> {
   const { kv, storage, reload, reissue, logger } = deps;
-  await assertSeen(storage);
+  await assertCaddyStorageMounted(storage);
   const own = await storage.root();
   const entry = await kv.get(INTERNAL_ROOT_KEY, { signal, consistent: true });
   if (entry === undefined) {
@@ -79,10 +82,10 @@ async function syncRoot(deps: RootDeps, signal: AbortSignal): Promise<boolean> {
 }
 
 /** Returns the fingerprints of this node's root CA and of the cluster's. */
-export async function rootsOf(
+export async function readRootFingerprints(
   { kv, storage }: { kv: Pick<Kv, 'get'>; storage: Pick<CaddyStorage, 'isAccessible' | 'root'> },
   signal: AbortSignal,
-): Promise<Roots> {
+): Promise<RootFingerprints> {
   const [isSeen, own] = [await storage.isAccessible(), await storage.root()];
   const entry = await kv.get(INTERNAL_ROOT_KEY, { signal });
   const agreed = entry && parseInternalRoot(entry.value).fingerprint;
@@ -92,7 +95,11 @@ export async function rootsOf(
 /**
  * The first root that is written becomes the cluster's. The other nodes find it on their next poll.
  */
-async function publishRoot({ node, kv, logger }: RootDeps, own: Root, signal: AbortSignal): Promise<void> {
+async function publishRoot(
+  { node, kv, logger }: InternalRootDeps,
+  own: RootKeyPair,
+  signal: AbortSignal,
+): Promise<void> {
   const { fingerprint, certificate } = own;
   const value = formatInternalRoot({ fingerprint, certificate, node, since: new Date().toISOString() });
   if ((await kv.cas(INTERNAL_ROOT_KEY, value, 0, signal)) === undefined) return;
@@ -101,12 +108,12 @@ async function publishRoot({ node, kv, logger }: RootDeps, own: Root, signal: Ab
 
 /** Queries the node that published the root first, and then all other live nodes. */
 async function fetchRoot(
-  { node, members, client }: RootDeps,
+  { node, members, client }: InternalRootDeps,
   { fingerprint, node: publisher }: InternalRoot,
   signal: AbortSignal,
-): Promise<Root> {
+): Promise<RootKeyPair> {
   const fetchFrom = (name: string) => client.root(name, fingerprint, signal);
-  const result = await askOthers({ node, members }, publisher, fetchFrom, signal);
+  const result = await fetchFromAnyNode({ node, members }, publisher, fetchFrom, signal);
   if ('given' in result) return result.given;
   throw new CoveyError('unavailable', `Cannot fetch the cluster's root CA from another node. ${result.why}`, {
     hint:

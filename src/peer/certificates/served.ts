@@ -5,7 +5,7 @@ import { connect } from 'node:tls';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 
 /** The validity period of a certificate, in unix milliseconds. */
-export interface Validity {
+export interface ServedCertificateValidity {
   issuedAt: number;
   expiresAt: number;
 }
@@ -24,11 +24,11 @@ const HANDSHAKE_TIMEOUT_MS = 5_000;
  * Unlike Caddy's storage, a handshake also shows certificates that a CADDYFILE loads from files.
  * @throws CoveyError `unavailable` if Caddy does not respond
  */
-export async function servedCertificate(
+export async function probeServedCertificate(
   sockets: CaddyTlsSockets,
   host: string,
   signal: AbortSignal,
-): Promise<Validity | null> {
+): Promise<ServedCertificateValidity | null> {
   try {
     const socket = join(sockets.directory, basename(await readlink(sockets.link)));
     return await handshake(socket, host, signal);
@@ -41,12 +41,16 @@ export async function servedCertificate(
   }
 }
 
-function handshake(socket: string, host: string, signal: AbortSignal): Promise<Validity | null> {
+function handshake(
+  socket: string,
+  host: string,
+  signal: AbortSignal,
+): Promise<ServedCertificateValidity | null> {
   const limit = AbortSignal.any([signal, AbortSignal.timeout(HANDSHAKE_TIMEOUT_MS)]);
   const transport = connectSocket({ path: socket, signal: limit });
   // Nothing is sent over the connection, and an expired certificate must be readable.
   const tls = connect({ socket: transport, servername: host, rejectUnauthorized: false });
-  return new Promise<Validity | null>((resolve, reject) => {
+  return new Promise<ServedCertificateValidity | null>((resolve, reject) => {
     tls.once('secureConnect', () => {
       const leaf = tls.getPeerX509Certificate();
       resolve(

@@ -1,13 +1,13 @@
 import { isIP } from 'node:net';
 import { parseDeployDate } from '../../app/record.ts';
-import { type RecordedApp, recordedIn, type View } from '../../cluster/view.ts';
+import { type ClusterView, type RecordedApp, recordedAppsIn } from '../../cluster/view.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { servedAddresses } from '../../render/caddyfile/address.ts';
 import { readCaddyfile } from '../../render/caddyfile/app.ts';
-import { argTexts, type Site } from '../../render/caddyfile/ast.ts';
+import { argTexts, type CaddySite } from '../../render/caddyfile/ast.ts';
 import { withoutSnippets } from '../../render/caddyfile/snippets.ts';
-import type { Validity } from './served.ts';
+import type { ServedCertificateValidity } from './served.ts';
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 24 * 60 * MINUTE_MS;
@@ -44,12 +44,12 @@ interface TlsHost {
 }
 
 /** Checks the certificates of the HTTPS sites of the apps whose master this node is. */
-export function createSiteMonitor(deps: {
+export function createSiteCertificateMonitor(deps: {
   node: string;
-  probe: (host: string, signal: AbortSignal) => Promise<Validity | null>;
+  probe: (host: string, signal: AbortSignal) => Promise<ServedCertificateValidity | null>;
   logger: Pick<Logger, 'debug'>;
   now?: () => number;
-}): (view: View, signal: AbortSignal) => Promise<SiteCertificateState[]> {
+}): (view: ClusterView, signal: AbortSignal) => Promise<SiteCertificateState[]> {
   const { node, probe, logger, now = Date.now } = deps;
   const hosts = new WeakMap<RecordedApp, TlsHost[]>();
   let probes = new Map<string, Probe>();
@@ -76,7 +76,7 @@ export function createSiteMonitor(deps: {
 
   return async (view, signal) => {
     const next = new Map<string, Probe>();
-    for (const app of recordedIn(view).filter(({ record }) => record.master === node)) {
+    for (const app of recordedAppsIn(view).filter(({ record }) => record.master === node)) {
       const sites = hosts.get(app) ?? tlsHostsOf(app.record.caddyfile);
       hosts.set(app, sites);
       for (const site of sites) {
@@ -106,7 +106,11 @@ export function createSiteMonitor(deps: {
  * Returns how long a missing or overdue certificate is tolerated, or undefined if it is neither. A
  * certificate is overdue once half of its renewal window has passed.
  */
-function graceIfBad(validity: Validity | null, renewalRatio: number, now: number): number | undefined {
+function graceIfBad(
+  validity: ServedCertificateValidity | null,
+  renewalRatio: number,
+  now: number,
+): number | undefined {
   if (validity === null) return MISSING_GRACE_MS;
   const lifetime = validity.expiresAt - validity.issuedAt;
   if (validity.expiresAt - now > Math.min((lifetime * renewalRatio) / 2, LONGEST_WARNING_MS))
@@ -119,7 +123,7 @@ function graceIfBad(validity: Validity | null, renewalRatio: number, now: number
  * cannot name, and on-demand sites, for which a handshake would order a certificate.
  */
 function tlsHostsOf(caddyfile: string): TlsHost[] {
-  let sites: readonly Site[];
+  let sites: readonly CaddySite[];
   let addresses: ReturnType<typeof servedAddresses>;
   try {
     ({ sites } = withoutSnippets(readCaddyfile(caddyfile)));

@@ -1,17 +1,17 @@
 import { readFile, stat } from 'node:fs/promises';
-import type { AccountSource, Place, StoreMount } from '../../doctor/accounts.ts';
-import { hasCode, readIfThere } from '../../lib/files.ts';
-import type { ExaminerDeps } from './deps.ts';
+import type { AccountSource, PathPermissions, StoreMount } from '../../doctor/accounts.ts';
+import { hasCode, readIfExists } from '../../lib/files.ts';
+import type { NodeCheckDeps } from './deps.ts';
 
 /** The settings file that `install.sh` writes. */
 const SETTINGS_FILE = '/etc/covey/covey.yml';
 
-export function accounts({
+export function createAccountSource({
   config: { deploy, state },
   store: { root },
 }: {
-  config: Pick<ExaminerDeps['config'], 'deploy' | 'state'>;
-  store: Pick<ExaminerDeps['store'], 'root'>;
+  config: Pick<NodeCheckDeps['config'], 'deploy' | 'state'>;
+  store: Pick<NodeCheckDeps['store'], 'root'>;
 }): AccountSource {
   return {
     directories: async () => {
@@ -20,7 +20,7 @@ export function accounts({
     },
     settings: async () => {
       const permissions = await readPermissions(SETTINGS_FILE);
-      return permissions && { ...permissions, text: (await readIfThere(SETTINGS_FILE)) ?? '' };
+      return permissions && { ...permissions, text: (await readIfExists(SETTINGS_FILE)) ?? '' };
     },
     mount: () => readStoreMount(root),
   };
@@ -28,15 +28,15 @@ export function accounts({
 
 /** Returns undefined if the store is only part of a file system. */
 export async function readStoreMount(root: string): Promise<StoreMount | undefined> {
-  const found = storeMount(root, await readFile('/proc/self/mountinfo', 'utf8'));
+  const found = parseStoreMount(root, await readFile('/proc/self/mountinfo', 'utf8'));
   if (found === undefined) return undefined;
   const { device, options } = found;
   const loop = /^\/dev\/(loop\d+)$/.exec(device)?.[1];
-  const file = loop && (await readIfThere(`/sys/block/${loop}/loop/backing_file`))?.trim();
+  const file = loop && (await readIfExists(`/sys/block/${loop}/loop/backing_file`))?.trim();
   return { root, options, file: file || undefined };
 }
 
-async function readPermissions(path: string): Promise<Place | undefined> {
+async function readPermissions(path: string): Promise<PathPermissions | undefined> {
   try {
     return { path, mode: (await stat(path)).mode & 0o777 };
   } catch (thrown) {
@@ -50,7 +50,7 @@ async function readPermissions(path: string): Promise<Place | undefined> {
  * Returns undefined if only part of a file system is mounted there, as with a store that shares the
  * host's disk, because the host's programs then determine the options.
  */
-export function storeMount(
+export function parseStoreMount(
   root: string,
   mountinfo: string,
 ): (Pick<StoreMount, 'options'> & { device: string }) | undefined {

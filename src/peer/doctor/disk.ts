@@ -2,23 +2,25 @@ import { access, constants, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Engine } from '../../docker/engine.ts';
 import type { CertificateSource, GitSource } from '../../doctor/certificates.ts';
-import type { BackingFile, Disk, StoreSource } from '../../doctor/disks.ts';
-import { hasCode, ifThere, readIfThere } from '../../lib/files.ts';
+import type { BackingFile, HostDisk, StoreSource } from '../../doctor/disks.ts';
+import { hasCode, ifExists, readIfExists } from '../../lib/files.ts';
 import { readTls } from '../../rpc/tls.ts';
 import { BTRFS_MAGIC } from '../../volumes/btrfs.ts';
-import { findsParents, stagingFolders } from '../../volumes/transfer/staging.ts';
+import { canReceiveIncrements, listStagingDirectories } from '../../volumes/transfer/staging.ts';
 import { tlsPathsOf } from '../certificates/renewal.ts';
 import { readStoreMount } from './accounts.ts';
-import type { ExaminerDeps } from './deps.ts';
+import type { NodeCheckDeps } from './deps.ts';
 
 /** A staging directory that is older than this belongs to an interrupted transfer. */
 const STALE_STAGING_AGE_MS = 24 * 60 * 60_000;
 
-export function store({ store: { root, snapshots, troubles } }: Pick<ExaminerDeps, 'store'>): StoreSource {
+export function createStoreSource({
+  store: { root, snapshots, troubles },
+}: Pick<NodeCheckDeps, 'store'>): StoreSource {
   return {
     root,
     filesystem: async () => {
-      const found = await ifThere(statfs(root));
+      const found = await ifExists(statfs(root));
       if (found === undefined) return undefined;
       const { type, bsize, blocks, bavail } = found;
       return { btrfs: type === BTRFS_MAGIC, size: bsize * blocks, free: bsize * bavail };
@@ -33,11 +35,11 @@ export function store({ store: { root, snapshots, troubles } }: Pick<ExaminerDep
       }
     },
     backingFile: () => readBackingFile(root),
-    supportsIncremental: () => findsParents({ root }),
+    supportsIncremental: () => canReceiveIncrements({ root }),
     blockingLeftovers: troubles,
     leftovers: async () => {
-      const staged = await stagingFolders({ root });
-      const times = await Promise.all(staged.map((directory) => ifThere(stat(directory))));
+      const staged = await listStagingDirectories({ root });
+      const times = await Promise.all(staged.map((directory) => ifExists(stat(directory))));
       const old = staged.filter(
         (_, index) => (times[index]?.mtimeMs ?? Number.NaN) < Date.now() - STALE_STAGING_AGE_MS,
       );
@@ -60,7 +62,7 @@ const BLOCK_BYTES = 512;
 export async function readBackingFile(root: string, hostRoot = HOST_ROOT): Promise<BackingFile | undefined> {
   const path = (await readStoreMount(root))?.file;
   if (path === undefined) return undefined;
-  const found = await ifThere(stat(join(hostRoot, path)));
+  const found = await ifExists(stat(join(hostRoot, path)));
   return found && { path, size: found.size, allocated: found.blocks * BLOCK_BYTES };
 }
 
@@ -68,12 +70,12 @@ export async function readBackingFile(root: string, hostRoot = HOST_ROOT): Promi
 const DOCKER_DATA_DIR = '/var/lib/docker';
 
 /** Returns each disk of the host once, named after the first of the directories that is on it. */
-export async function hostDisks({
+export async function listHostDisks({
   config: { state, deploy },
-}: Pick<ExaminerDeps, 'config'>): Promise<Disk[]> {
-  const disks = new Map<number, Disk>();
+}: Pick<NodeCheckDeps, 'config'>): Promise<HostDisk[]> {
+  const disks = new Map<number, HostDisk>();
   for (const directory of [state, deploy, DOCKER_DATA_DIR]) {
-    const found = await ifThere(stat(directory));
+    const found = await ifExists(stat(directory));
     if (found === undefined || disks.has(found.dev)) continue;
     const { bsize, blocks, bavail, files, ffree } = await statfs(directory);
     disks.set(found.dev, {
@@ -87,10 +89,10 @@ export async function hostDisks({
   return [...disks.values()];
 }
 
-export function certificates({
+export function createCertificateSource({
   config,
   tls,
-}: Pick<ExaminerDeps, 'config' | 'tls'>): CertificateSource | undefined {
+}: Pick<NodeCheckDeps, 'config' | 'tls'>): CertificateSource | undefined {
   if (tls === undefined) return undefined;
   const { node, address } = config;
   const paths = tlsPathsOf(config);
@@ -111,15 +113,15 @@ export function certificates({
   };
 }
 
-export function git({ config }: Pick<ExaminerDeps, 'config'>): GitSource {
+export function createGitSource({ config }: Pick<NodeCheckDeps, 'config'>): GitSource {
   const directory = config.git.ssh;
   return {
     directory,
     keyMode: async () => {
-      const found = await ifThere(stat(join(directory, 'id')));
+      const found = await ifExists(stat(join(directory, 'id')));
       return found === undefined ? undefined : found.mode & 0o777;
     },
-    knownHosts: () => readIfThere(join(directory, 'known_hosts')),
+    knownHosts: () => readIfExists(join(directory, 'known_hosts')),
   };
 }
 
@@ -135,7 +137,10 @@ export interface DockerDisk {
   files: number | undefined;
 }
 
-export async function dockerDisk(engine: Pick<Engine, 'storage'>, signal?: AbortSignal): Promise<DockerDisk> {
+export async function readDockerDisk(
+  engine: Pick<Engine, 'storage'>,
+  signal?: AbortSignal,
+): Promise<DockerDisk> {
   const { root } = await engine.storage({ signal });
   // If the directory is not visible, the peer runs in a container, whose root is on Docker's disk.
   const isVisible = await access(root).then(

@@ -1,55 +1,65 @@
 import { accountChecks } from '../../doctor/accounts.ts';
 import { certificateChecks, gitChecks, internalRootChecks } from '../../doctor/certificates.ts';
-import { type Check, type Examine, examine } from '../../doctor/check.ts';
+import { type Check, type RunNodeChecks, runChecks } from '../../doctor/check.ts';
 import { consulChecks } from '../../doctor/consul.ts';
 import { hostDiskChecks, storeChecks } from '../../doctor/disks.ts';
 import { dockerChecks, serviceNameChecks } from '../../doctor/docker.ts';
 import { peerChecks } from '../../doctor/peers.ts';
 import { caddyChecks, haproxyChecks, portChecks } from '../../doctor/proxies.ts';
-import { accounts } from './accounts.ts';
-import type { ExaminerDeps } from './deps.ts';
-import { certificates, git, hostDisks, store } from './disk.ts';
-import { ports } from './ports.ts';
-import { caddy, consul, docker, haproxy, peers, serviceNames } from './programs.ts';
+import { createAccountSource } from './accounts.ts';
+import type { NodeCheckDeps } from './deps.ts';
+import { createCertificateSource, createGitSource, createStoreSource, listHostDisks } from './disk.ts';
+import { createPortSource } from './ports.ts';
+import {
+  createCaddySource,
+  createConsulSource,
+  createDockerSource,
+  createHaproxySource,
+  createPeerSource,
+  createServiceNameSource,
+} from './programs.ts';
 
 /**
  * Returns a function that runs all checks of this node, in display order.
  * @param extraChecks the checks that other components provide
  */
-export function examiner(deps: ExaminerDeps, extraChecks: readonly Check[] = []): Examine {
+export function createNodeCheckRunner(
+  deps: NodeCheckDeps,
+  extraChecks: readonly Check[] = [],
+): RunNodeChecks {
   const checks = [
-    ...storeChecks(store(deps)),
-    ...hostDiskChecks(() => hostDisks(deps)),
-    ...accountChecks(accounts(deps)),
-    ...certificateChecks(certificates(deps)),
-    ...peerChecks(peers(deps)),
-    ...dockerChecks(docker(deps)),
-    ...serviceNameChecks(serviceNames(deps)),
-    ...consulChecks(consul(deps)),
-    ...haproxyChecks(haproxy(deps)),
-    ...caddyChecks(caddy(deps)),
+    ...storeChecks(createStoreSource(deps)),
+    ...hostDiskChecks(() => listHostDisks(deps)),
+    ...accountChecks(createAccountSource(deps)),
+    ...certificateChecks(createCertificateSource(deps)),
+    ...peerChecks(createPeerSource(deps)),
+    ...dockerChecks(createDockerSource(deps)),
+    ...serviceNameChecks(createServiceNameSource(deps)),
+    ...consulChecks(createConsulSource(deps)),
+    ...haproxyChecks(createHaproxySource(deps)),
+    ...caddyChecks(createCaddySource(deps)),
     ...internalRootChecks(deps.certificates.roots),
-    ...portChecks(ports(deps)),
-    ...gitChecks(git(deps)),
+    ...portChecks(createPortSource(deps)),
+    ...gitChecks(createGitSource(deps)),
     ...extraChecks,
   ];
-  return (signal) => examine(checks, signal);
+  return (signal) => runChecks(checks, signal);
 }
 
 /** The checks that a peer runs periodically and whose findings it publishes by gossip. */
 const PERIODIC_CHECK_NAMES = ['store', 'store space', 'host disk', 'certificate dates', 'service names'];
 
-export function tended(
-  deps: Pick<ExaminerDeps, 'config' | 'tls' | 'store'> & {
-    engine: Parameters<typeof serviceNames>[0]['engine'];
+export function periodicNodeChecks(
+  deps: Pick<NodeCheckDeps, 'config' | 'tls' | 'store'> & {
+    engine: Parameters<typeof createServiceNameSource>[0]['engine'];
   },
 ): Check[] {
   const { config, tls, store: volumeStore } = deps;
-  const tlsChecks = tls === undefined ? [] : certificateChecks(certificates({ config, tls }));
+  const tlsChecks = tls === undefined ? [] : certificateChecks(createCertificateSource({ config, tls }));
   const disks = [
-    ...storeChecks(store({ store: volumeStore })),
-    ...hostDiskChecks(() => hostDisks({ config })),
+    ...storeChecks(createStoreSource({ store: volumeStore })),
+    ...hostDiskChecks(() => listHostDisks({ config })),
   ];
-  const names = serviceNameChecks(serviceNames(deps));
+  const names = serviceNameChecks(createServiceNameSource(deps));
   return [...disks, ...names, ...tlsChecks].filter(({ name }) => PERIODIC_CHECK_NAMES.includes(name));
 }

@@ -1,11 +1,11 @@
 import { readdir, readlink } from 'node:fs/promises';
-import { type Listener, parseListeners } from '../../docker/connections.ts';
-import { type Owner, type PortSource, parseSockets } from '../../doctor/proxies.ts';
+import { type KernelListener, parseListeners } from '../../docker/connections.ts';
+import { type PortOwner, type PortSource, parseSocketInodes } from '../../doctor/proxies.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { hasCode, readIfThere } from '../../lib/files.ts';
+import { hasCode, readIfExists } from '../../lib/files.ts';
 import { withOutput } from '../../lib/output-block.ts';
 import { haproxyDefaults } from '../../render/haproxy/settings.ts';
-import type { ExaminerDeps } from './deps.ts';
+import type { NodeCheckDeps } from './deps.ts';
 
 /** HAProxy's processes are in another container, so this command has to run in that container. */
 const FIND_SOCKETS_COMMAND = [
@@ -19,9 +19,9 @@ const FIND_SOCKETS_COMMAND = [
   'socket:*',
 ];
 
-export function ports({ config, engine }: Pick<ExaminerDeps, 'config' | 'engine'>): PortSource {
+export function createPortSource({ config, engine }: Pick<NodeCheckDeps, 'config' | 'engine'>): PortSource {
   const { haproxyContainer } = config;
-  const socketsOf: Record<Owner, (signal: AbortSignal) => Promise<ReadonlySet<string>>> = {
+  const socketsOf: Record<PortOwner, (signal: AbortSignal) => Promise<ReadonlySet<string>>> = {
     peer: ownSockets,
     haproxy: async (signal) => {
       const argv = [...FIND_SOCKETS_COMMAND, '-printf', '%l\n'];
@@ -29,7 +29,7 @@ export function ports({ config, engine }: Pick<ExaminerDeps, 'config' | 'engine'
       // Ignore the exit status: `find` also fails if a process exits during the scan.
       if (stdout === '')
         throw new CoveyError('failed', withOutput(`Cannot list the sockets of ${haproxyContainer}.`, stderr));
-      return parseSockets(stdout);
+      return parseSocketInodes(stdout);
     },
   };
   return {
@@ -39,7 +39,7 @@ export function ports({ config, engine }: Pick<ExaminerDeps, 'config' | 'engine'
       ...(config.metrics.enabled ? [{ port: config.metrics.port, owner: 'peer' as const }] : []),
     ],
     haproxyContainer,
-    listeners: async () => (await allListeners()).filter(({ protocol }) => protocol === 'tcp'),
+    listeners: async () => (await listHostListeners()).filter(({ protocol }) => protocol === 'tcp'),
     socketsOf: (owner, signal) => socketsOf[owner](signal),
   };
 }
@@ -52,10 +52,10 @@ const SOCKET_TABLES = [
 ] as const;
 
 /** Returns all listening sockets of the host. The peer runs in the host's network namespace. */
-export async function allListeners(): Promise<Listener[]> {
+export async function listHostListeners(): Promise<KernelListener[]> {
   const found = SOCKET_TABLES.map(async ([name, protocol]) =>
     // The IPv6 tables are missing if the kernel has no IPv6 support.
-    parseListeners((await readIfThere(`/proc/net/${name}`)) ?? '', protocol),
+    parseListeners((await readIfExists(`/proc/net/${name}`)) ?? '', protocol),
   );
   return (await Promise.all(found)).flat();
 }
@@ -65,7 +65,7 @@ async function ownSockets(): Promise<ReadonlySet<string>> {
   const links = await Promise.all(
     (await readdir(directory)).map((name) => descriptorTarget(`${directory}/${name}`)),
   );
-  return parseSockets(links.join('\n'));
+  return parseSocketInodes(links.join('\n'));
 }
 
 /** Returns the target of a file descriptor's link, or '' if the descriptor has been closed. */

@@ -5,25 +5,29 @@ import { text } from 'node:stream/consumers';
 import { z } from 'zod';
 import { CLUSTER_NETWORK } from '../../access/people.ts';
 import type { Config } from '../../config/schema.ts';
-import { leaderOf } from '../../consul/members.ts';
-import { openDoors } from '../../consul/strangers.ts';
+import { consulLeaderAddress } from '../../consul/members.ts';
+import { probeConsulExposure } from '../../consul/strangers.ts';
 import type { Container } from '../../docker/engine.ts';
-import { mistakableNames } from '../../docker/own-names.ts';
+import { findAmbiguousServiceNames } from '../../docker/own-names.ts';
 import type { ConsulSource } from '../../doctor/consul.ts';
 import type { DockerSource } from '../../doctor/docker.ts';
 import type { PeerSource } from '../../doctor/peers.ts';
 import type { CaddySource, HaproxySource } from '../../doctor/proxies.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { readIfThere } from '../../lib/files.ts';
+import { readIfExists } from '../../lib/files.ts';
 import { withOutput } from '../../lib/output-block.ts';
-import { digest, liveConfig, MARK } from '../../proxy/haproxy/haproxy.ts';
-import { commandSocket } from '../../proxy/haproxy/runtime.ts';
+import {
+  HAPROXY_DIGEST_PREFIX,
+  haproxyConfigDigest,
+  readLiveHaproxyDigest,
+} from '../../proxy/haproxy/haproxy.ts';
+import { createHaproxyCommand } from '../../proxy/haproxy/runtime.ts';
 import { driverSocketPath } from '../../volumes/driver.ts';
-import { pathsOf } from '../proxies/settings.ts';
-import type { ExaminerDeps } from './deps.ts';
-import { dockerDisk } from './disk.ts';
+import { proxyPathsOf } from '../proxies/settings.ts';
+import type { NodeCheckDeps } from './deps.ts';
+import { readDockerDisk } from './disk.ts';
 
-type Deps = Pick<ExaminerDeps, 'config' | 'engine'>;
+type Deps = Pick<NodeCheckDeps, 'config' | 'engine'>;
 
 const activationSchema = z.object({ Implements: z.array(z.string()).default([]) });
 
@@ -37,7 +41,11 @@ const networkListSchema = z.array(
 );
 const DEFAULT_MTU = 1500;
 
-export function docker({ config, engine, compose }: Deps & Pick<ExaminerDeps, 'compose'>): DockerSource {
+export function createDockerSource({
+  config,
+  engine,
+  compose,
+}: Deps & Pick<NodeCheckDeps, 'compose'>): DockerSource {
   const { haproxyContainer } = config;
   const { name: driver, pluginDir } = config.driver;
   return {
@@ -48,13 +56,17 @@ export function docker({ config, engine, compose }: Deps & Pick<ExaminerDeps, 'c
     composeVersion: (signal) => compose.version({ signal }),
     networkExists: async (signal) => (await engine.networks({ signal })).includes(CLUSTER_NETWORK),
     disk: async (signal) => {
-      const { available: free, ...disk } = await dockerDisk(engine, signal);
+      const { available: free, ...disk } = await readDockerDisk(engine, signal);
       return { ...disk, free };
     },
     networkProblem: (signal) => engine.networkProblem([{}], { signal }),
     storage: (signal) => engine.storage({ signal }),
     networkMtus: async (signal) => {
-      const response = await askSocket(config.docker.socket, { method: 'GET', path: '/networks' }, signal);
+      const response = await requestOverSocket(
+        config.docker.socket,
+        { method: 'GET', path: '/networks' },
+        signal,
+      );
       // The check of address pools creates a network named covey-try-… at the same time.
       const bridges = networkListSchema
         .parse(JSON.parse(response))
@@ -71,7 +83,7 @@ export function docker({ config, engine, compose }: Deps & Pick<ExaminerDeps, 'c
     haproxyOnHost: async (signal) => (await engine.container(haproxyContainer, { signal }))?.hostNetwork,
     driverKinds: async (signal) => {
       const call = { method: 'POST', path: '/Plugin.Activate' } as const;
-      const response = await askSocket(driverSocketPath(driver, pluginDir), call, signal);
+      const response = await requestOverSocket(driverSocketPath(driver, pluginDir), call, signal);
       return activationSchema.parse(JSON.parse(response)).Implements;
     },
   };
@@ -86,10 +98,10 @@ interface ServiceNameDeps {
  * Returns the source for `serviceNameChecks`. It covers only the compose projects in the deploy
  * directory.
  */
-export const serviceNames =
+export const createServiceNameSource =
   ({ config, engine }: ServiceNameDeps) =>
   async (signal: AbortSignal) =>
-    mistakableNames(await engine.containers({ signal }))
+    findAmbiguousServiceNames(await engine.containers({ signal }))
       .filter(({ workingDir }) => workingDir.startsWith(`${config.deploy}/`))
       .map(({ workingDir, ...each }) => {
         const directory = basename(workingDir);
@@ -97,11 +109,11 @@ export const serviceNames =
         return { ...each, app: /^.+\.[0-9a-f]{5}(?=[-@])/.exec(directory)?.[0] ?? directory };
       });
 
-export function haproxy({ config, engine }: Deps): HaproxySource {
+export function createHaproxySource({ config, engine }: Deps): HaproxySource {
   const { node, haproxyContainer: container } = config;
-  const paths = pathsOf(config);
-  const runtime = commandSocket(paths.haproxy.socket);
-  const master = commandSocket(paths.master);
+  const paths = proxyPathsOf(config);
+  const runtime = createHaproxyCommand(paths.haproxy.socket);
+  const master = createHaproxyCommand(paths.master);
   return {
     node,
     container,
@@ -109,16 +121,16 @@ export function haproxy({ config, engine }: Deps): HaproxySource {
     live: async (signal) => {
       // Unlike the worker, the master process does not close the connection without `quit`.
       const masterProbe = master('show proc; quit', signal);
-      const [live] = await Promise.all([liveConfig(runtime, signal), masterProbe]);
+      const [live] = await Promise.all([readLiveHaproxyDigest(runtime, signal), masterProbe]);
       return live;
     },
-    disk: async () => configDigests((await readIfThere(paths.config)) ?? ''),
+    disk: async () => configDigests((await readIfExists(paths.config)) ?? ''),
   };
 }
 
-export function caddy({ config, engine }: Deps): CaddySource {
+export function createCaddySource({ config, engine }: Deps): CaddySource {
   const { caddyContainer: container } = config;
-  const { admin } = pathsOf(config).caddy;
+  const { admin } = proxyPathsOf(config).caddy;
   const execInCaddy = async (argv: readonly string[], signal: AbortSignal): Promise<string> => {
     const { exitCode, stdout, stderr } = await engine.exec(container, argv, { signal });
     if (exitCode === 0) return stdout.trim();
@@ -131,7 +143,7 @@ export function caddy({ config, engine }: Deps): CaddySource {
     container,
     state: async (signal) => (await engine.container(container, { signal }))?.state,
     admin: async (signal) => {
-      await askSocket(admin, { method: 'GET', path: '/config/admin' }, signal);
+      await requestOverSocket(admin, { method: 'GET', path: '/config/admin' }, signal);
     },
     version: async (signal) => (await execInCaddy(['caddy', 'version'], signal)).split(' ')[0] ?? '',
     modules: async (signal) => (await execInCaddy(['caddy', 'list-modules'], signal)).split(/\s+/),
@@ -143,16 +155,17 @@ export function caddy({ config, engine }: Deps): CaddySource {
  * undefined if the peer did not write the file.
  */
 function configDigests(text: string): { said: string; is: string } | undefined {
-  const [line, declared] = new RegExp(`^ +description ${MARK}(\\w+)\n`, 'm').exec(text) ?? [];
+  const [line, declared] =
+    new RegExp(`^ +description ${HAPROXY_DIGEST_PREFIX}(\\w+)\n`, 'm').exec(text) ?? [];
   if (line === undefined || declared === undefined) return undefined;
-  return { said: declared, is: digest(text.replace(line, '')) };
+  return { said: declared, is: haproxyConfigDigest(text.replace(line, '')) };
 }
 
 /**
  * Sends an HTTP request over a unix socket and returns the response body. Errors: `unavailable`, or
  * `failed` for a status of 300 or above.
  */
-export async function askSocket(
+export async function requestOverSocket(
   socketPath: string,
   { method, path }: { method: 'GET' | 'POST'; path: string },
   signal: AbortSignal,
@@ -172,27 +185,27 @@ export async function askSocket(
   }
 }
 
-export function consul({
+export function createConsulSource({
   config: { node, address, insecure, consul: api },
   consul: client,
   members,
-}: Pick<ExaminerDeps, 'config' | 'consul' | 'members'>): ConsulSource {
+}: Pick<NodeCheckDeps, 'config' | 'consul' | 'members'>): ConsulSource {
   return {
     node,
     address,
-    leader: (signal) => leaderOf(client, signal),
+    leader: (signal) => consulLeaderAddress(client, signal),
     self: (signal) => members.self(signal),
     members: (signal) => members.list(signal),
-    doors: (signal) => openDoors(client, api, signal),
+    doors: (signal) => probeConsulExposure(client, api, signal),
     insecure,
   };
 }
 
-export function peers({
+export function createPeerSource({
   config,
   members,
   peer,
-}: Pick<ExaminerDeps, 'config' | 'members' | 'peer'>): PeerSource {
+}: Pick<NodeCheckDeps, 'config' | 'members' | 'peer'>): PeerSource {
   return {
     port: config.listen.port,
     others: async (signal) => {

@@ -1,17 +1,17 @@
-import { recordedIn } from '../../cluster/view.ts';
+import { recordedAppsIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { followAsDeclared } from '../../handlers/apps/follow.ts';
-import type { Job, Kind } from '../schedule/schedule.ts';
-import type { Follows } from './follows.ts';
+import type { JobKind, ScheduledJob } from '../schedule/schedule.ts';
+import type { FollowWatcher } from './follows.ts';
 
 const RETRY_MS = { first: 5_000, longest: 60_000 };
 
 /** Applies the compose file's `follow` setting on the app's master after each deploy. */
-export function declarations(deps: {
+export function declaredFollowJobs(deps: {
   node: string;
   kv: Pick<Kv, 'get' | 'cas' | 'remove'>;
-  follows: Pick<Follows, 'get'>;
-}): Kind {
+  follows: Pick<FollowWatcher, 'get'>;
+}): JobKind {
   const { node, kv, follows } = deps;
   /** For each app, the ID of the last deploy whose setting was applied. */
   const applied = new Map<string, string>();
@@ -19,12 +19,12 @@ export function declarations(deps: {
     failure: 'Cannot apply the `follow` setting of the compose file',
     concurrency: 3,
     jobs: (view) =>
-      recordedIn(view).flatMap((existing): Job[] => {
+      recordedAppsIn(view).flatMap((existing): ScheduledJob[] => {
         const { name: app, record } = existing;
         const { master, deploy_id: id = '' } = record;
         const isRelevant = record.follow || follows.get().get(app)?.declared;
         if (master !== node || !isRelevant || applied.get(app) === id) return [];
-        const run: Job['run'] = async (signal) => {
+        const run: ScheduledJob['run'] = async (signal) => {
           await followAsDeclared(kv, existing, signal);
           applied.set(app, id);
           return 'done';

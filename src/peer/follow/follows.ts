@@ -1,4 +1,4 @@
-import { type Follow, OFF, parseFollow } from '../../app/follow.ts';
+import { FOLLOW_DISABLED, type Follow, parseFollow } from '../../app/follow.ts';
 import { FOLLOW_PREFIX } from '../../app/keys.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { asCoveyError } from '../../lib/errors.ts';
@@ -6,17 +6,17 @@ import type { Logger } from '../../lib/logger.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
 
 /** The apps that follow their branch, by name, as last read from Consul. */
-export interface Follows extends Pick<Watched<ReadonlyMap<string, Follow>>, 'get' | 'changes'> {
+export interface FollowWatcher extends Pick<Watched<ReadonlyMap<string, Follow>>, 'get' | 'changes'> {
   /** Watches Consul until the signal aborts. */
   run(signal: AbortSignal): Promise<void>;
 }
 
 /** @param deps.changed is set after each change, for consumers that watch all of a node's state */
-export function createFollows(deps: {
+export function createFollowWatcher(deps: {
   kv: Pick<Kv, 'watch'>;
   changed: Pick<Watched<void>, 'set'>;
   logger: Logger;
-}): Follows {
+}): FollowWatcher {
   const { kv, changed, logger } = deps;
   const all = createWatched<ReadonlyMap<string, Follow>>(new Map());
   let invalidValues = new Map<string, string>();
@@ -31,7 +31,7 @@ export function createFollows(deps: {
         for (const { key, value } of entries) {
           const app = key.slice(FOLLOW_PREFIX.length);
           try {
-            if (app !== '' && value !== OFF) follows.set(app, parseFollow(app, value));
+            if (app !== '' && value !== FOLLOW_DISABLED) follows.set(app, parseFollow(app, value));
           } catch (thrown) {
             const { message, hint } = asCoveyError(thrown);
             if (alreadyLogged.get(app) !== value) logger.warn({ app, why: hint }, message);

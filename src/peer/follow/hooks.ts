@@ -1,31 +1,41 @@
 import { createHmac, randomUUID } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { hashOf, isSecretOf } from '../../access/token.ts';
+import { hashTokenSecret, matchesTokenHash } from '../../access/token.ts';
 import { normaliseRepo } from '../../app/identity.ts';
-import { heard, type MergeRequest, MOST_TRIALS, type ToldRequest } from '../../app/merge-requests.ts';
-import { type RecordedApp, recordedIn, recordOf, type View } from '../../cluster/view.ts';
+import {
+  applyMergeRequestReport,
+  MAX_AUTOMATIC_PREVIEWS,
+  type MergeRequest,
+  type MergeRequestReport,
+} from '../../app/merge-requests.ts';
+import { type ClusterView, type RecordedApp, recordedAppsIn, recordOf } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { assertBranch } from '../../git/names.ts';
-import { askToLook, HOOKS, hearOf, hookSecret } from '../../handlers/apps/follow.ts';
+import {
+  deriveWebhookSecret,
+  recordMergeRequests,
+  requestBranchCheck,
+  WEBHOOK_PATH_PREFIX,
+} from '../../handlers/apps/follow.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sleep.ts';
-import { warnSeldom } from '../../rpc/listener.ts';
+import { createThrottledWarn } from '../../rpc/listener.ts';
 import type { Vault } from '../../secrets/vault.ts';
-import type { Follows } from './follows.ts';
-import { type Told, toldBy } from './told.ts';
+import type { FollowWatcher } from './follows.ts';
+import { type GitWebhookEvent, parseGitWebhook } from './told.ts';
 
-export interface HooksDeps {
+export interface GitWebhookDeps {
   kv: Pick<Kv, 'get' | 'cas'>;
   vault: Pick<Vault, 'derive'>;
-  follows: Pick<Follows, 'get'>;
-  view: () => View | undefined;
+  follows: Pick<FollowWatcher, 'get'>;
+  view: () => ClusterView | undefined;
   logger: Logger;
   signal: AbortSignal;
 }
 
 /** Handles a git server's webhook. Calls `onAuthenticated` once the signature is verified. */
-export type AnswerHook = (
+export type HandleGitWebhook = (
   request: IncomingMessage,
   response: ServerResponse,
   onAuthenticated: () => void,
@@ -45,7 +55,7 @@ type HttpReply = readonly [status: number, text: string];
 /** The events that have not been forwarded to an app's master yet. */
 interface PendingEvents {
   isPushed: boolean;
-  requests: ToldRequest[];
+  requests: MergeRequestReport[];
 }
 
 const NO_EVENTS: PendingEvents = { isPushed: false, requests: [] };
@@ -55,8 +65,15 @@ const NO_EVENTS: PendingEvents = { isPushed: false, requests: [] };
  * poll git immediately, or reports which merge requests are open. The content of a branch always
  * comes from git, so a replayed or false webhook does no harm.
  */
-export function createHooks({ kv, vault, follows, view, logger, signal }: HooksDeps): AnswerHook {
-  const warn = warnSeldom(logger);
+export function createGitWebhookHandler({
+  kv,
+  vault,
+  follows,
+  view,
+  logger,
+  signal,
+}: GitWebhookDeps): HandleGitWebhook {
+  const warn = createThrottledWarn(logger);
   /** Used for apps without a secret, so that the response time does not reveal them. */
   const dummySecret = randomUUID();
   const secrets = new Map<string, { id: string; secret: string }>();
@@ -69,7 +86,7 @@ export function createHooks({ kv, vault, follows, view, logger, signal }: HooksD
     if (id === undefined) return dummySecret;
     const cached = secrets.get(app);
     if (cached?.id === id) return cached.secret;
-    const secret = (await hookSecret(vault, app, follow, signal)) ?? dummySecret;
+    const secret = (await deriveWebhookSecret(vault, app, follow, signal)) ?? dummySecret;
     secrets.set(app, { id, secret });
     return secret;
   }
@@ -86,8 +103,8 @@ export function createHooks({ kv, vault, follows, view, logger, signal }: HooksD
       for (let events = pending.get(app); events && !signal.aborted; events = pending.get(app)) {
         if (!events.isPushed && events.requests.length === 0) break;
         pending.set(app, NO_EVENTS);
-        if (events.requests.length > 0) await hearOf(kv, app, events.requests, signal);
-        if (events.isPushed) await askToLook(kv, app, signal);
+        if (events.requests.length > 0) await recordMergeRequests(kv, app, events.requests, signal);
+        if (events.isPushed) await requestBranchCheck(kv, app, signal);
         // The delay is intended: it limits the rate of writes.
         await sleep(NOTIFY_INTERVAL_MS, signal);
       }
@@ -109,12 +126,12 @@ export function createHooks({ kv, vault, follows, view, logger, signal }: HooksD
     if (body === undefined) return TOO_LONG;
     const secret = await secretOf(app);
     const expected = signature.isToken ? secret : createHmac('sha256', secret).update(body).digest('hex');
-    if (!isSecretOf(signature.text, hashOf(expected)) || secret === dummySecret) {
+    if (!matchesTokenHash(signature.text, hashTokenSecret(expected)) || secret === dummySecret) {
       warn('Rejected a webhook', { why: 'the signature is invalid' }, request.socket.remoteAddress);
       return UNSIGNED;
     }
     onAuthenticated();
-    const event = toldBy(payloadIn(request, body));
+    const event = parseGitWebhook(payloadIn(request, body));
     if (event === undefined) return [200, 'Ignored: the event is not a push or a merge request.'];
     return 'request' in event ? handleMergeRequest(app, event) : handlePush(app, event);
   }
@@ -129,7 +146,7 @@ export function createHooks({ kv, vault, follows, view, logger, signal }: HooksD
 
   function handleMergeRequest(
     webhookApp: string,
-    { request, into, isFork }: Extract<Told, { into: string }>,
+    { request, into, isFork }: Extract<GitWebhookEvent, { into: string }>,
   ): HttpReply {
     const { branch, isOpen } = request;
     const ignored = (reason: string): HttpReply => [200, `Ignored: ${reason}`];
@@ -145,12 +162,12 @@ export function createHooks({ kv, vault, follows, view, logger, signal }: HooksD
     const own = siblings.find(({ record }) => record.branch === branch && !record.trial);
     if (own) return ignored(`${own.name} already runs branch ${branch}.`);
     const tracked = (pending.get(app)?.requests ?? []).reduce<readonly MergeRequest[]>(
-      (all, each) => heard(all, each, Date.now()) ?? all,
+      (all, each) => applyMergeRequestReport(all, each, Date.now()) ?? all,
       follows.get().get(app)?.requests ?? [],
     );
-    const next = heard(tracked, request, Date.now());
+    const next = applyMergeRequestReport(tracked, request, Date.now());
     if (next === undefined)
-      return ignored(`${app} has reached the limit of ${MOST_TRIALS} merge request previews.`);
+      return ignored(`${app} has reached the limit of ${MAX_AUTOMATIC_PREVIEWS} merge request previews.`);
     if (next !== tracked) void notifyMaster(app, { isPushed: false, requests: [request] });
     return [202, `${app}: ${isOpen ? 'deploying' : 'removing'} the preview of branch ${branch}.`];
   }
@@ -165,7 +182,7 @@ export function createHooks({ kv, vault, follows, view, logger, signal }: HooksD
       webhookApp,
       into,
       request: { number, isOpen },
-    }: { webhookApp: string; into: string; request: ToldRequest },
+    }: { webhookApp: string; into: string; request: MergeRequestReport },
   ): string | undefined {
     const all = siblings.flatMap(({ name, record }) => {
       const { trials, requests = [] } = follows.get().get(name) ?? {};
@@ -184,7 +201,7 @@ export function createHooks({ kv, vault, follows, view, logger, signal }: HooksD
     const own = recordOf(now, app);
     if (now === undefined || own === undefined) return [];
     const repo = normaliseRepo(own.repo_url);
-    return recordedIn(now).filter(
+    return recordedAppsIn(now).filter(
       ({ record }) => normaliseRepo(record.repo_url) === repo && (record.owner || '') === (own.owner || ''),
     );
   }
@@ -219,7 +236,7 @@ function signatureIn({ headers }: IncomingMessage): { text: string; isToken: boo
 
 function appIn({ url = '' }: IncomingMessage): string {
   const { pathname } = new URL(url, 'http://localhost');
-  return decodeURIComponent(pathname.slice(HOOKS.length));
+  return decodeURIComponent(pathname.slice(WEBHOOK_PATH_PREFIX.length));
 }
 
 /** Returns undefined as soon as the body exceeds the limit, without reading the rest. */

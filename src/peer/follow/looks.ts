@@ -1,36 +1,36 @@
 import { randomUUID } from 'node:crypto';
-import { type Follow, passingOver, type Waiting } from '../../app/follow.ts';
+import { type Follow, type WaitingCommit, withSkippedCommit } from '../../app/follow.ts';
 import type { PastOperation } from '../../app/history.ts';
-import { formatHours, isWithin } from '../../app/hours.ts';
+import { formatHours, isWithinHours } from '../../app/hours.ts';
 import { projectOf } from '../../app/identity.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { loadRecord } from '../../cluster/records.ts';
-import { recordedIn } from '../../cluster/view.ts';
+import { recordedAppsIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { loadHistory } from '../../engine/operations/log.ts';
-import { isMaintained } from '../../engine/operations/maintenance.ts';
+import { isInMaintenance } from '../../engine/operations/maintenance.ts';
 import type { Git } from '../../git/git.ts';
 import { changeFollow, loadFollow } from '../../handlers/apps/follow.ts';
 import { asCoveyError, type CoveyError, type ErrorCode } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { Caller, Handlers, Recognise } from '../../rpc/handler.ts';
-import type { Job, Kind } from '../schedule/schedule.ts';
-import type { Follows } from './follows.ts';
-import { type Report, siteOf, type TellServer } from './reports.ts';
-import { createCommitStatuses, failureStatus, type StatusTarget } from './statuses.ts';
-import { isStopped } from './stopped.ts';
+import type { AuthenticateCaller, Caller, RpcHandlers } from '../../rpc/handler.ts';
+import type { JobKind, ScheduledJob } from '../schedule/schedule.ts';
+import type { FollowWatcher } from './follows.ts';
+import { type CommitStatusReport, primarySiteUrlOf, type SendCommitStatus } from './reports.ts';
+import { type CommitStatusTarget, createCommitStatuses, failedDeployStatus } from './statuses.ts';
+import { isStoppedByUser } from './stopped.ts';
 
-export interface LooksDeps {
+export interface BranchPollDeps {
   node: string;
   kv: Kv;
-  follows: Pick<Follows, 'get' | 'changes'>;
+  follows: Pick<FollowWatcher, 'get' | 'changes'>;
   git: Pick<Git, 'resolve'>;
   engine: Pick<Engine, 'containers'>;
-  recognise: Recognise;
+  recognise: AuthenticateCaller;
   /** The handler behind the authorization guard. */
-  deploy: Handlers['Cluster']['Deploy'];
-  sendStatus: TellServer;
+  deploy: RpcHandlers['Cluster']['Deploy'];
+  sendStatus: SendCommitStatus;
   logger: Logger;
   times?: typeof TIMES_MS;
 }
@@ -45,11 +45,11 @@ const TIMES_MS = { every: 5 * 60_000, calm: 5_000, retry: { first: 10_000, longe
 const MAX_UNREPORTED_FAILURES = 2;
 
 /** The maximum number of attempts for a commit whose deploy fails with a transient error. */
-export const TRIES = 7;
-export const PASSING: ReadonlySet<ErrorCode> = new Set(['unavailable', 'timeout', 'refused']);
+export const MAX_AUTOMATIC_DEPLOY_ATTEMPTS = 7;
+export const TRANSIENT_DEPLOY_ERRORS: ReadonlySet<ErrorCode> = new Set(['unavailable', 'timeout', 'refused']);
 
 /** Matches the IDs of steps that may disrupt clients. A deploy that reached one is not retried. */
-export const TOUCHES = /^(stop|script|start|beside)[@-]/;
+export const DISRUPTIVE_STEP_ID = /^(stop|script|start|beside)[@-]/;
 
 interface PollState {
   /** The `Follow.asked` time of the last poll request that was handled. */
@@ -63,7 +63,7 @@ interface PollState {
  * Polls git for the newest commit of each followed app of this master, and deploys it as an
  * operator would. The outcome is stored in Consul, so that a new master can continue from it.
  */
-export function looks(deps: LooksDeps): Kind {
+export function branchPollJobs(deps: BranchPollDeps): JobKind {
   const { node, kv, follows, git, engine, recognise, deploy, logger } = deps;
   const { sendStatus, times = TIMES_MS } = deps;
   const statuses = createCommitStatuses({ kv, sendStatus });
@@ -96,7 +96,7 @@ export function looks(deps: LooksDeps): Kind {
   }
 
   /** A preview has no API token, and reports through the app that it copies. */
-  function statusTarget(app: string, record: AppRecord, follow = follows.get().get(app)): StatusTarget {
+  function statusTarget(app: string, record: AppRecord, follow = follows.get().get(app)): CommitStatusTarget {
     const { of: tokenOf = app } = record.trial ?? {};
     const api = ((record.trial && follows.get().get(tokenOf)) ?? follow)?.report;
     return { owner: app, tokenOf, api, record };
@@ -105,7 +105,7 @@ export function looks(deps: LooksDeps): Kind {
   /** Stores the waiting commit in the follow record, and applies `change` to the other fields. */
   async function storeWaiting(
     app: string,
-    waiting: Waiting | undefined,
+    waiting: WaitingCommit | undefined,
     signal: AbortSignal,
     change = (follow: Follow) => follow,
   ): Promise<'done'> {
@@ -117,7 +117,7 @@ export function looks(deps: LooksDeps): Kind {
     app: string,
     { repo, branch }: { repo: string; branch: string },
     signal: AbortSignal,
-  ): ReturnType<Job['run']> {
+  ): ReturnType<ScheduledJob['run']> {
     const commit = await git.resolve(repo, branch, { signal }).catch(async (thrown) => {
       signal.throwIfAborted();
       const why = asCoveyError(thrown).message;
@@ -146,27 +146,31 @@ export function looks(deps: LooksDeps): Kind {
     );
     if (earlierError !== undefined) {
       const waiting = { commit, why: earlierError.message, reason: earlierError.reason, failed: true };
-      return storeWaiting(app, waiting, signal, (now) => passingOver(now, commit));
+      return storeWaiting(app, waiting, signal, (now) => withSkippedCommit(now, commit));
     }
     const wait = (why: string, isFailed = false) =>
       storeWaiting(app, { commit, why, failed: isFailed }, signal);
     const { hours } = follow;
-    if (hours && isWithin(hours, Date.now()))
+    if (hours && isWithinHours(hours, Date.now()))
       return wait(`automatic deploys are blocked during ${formatHours(hours)}`);
-    if (await isMaintained(kv, app, signal)) return wait('the app is in maintenance');
-    if (isStopped(record, await engine.containers({ project: projectOf(app), signal })))
+    if (await isInMaintenance(kv, app, signal)) return wait('the app is in maintenance');
+    if (isStoppedByUser(record, await engine.containers({ project: projectOf(app), signal })))
       return wait('the app is stopped');
     let caller: Caller;
     try {
-      caller = callerFor(follow, 'follow', recognise);
+      caller = automaticCallerFor(follow, 'follow', recognise);
     } catch (thrown) {
       return wait(asCoveyError(thrown).message, true);
     }
     const requestId = randomUUID();
     logger.info({ app, commit, request: requestId }, 'Deploying a new commit automatically');
     const target = statusTarget(app, record, follow);
-    const reportStatus = (of: string, status: Pick<Report, 'state' | 'text'>) =>
-      statuses.set(target, { app, commit: of, ref: branch, url: siteOf(record), ...status }, signal);
+    const reportStatus = (of: string, status: Pick<CommitStatusReport, 'state' | 'text'>) =>
+      statuses.set(
+        target,
+        { app, commit: of, ref: branch, url: primarySiteUrlOf(record), ...status },
+        signal,
+      );
     // The branch may have received another commit before the deploy fetched it.
     const commitTried = async () =>
       (await deploysInHistory(app, ({ id }) => id === requestId, signal))[0]?.commit ?? commit;
@@ -178,14 +182,18 @@ export function looks(deps: LooksDeps): Kind {
     }
     const { code, message, reason } = failure.error;
     if (code === 'locked') return 'soon';
-    if (PASSING.has(code) && !failure.disrupted && countFailure(app, commit) < TRIES) {
+    if (
+      TRANSIENT_DEPLOY_ERRORS.has(code) &&
+      !failure.disrupted &&
+      countFailure(app, commit) < MAX_AUTOMATIC_DEPLOY_ATTEMPTS
+    ) {
       await wait(message, true);
       return 'later';
     }
     const tried = await commitTried();
     const waiting = { commit: tried, why: message, reason, failed: true };
-    await reportStatus(tried, failureStatus(waiting, Boolean(record.trial)));
-    return storeWaiting(app, waiting, signal, (now) => passingOver(now, tried));
+    await reportStatus(tried, failedDeployStatus(waiting, Boolean(record.trial)));
+    return storeWaiting(app, waiting, signal, (now) => withSkippedCommit(now, tried));
   }
 
   /** Deploys the newest commit. Returns the failure, if any. */
@@ -200,7 +208,7 @@ export function looks(deps: LooksDeps): Kind {
     let disrupted = false;
     try {
       for await (const { step, warning } of deploy(request, { signal, caller })) {
-        disrupted ||= TOUCHES.test(step?.id ?? '');
+        disrupted ||= DISRUPTIVE_STEP_ID.test(step?.id ?? '');
         if (warning) logger.warn({ request: source.requestId }, warning);
       }
       return undefined;
@@ -233,10 +241,10 @@ export function looks(deps: LooksDeps): Kind {
     jobs: (view) => {
       const all = follows.get();
       for (const app of pollStates.keys()) if (!all.has(app)) pollStates.delete(app);
-      return recordedIn(view).flatMap(({ name: app, record }): Job[] => {
+      return recordedAppsIn(view).flatMap(({ name: app, record }): ScheduledJob[] => {
         const requestedAt = all.get(app)?.asked;
         if (record.master !== node || requestedAt === undefined) return [];
-        const run: Job['run'] = async (signal) => {
+        const run: ScheduledJob['run'] = async (signal) => {
           const startedAt = Date.now();
           await statuses.resend(statusTarget(app, record), signal);
           const outcome = await pollBranch(app, { repo: record.repo_url, branch: record.branch }, signal);
@@ -267,17 +275,20 @@ function permanentErrorOf(deploys: readonly PastOperation[]): PastOperation['err
   const failures = since.flatMap(({ outcome, error }) => (outcome === 'failed' && error ? [error] : []));
   const last = failures.at(-1);
   if (last === undefined) return undefined;
-  return PASSING.has(last.code as ErrorCode) && failures.length < TRIES ? undefined : last;
+  return TRANSIENT_DEPLOY_ERRORS.has(last.code as ErrorCode) &&
+    failures.length < MAX_AUTOMATIC_DEPLOY_ATTEMPTS
+    ? undefined
+    : last;
 }
 
 /**
  * Returns the caller for an automatic action, with the user's current permissions.
  * @throws CoveyError `denied` if the user no longer has access
  */
-export function callerFor(
+export function automaticCallerFor(
   { by, role }: { by: string; role: string },
   action: 'follow' | 'update' | 'try',
-  recognise: Recognise,
+  recognise: AuthenticateCaller,
 ): Caller {
   const caller = recognise({ certificate: { name: by, role: role === 'peer' ? 'peer' : 'operator' } });
   return { ...caller, name: `${by} (${action})` };

@@ -1,30 +1,34 @@
 import { identify, normaliseRepo } from '../../app/identity.ts';
-import { askedTrials, isPending, type MergeRequest } from '../../app/merge-requests.ts';
+import {
+  type MergeRequest,
+  needsPreviewUpdate,
+  parsePreviewLifetimeChange,
+} from '../../app/merge-requests.ts';
 import { findApp, loadRecord, loadRecords } from '../../cluster/records.ts';
-import { type RecordedApp, recordedIn } from '../../cluster/view.ts';
+import { type RecordedApp, recordedAppsIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Git } from '../../git/git.ts';
 import { changeFollow, loadFollow } from '../../handlers/apps/follow.ts';
 import { parseInterval } from '../../lib/durations.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { CallContext, Handlers, Recognise } from '../../rpc/handler.ts';
-import { makeTryOut, type TryOutCalls } from '../../workflows/preview.ts';
-import type { Job, Kind } from '../schedule/schedule.ts';
-import type { Follows } from './follows.ts';
-import { callerFor, PASSING, TRIES } from './looks.ts';
-import { type Report, siteOf, type TellServer } from './reports.ts';
-import { createCommitStatuses, failureStatus } from './statuses.ts';
+import type { AuthenticateCaller, CallContext, RpcHandlers } from '../../rpc/handler.ts';
+import { deployPreview, type PreviewCalls } from '../../workflows/preview.ts';
+import type { JobKind, ScheduledJob } from '../schedule/schedule.ts';
+import type { FollowWatcher } from './follows.ts';
+import { automaticCallerFor, MAX_AUTOMATIC_DEPLOY_ATTEMPTS, TRANSIENT_DEPLOY_ERRORS } from './looks.ts';
+import { type CommitStatusReport, primarySiteUrlOf, type SendCommitStatus } from './reports.ts';
+import { createCommitStatuses, failedDeployStatus } from './statuses.ts';
 
-export interface MergeRequestDeps {
+export interface MergeRequestJobDeps {
   node: string;
   kv: Kv;
-  follows: Pick<Follows, 'get' | 'changes'>;
+  follows: Pick<FollowWatcher, 'get' | 'changes'>;
   git: Pick<Git, 'resolve'>;
-  recognise: Recognise;
+  recognise: AuthenticateCaller;
   /** The handlers behind the authorization guard. */
-  cluster: Pick<Handlers['Cluster'], 'Deploy' | 'Follow' | 'Migrate'>;
-  sendStatus: TellServer;
+  cluster: Pick<RpcHandlers['Cluster'], 'Deploy' | 'Follow' | 'Migrate'>;
+  sendStatus: SendCommitStatus;
   logger: Logger;
   retry?: typeof RETRY_MS;
 }
@@ -37,18 +41,8 @@ const RETRY_MS = { first: 10_000, longest: 5 * 60_000 };
  * does this as `covey preview` would, with the permissions of the user who enabled following. The
  * preview then follows its own branch, and its own master removes it.
  */
-export function mergeRequests(deps: MergeRequestDeps): Kind {
-  const {
-    node,
-    kv,
-    follows,
-    git,
-    recognise,
-    cluster,
-    sendStatus,
-    logger,
-    retry = RETRY_MS,
-  } = deps;
+export function mergeRequestJobs(deps: MergeRequestJobDeps): JobKind {
+  const { node, kv, follows, git, recognise, cluster, sendStatus, logger, retry = RETRY_MS } = deps;
   const statuses = createCommitStatuses({ kv, sendStatus });
   /**
    * The last handled state of each merge request. This bridges the delay until Consul reports it.
@@ -63,11 +57,15 @@ export function mergeRequests(deps: MergeRequestDeps): Kind {
       return now && { ...now, requests: now.requests.map(changed) };
     });
 
-  async function handleRequest(app: string, number: number, signal: AbortSignal): ReturnType<Job['run']> {
+  async function handleRequest(
+    app: string,
+    number: number,
+    signal: AbortSignal,
+  ): ReturnType<ScheduledJob['run']> {
     // Reload the state, because the job may have waited a long time for the app's lock.
     const follow = await loadFollow(kv, app, signal);
     const request = follow?.requests.find((each) => each.number === number);
-    const lifetime = askedTrials(follow?.trials ?? '');
+    const lifetime = parsePreviewLifetimeChange(follow?.trials ?? '');
     if (!follow || !request || !lifetime) return 'done';
     const records = await loadRecords(kv, signal);
     const { record } = findApp(records, app);
@@ -88,17 +86,17 @@ export function mergeRequests(deps: MergeRequestDeps): Kind {
 
     const { name } = identify(record.repo_url, branch);
     const target = { owner: app, tokenOf: app, api: follow.report, record };
-    const reportStatus = (report: Omit<Report, 'commit'>) =>
+    const reportStatus = (report: Omit<CommitStatusReport, 'commit'>) =>
       statuses.set(target, { app: name, commit: newest, ref: branch, ...report }, signal);
     const until = existing?.record.trial?.until ?? Date.now() + parseInterval(lifetime);
     try {
-      const caller = callerFor(follow, 'try', recognise);
+      const caller = automaticCallerFor(follow, 'try', recognise);
       // Store the expiry first, so that the preview is removed on close even if this node dies.
       await updateRequest(app, number, { until }, signal);
       logger.info({ app, branch, request: number }, 'Deploying the preview of a merge request');
       await reportStatus({ state: 'pending', text: 'Deploying the preview.' });
       const { repo_url: repo, master, slave, volumes } = record;
-      const previewName = await makeTryOut(callsFor(cluster, { signal, caller }, logger), {
+      const previewName = await deployPreview(callsFor(cluster, { signal, caller }, logger), {
         source: { name: app, repo, master, slave: slave ?? '', volumes },
         branch,
         until,
@@ -112,7 +110,7 @@ export function mergeRequests(deps: MergeRequestDeps): Kind {
       await reportStatus({
         state: 'success',
         text: 'Preview deployed.',
-        url: preview && siteOf(preview.record),
+        url: preview && primarySiteUrlOf(preview.record),
       });
       failures.delete(keyOf(app, number));
       return done();
@@ -127,13 +125,13 @@ export function mergeRequests(deps: MergeRequestDeps): Kind {
       );
       const outcome = { why: message, until: createdPreview ? until : undefined };
       const attempts = (failures.get(keyOf(app, number)) ?? 0) + 1;
-      if (PASSING.has(code) && attempts < TRIES) {
+      if (TRANSIENT_DEPLOY_ERRORS.has(code) && attempts < MAX_AUTOMATIC_DEPLOY_ATTEMPTS) {
         failures.set(keyOf(app, number), attempts);
         await updateRequest(app, number, outcome, signal);
         return 'later';
       }
       failures.delete(keyOf(app, number));
-      await reportStatus(failureStatus({ why: message, reason }, true));
+      await reportStatus(failedDeployStatus({ why: message, reason }, true));
       return done(outcome);
     }
   }
@@ -144,11 +142,11 @@ export function mergeRequests(deps: MergeRequestDeps): Kind {
     concurrency: 2,
     changes: follows.changes,
     jobs: (view) => {
-      const all = recordedIn(view);
-      return all.flatMap(({ name: app, record }): Job[] => {
+      const all = recordedAppsIn(view);
+      return all.flatMap(({ name: app, record }): ScheduledJob[] => {
         const follow = follows.get().get(app);
         if (record.master !== node || !follow?.trials) return [];
-        return follow.requests.flatMap((request): Job[] => {
+        return follow.requests.flatMap((request): ScheduledJob[] => {
           const { number, changed: version } = request;
           const key = keyOf(app, number);
           const now = JSON.stringify(request);
@@ -157,7 +155,7 @@ export function mergeRequests(deps: MergeRequestDeps): Kind {
             !isDue(app, request, findAppOfBranch(all, record.repo_url, request.branch))
           )
             return [];
-          const run: Job['run'] = async (signal) => {
+          const run: ScheduledJob['run'] = async (signal) => {
             const outcome = await handleRequest(app, number, signal);
             if (outcome === 'done') handled.set(key, now);
             return outcome;
@@ -186,7 +184,7 @@ const findAppOfBranch = (
  * Returns true if the request needs a preview, or if a user has fixed a preview that had failed.
  */
 function isDue(app: string, request: MergeRequest, existing: RecordedApp | undefined): boolean {
-  if (isPending(request)) return true;
+  if (needsPreviewUpdate(request)) return true;
   const isFixed = request.until === undefined || existing?.record.migrated?.source === app;
   return request.isOpen && request.why !== undefined && existing !== undefined && isFixed;
 }
@@ -200,10 +198,10 @@ const isMissingData = (app: string, request: MergeRequest, { record }: RecordedA
 
 /** Returns the calls for creating a preview, made as the user who enabled following. */
 function callsFor(
-  { Deploy, Follow, Migrate }: MergeRequestDeps['cluster'],
+  { Deploy, Follow, Migrate }: MergeRequestJobDeps['cluster'],
   call: CallContext,
   logger: Logger,
-): TryOutCalls {
+): PreviewCalls {
   const awaitOutcome = async (stream: ReturnType<typeof Deploy>): Promise<string> => {
     let app = '';
     for await (const { outcome, warning } of stream) {

@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { repositoryAt } from '../../access/repositories.ts';
+import { parseRepositoryUrl } from '../../access/repositories.ts';
 import type { Follow, OpenStatus } from '../../app/follow.ts';
 import { type AppRecord, siteUrls } from '../../app/record.ts';
-import { API_TOKEN } from '../../handlers/apps/follow.ts';
+import { GIT_SERVER_TOKEN_SECRET } from '../../handlers/apps/follow.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { readJson } from '../../lib/json.ts';
 import type { Logger } from '../../lib/logger.ts';
@@ -11,16 +11,16 @@ import { version } from '../../lib/version.ts';
 import type { Vault } from '../../secrets/vault.ts';
 
 /** The state of a commit's deploy, as shown in the git server's web UI. */
-export type Report = Pick<OpenStatus, 'commit' | 'ref' | 'state' | 'text' | 'url'>;
+export type CommitStatusReport = Pick<OpenStatus, 'commit' | 'ref' | 'state' | 'text' | 'url'>;
 
 /** Why the git server did not accept a status. `isTransient`: a later attempt may succeed. */
-export interface ReportFailure {
+export interface CommitStatusFailure {
   message: string;
   isTransient: boolean;
 }
 
 /** Returns the app URL that a commit status links to. Prefers HTTPS. */
-export function siteOf(record: Pick<AppRecord, 'urls'>): string | undefined {
+export function primarySiteUrlOf(record: Pick<AppRecord, 'urls'>): string | undefined {
   const urls = siteUrls(record);
   return urls.find((url) => url.startsWith('https:')) ?? urls[0];
 }
@@ -30,11 +30,11 @@ export function siteOf(record: Pick<AppRecord, 'urls'>): string | undefined {
  * of throwing it, and takes at most half a minute.
  * @param target.tokenOf the app whose secret is the server's API token
  */
-export type TellServer = (
+export type SendCommitStatus = (
   target: { app: string; tokenOf: string; follow: Pick<Follow, 'report'>; record: ReportedRepository },
-  report: Report,
+  report: CommitStatusReport,
   signal: AbortSignal,
-) => Promise<ReportFailure | undefined>;
+) => Promise<CommitStatusFailure | undefined>;
 
 type ReportedRepository = Pick<AppRecord, 'repo_url' | 'owner'>;
 
@@ -70,32 +70,35 @@ async function messageOf(response: Response, token: string): Promise<string> {
   return text.replaceAll(token, '[token]').replaceAll(/\s+/g, ' ').slice(0, 200);
 }
 
-export function createReports(deps: {
+export function createCommitStatusSender(deps: {
   vault: Pick<Vault, 'find' | 'open'>;
   logger: Logger;
   retryDelaysMs?: readonly number[];
-}): TellServer {
+}): SendCommitStatus {
   const { vault, logger, retryDelaysMs = RETRY_DELAYS_MS } = deps;
   /** The last status sent for each app, because GitLab rejects a repeated state. */
   const lastSent = new Map<string, string>();
 
   async function tokenOf(app: string, { owner }: ReportedRepository, signal: AbortSignal): Promise<string> {
-    const secretId = { app, owner, name: API_TOKEN };
+    const secretId = { app, owner, name: GIT_SERVER_TOKEN_SECRET };
     const stored = await vault.find(secretId, signal);
     const token = stored && (await vault.open(secretId, stored, signal)).toString().trim();
     // The error of fetch for an invalid header would quote the token.
     if (token && /^[\x20-\x7e]+$/.test(token)) return token;
     if (stored !== undefined)
-      throw new CoveyError('invalid', `The secret ${API_TOKEN} of ${app} is not one line of ASCII text.`);
-    throw new CoveyError('not-found', `${app} has no secret ${API_TOKEN}.`);
+      throw new CoveyError(
+        'invalid',
+        `The secret ${GIT_SERVER_TOKEN_SECRET} of ${app} is not one line of ASCII text.`,
+      );
+    throw new CoveyError('not-found', `${app} has no secret ${GIT_SERVER_TOKEN_SECRET}.`);
   }
 
   async function post(
     api: string,
-    { app, tokenOf: tokenApp, record }: Parameters<TellServer>[0],
-    report: Report,
+    { app, tokenOf: tokenApp, record }: Parameters<SendCommitStatus>[0],
+    report: CommitStatusReport,
     signal: AbortSignal,
-  ): Promise<ReportFailure | undefined> {
+  ): Promise<CommitStatusFailure | undefined> {
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)]);
     try {
       const token = await tokenOf(tokenApp, record, deadline);
@@ -147,7 +150,7 @@ export function createReports(deps: {
 
 /** A server under a path prefix has it in its HTTP clone URLs, but not in the API's names. */
 function repositoryName(api: string, repo: string): string {
-  const { scheme = '', path = '' } = repositoryAt(repo) ?? {};
+  const { scheme = '', path = '' } = parseRepositoryUrl(repo) ?? {};
   const prefix = /^\/(.+\/)api\/v\d+$/.exec(new URL(api).pathname)?.[1];
   return prefix && scheme.startsWith('http') && path.startsWith(prefix) ? path.slice(prefix.length) : path;
 }
@@ -156,7 +159,7 @@ function repositoryName(api: string, repo: string): string {
 function requestFor(
   api: string,
   { app, repo, token }: { app: string; repo: string; token: string },
-  { commit, ref, state, text, url }: Report,
+  { commit, ref, state, text, url }: CommitStatusReport,
 ) {
   const path = repositoryName(api, repo);
   const description =

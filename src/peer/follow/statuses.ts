@@ -1,17 +1,17 @@
-import type { Follow, OpenStatus, Waiting } from '../../app/follow.ts';
-import { isPending } from '../../app/merge-requests.ts';
+import type { Follow, OpenStatus, WaitingCommit } from '../../app/follow.ts';
+import { needsPreviewUpdate } from '../../app/merge-requests.ts';
 import type { AppRecord } from '../../app/record.ts';
 import { loadRecord } from '../../cluster/records.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { changeFollow, loadFollow } from '../../handlers/apps/follow.ts';
 import { withoutOutput } from '../../lib/output-block.ts';
-import { type Report, siteOf, type TellServer } from './reports.ts';
+import { type CommitStatusReport, primarySiteUrlOf, type SendCommitStatus } from './reports.ts';
 
 /** During a long outage of the git server, older statuses are dropped. */
 const MAX_OPEN_STATUSES = 20;
 
 /** Where the commit statuses of an app, and of the previews that it creates, are sent. */
-export interface StatusTarget {
+export interface CommitStatusTarget {
   /** The app in whose follow record the open statuses are stored. */
   owner: string;
   /** The app whose secret is the API token. */
@@ -27,21 +27,21 @@ export interface StatusTarget {
  */
 export interface CommitStatuses {
   /** Sends a status, and cancels the other pending commits of the same app. */
-  set(target: StatusTarget, status: OpenStatus, signal: AbortSignal): Promise<void>;
+  set(target: CommitStatusTarget, status: OpenStatus, signal: AbortSignal): Promise<void>;
   /** Sends the final statuses again that the git server has not accepted yet. */
-  resend(target: StatusTarget, signal: AbortSignal): Promise<void>;
+  resend(target: CommitStatusTarget, signal: AbortSignal): Promise<void>;
   /** Finishes the pending statuses whose deploy will not be attempted again. */
-  finishAbandoned(target: StatusTarget, signal: AbortSignal): Promise<void>;
+  finishAbandoned(target: CommitStatusTarget, signal: AbortSignal): Promise<void>;
 }
 
 /**
  * Returns the status of a failed deploy. A preview has no secrets until an operator sets them,
  * which is not the commit's fault. GitHub has no neutral state, and GitLab's can block the merge.
  */
-export function failureStatus(
-  { why, reason }: Pick<Waiting, 'why' | 'reason'>,
+export function failedDeployStatus(
+  { why, reason }: Pick<WaitingCommit, 'why' | 'reason'>,
   isPreview: boolean,
-): Pick<Report, 'state' | 'text'> {
+): Pick<CommitStatusReport, 'state' | 'text'> {
   if (!isPreview || reason !== 'missing-secret') return { state: 'failure', text: publicText(why) };
   return { state: 'success', text: 'Skipped: no preview was deployed, because its secrets are not set.' };
 }
@@ -58,15 +58,15 @@ const isSameCommit = (a: OpenStatus, b: OpenStatus): boolean => a.app === b.app 
 
 export function createCommitStatuses(deps: {
   kv: Pick<Kv, 'get' | 'cas'>;
-  sendStatus: TellServer;
+  sendStatus: SendCommitStatus;
 }): CommitStatuses {
   const { kv, sendStatus } = deps;
 
-  const openOf = async ({ owner }: StatusTarget, signal: AbortSignal) =>
+  const openOf = async ({ owner }: CommitStatusTarget, signal: AbortSignal) =>
     (await loadFollow(kv, owner, signal))?.statuses ?? [];
 
   /** Returns false if the status is to be sent again later. */
-  async function send(target: StatusTarget, status: OpenStatus, signal: AbortSignal): Promise<boolean> {
+  async function send(target: CommitStatusTarget, status: OpenStatus, signal: AbortSignal): Promise<boolean> {
     const { owner, tokenOf, api, record } = target;
     const update = (change: (open: OpenStatus[]) => Partial<Follow>) =>
       changeFollow(kv, owner, signal, (now) => now && { ...now, ...change(now.statuses ?? []) });
@@ -91,19 +91,20 @@ export function createCommitStatuses(deps: {
 
   /** Returns undefined while the commit is still being deployed, or waits for another attempt. */
   async function outcomeOf(
-    { owner }: StatusTarget,
+    { owner }: CommitStatusTarget,
     follow: Follow,
     { app, commit, ref }: OpenStatus,
     signal: AbortSignal,
-  ): Promise<Pick<Report, 'state' | 'text' | 'url'> | undefined> {
+  ): Promise<Pick<CommitStatusReport, 'state' | 'text' | 'url'> | undefined> {
     const requests = app === owner || !follow.trials ? [] : follow.requests;
-    if (requests.some((each) => each.branch === ref && isPending(each))) return undefined;
+    if (requests.some((each) => each.branch === ref && needsPreviewUpdate(each))) return undefined;
     const record = (await loadRecord(kv, app, signal))?.record;
-    if (record?.commit === commit) return { state: 'success', text: 'Deployed.', url: siteOf(record) };
+    if (record?.commit === commit)
+      return { state: 'success', text: 'Deployed.', url: primarySiteUrlOf(record) };
     const { waiting, passed } = follow;
     if (app !== owner || waiting?.commit !== commit) return SUPERSEDED;
     if (!passed.includes(commit)) return undefined;
-    return waiting.failed ? failureStatus(waiting, Boolean(record?.trial)) : SUPERSEDED;
+    return waiting.failed ? failedDeployStatus(waiting, Boolean(record?.trial)) : SUPERSEDED;
   }
 
   return {

@@ -11,7 +11,7 @@ const STOP_EXIT_CODES = [0, 137, 143];
  * crashed app is not considered stopped, because a newer commit may fix it. Neither is an app that
  * consists only of finished tasks.
  */
-export function isStopped(
+export function isStoppedByUser(
   record: Pick<AppRecord, 'urls' | 'haproxy'>,
   containers: readonly ContainerExit[],
 ): boolean {

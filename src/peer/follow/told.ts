@@ -1,15 +1,15 @@
 import { z } from 'zod';
-import type { ToldRequest } from '../../app/merge-requests.ts';
+import type { MergeRequestReport } from '../../app/merge-requests.ts';
 import { readJson } from '../../lib/json.ts';
 
 /**
  * The event in a webhook. The rest of the payload is ignored, because the content of a branch
  * always comes from git.
  */
-export type Told =
+export type GitWebhookEvent =
   | { branch: string }
   | {
-      request: ToldRequest;
+      request: MergeRequestReport;
       /** The target branch of the merge request. */
       into: string;
       /** The source branch is in another repository, whose content anyone may control. */
@@ -18,7 +18,7 @@ export type Told =
 
 const pushSchema = z
   .looseObject({ ref: z.string().regex(/^refs\/(heads|tags)\/./) })
-  .transform(({ ref }): Told => ({ branch: ref.replace(/^refs\/(heads|tags)\//, '') }));
+  .transform(({ ref }): GitWebhookEvent => ({ branch: ref.replace(/^refs\/(heads|tags)\//, '') }));
 
 const commit = z.string().regex(/^[0-9a-f]{40,64}$/);
 const number = z.int().positive();
@@ -44,7 +44,7 @@ const gitlabSchema = z
       updated_at: time,
     }),
   })
-  .transform(({ object_attributes: attributes }): Told => {
+  .transform(({ object_attributes: attributes }): GitWebhookEvent => {
     const source = {
       number: attributes.iid,
       branch: attributes.source_branch,
@@ -74,19 +74,23 @@ const pullSchema = z
       updated_at: time,
     }),
   })
-  .transform(({ pull_request: { head, base, state, updated_at: changed, number: requestNumber } }): Told => {
-    const request = {
-      number: requestNumber,
-      branch: head.ref,
-      commit: head.sha,
-      isOpen: state !== 'closed',
-      changed,
-    };
-    const isFork = !head.repo || head.repo.full_name !== base.repo?.full_name;
-    return { request, into: base.ref, isFork };
-  });
+  .transform(
+    ({
+      pull_request: { head, base, state, updated_at: changed, number: requestNumber },
+    }): GitWebhookEvent => {
+      const request = {
+        number: requestNumber,
+        branch: head.ref,
+        commit: head.sha,
+        isOpen: state !== 'closed',
+        changed,
+      };
+      const isFork = !head.repo || head.repo.full_name !== base.repo?.full_name;
+      return { request, into: base.ref, isFork };
+    },
+  );
 
 const eventSchema = z.union([pushSchema, gitlabSchema, pullSchema]);
 
 /** Returns undefined if the payload is neither a push nor a merge request. */
-export const toldBy = (text: string): Told | undefined => readJson(text, eventSchema);
+export const parseGitWebhook = (text: string): GitWebhookEvent | undefined => readJson(text, eventSchema);

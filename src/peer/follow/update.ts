@@ -5,15 +5,15 @@ import { loadReleases } from '../../cluster/releases.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { loadHistory } from '../../engine/operations/log.ts';
-import { isMaintained } from '../../engine/operations/maintenance.ts';
-import type { OutdatedHere } from '../../handlers/status/outdated.ts';
+import { isInMaintenance } from '../../engine/operations/maintenance.ts';
+import type { CheckLocalImages } from '../../handlers/status/outdated.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences, singleLine } from '../../lib/output-block.ts';
-import type { Handlers, Recognise } from '../../rpc/handler.ts';
-import type { UpdateByClock } from '../schedule/commands.ts';
-import { callerFor, PASSING, TOUCHES } from './looks.ts';
-import { isStopped } from './stopped.ts';
+import type { AuthenticateCaller, RpcHandlers } from '../../rpc/handler.ts';
+import type { RunScheduledUpdate } from '../schedule/commands.ts';
+import { automaticCallerFor, DISRUPTIVE_STEP_ID, TRANSIENT_DEPLOY_ERRORS } from './looks.ts';
+import { isStoppedByUser } from './stopped.ts';
 
 /** The timeout is generous, because no user is waiting for the result. */
 const REGISTRY_TIMEOUT_MS = 5 * 60_000;
@@ -25,10 +25,10 @@ const REGISTRY_FAILURE =
 interface ScheduledUpdateDeps {
   kv: Kv;
   engine: Pick<Engine, 'containers'>;
-  outdated: OutdatedHere;
-  recognise: Recognise;
+  outdated: CheckLocalImages;
+  recognise: AuthenticateCaller;
   /** The handler behind the authorization guard. */
-  deploy: Handlers['Cluster']['Deploy'];
+  deploy: RpcHandlers['Cluster']['Deploy'];
   logger: Logger;
 }
 
@@ -62,14 +62,15 @@ async function wereRolledBack(
  * updates. It runs as the user who last deployed the app, and never starts an app that a user has
  * stopped.
  */
-export function updateByClock(deps: ScheduledUpdateDeps): UpdateByClock {
+export function createScheduledUpdate(deps: ScheduledUpdateDeps): RunScheduledUpdate {
   const { kv, engine, outdated, recognise, deploy, logger } = deps;
   return async (app, tried, signal) => {
     const record = (await loadRecord(kv, app, signal))?.record;
     const deployedBy = record?.deployed_by;
     // Without a recorded user, there are no permissions to deploy with.
-    if (!record || !deployedBy || (await isMaintained(kv, app, signal))) return undefined;
-    if (isStopped(record, await engine.containers({ project: projectOf(app), signal }))) return undefined;
+    if (!record || !deployedBy || (await isInMaintenance(kv, app, signal))) return undefined;
+    if (isStoppedByUser(record, await engine.containers({ project: projectOf(app), signal })))
+      return undefined;
     let newer: string | undefined;
     let disrupted = false;
     try {
@@ -85,7 +86,7 @@ export function updateByClock(deps: ScheduledUpdateDeps): UpdateByClock {
       if (newer === '' || (await wereRolledBack(kv, app, all, signal))) return undefined;
       if (newer === tried)
         throw new CoveyError('failed', 'The newest images failed to start earlier. Waiting for newer ones.');
-      const caller = callerFor({ by: deployedBy.name, role: deployedBy.role }, 'update', recognise);
+      const caller = automaticCallerFor({ by: deployedBy.name, role: deployedBy.role }, 'update', recognise);
       const { repo_url: repo, branch } = record;
       const defaults = {
         master: '',
@@ -99,7 +100,7 @@ export function updateByClock(deps: ScheduledUpdateDeps): UpdateByClock {
       const request = { repo, branch, sameCommit: true, newestImages: true, requestId: randomUUID() };
       logger.info({ app, images: newer }, 'Deploying newer images of the app');
       for await (const { step, warning } of deploy({ ...defaults, ...request }, { signal, caller })) {
-        disrupted ||= TOUCHES.test(step?.id ?? '');
+        disrupted ||= DISRUPTIVE_STEP_ID.test(step?.id ?? '');
         if (warning) logger.warn({ app }, warning);
       }
       return undefined;
@@ -108,7 +109,7 @@ export function updateByClock(deps: ScheduledUpdateDeps): UpdateByClock {
       const { code, message } = asCoveyError(thrown);
       const error = `update: ${singleLine(message, { maxLength: 200 })}`;
       const isTransient =
-        PASSING.has(code) ||
+        TRANSIENT_DEPLOY_ERRORS.has(code) ||
         (!disrupted && (code === 'locked' || code === 'denied' || REGISTRY_FAILURE.test(message)));
       if (newer && !isTransient) return { error, tried: newer };
       return disrupted ? { error, disrupted } : { error };

@@ -1,10 +1,10 @@
-import { CLOCK_ERROR } from '../../doctor/peers.ts';
-import { type Clock, sinceBoot } from '../../lib/clock.ts';
+import { CLOCK_ERROR_MS } from '../../doctor/peers.ts';
+import { type Clock, sinceBootClock } from '../../lib/clock.ts';
 import { formatDuration } from '../../lib/durations.ts';
-import type { ClockStanding } from '../../volumes/purge.ts';
+import type { ClockComparison } from '../../volumes/purge.ts';
 
 /** Tracks the clocks of the other nodes, which include their time in each gossip reply. */
-export interface Clocks {
+export interface PeerClocks {
   /**
    * Records a reply. `time` is in Unix milliseconds, or 0 if the reply has none. `roundTripMs` is
    * the duration of the exchange.
@@ -23,7 +23,7 @@ export interface Clocks {
    * Compares this node's clock with the others. It is considered wrong if at least as many nodes
    * disagree as agree, counting this one. With two nodes, either one could be wrong.
    */
-  compare(): Omit<ClockStanding, 'hasOthers'>;
+  compare(): Omit<ClockComparison, 'hasOthers'>;
   retainOnly(nodes: ReadonlySet<string>): void;
 }
 
@@ -33,15 +33,15 @@ export interface Clocks {
 const TOLERANCE_MS = 2_000;
 
 /** Extrapolates other clocks with the uptime, so that a jump of this node's clock shows at once. */
-export function createClocks({
+export function createPeerClocks({
   node: self,
   now = Date.now,
-  time = sinceBoot,
+  time = sinceBootClock,
 }: {
   node: string;
   now?: () => number;
   time?: Pick<Clock, 'now'>;
-}): Clocks {
+}): PeerClocks {
   /**
    * For each node, the time on its clock when this machine booted, and the margin of error in ms.
    */
@@ -87,7 +87,7 @@ export function createClocks({
         error,
         behind: atBoot + time.now() - now(),
       }));
-      const disagreeing = all.filter(({ behind, error }) => Math.abs(behind) - error > CLOCK_ERROR);
+      const disagreeing = all.filter(({ behind, error }) => Math.abs(behind) - error > CLOCK_ERROR_MS);
       const isContradicted = disagreeing.length > 0 && disagreeing.length > all.length - disagreeing.length;
       return { wrong: isContradicted ? describe(disagreeing) : null, witnesses: all.length };
     },

@@ -1,6 +1,6 @@
 import type { Fact } from '../../observed/facts.ts';
 
-export interface Contact {
+export interface NodeContact {
   /**
    * False after two failed exchanges in a row, because a single failure may be transient. Also
    * false if the very first exchange fails.
@@ -16,13 +16,13 @@ export interface Contact {
 const FAILURES_UNTIL_UNREACHABLE = 2;
 
 /** Tracks which of the other nodes are reachable, from the outcomes of gossip exchanges. */
-export function createContacts(now: () => number) {
-  const contacts = new Map<string, Contact>();
+export function createNodeContacts(now: () => number) {
+  const contacts = new Map<string, NodeContact>();
   /** For each failing node, the time of its first consecutive failure. */
   const failingSince = new Map<string, number>();
 
   return {
-    note: (node: string, error: unknown): Contact => {
+    note: (node: string, error: unknown): NodeContact => {
       const before = contacts.get(node);
       if (error === undefined) {
         failingSince.delete(node);
@@ -40,7 +40,7 @@ export function createContacts(now: () => number) {
       return contact;
     },
     /** Returns all nodes with which an exchange has been attempted. */
-    all: (): ReadonlyMap<string, Contact> => contacts,
+    all: (): ReadonlyMap<string, NodeContact> => contacts,
     /** Returns the nodes whose last exchange failed. */
     failing: () => [...contacts].filter(([, { failures }]) => failures > 0).map(([node]) => node),
     keep: (nodes: ReadonlySet<string>): void => {
@@ -53,6 +53,6 @@ export function createContacts(now: () => number) {
   };
 }
 
-export function reachFacts({ all }: ReturnType<typeof createContacts>): Map<string, Fact<'reach'>> {
+export function reachFacts({ all }: ReturnType<typeof createNodeContacts>): Map<string, Fact<'reach'>> {
   return new Map([...all()].map(([node, { reached, since }]) => [node, { node, reached, since }]));
 }

@@ -1,30 +1,30 @@
-import type { Member, Members } from '../../consul/members.ts';
+import type { ConsulMembers, Member } from '../../consul/members.ts';
 import {
-  type Contact as Conversation,
   createGossip,
   exchangeRound,
+  type GossipContact,
+  type GossipReplyMessage,
+  type GossipRequestMessage,
+  type GossipTransport,
   newsRound,
-  type Reply,
-  type Request,
-  sample,
-  type Transport,
+  randomSample,
 } from '../../gossip/gossip.ts';
 import type { NodeState } from '../../gossip/node-state.ts';
-import { createReplica } from '../../gossip/replica.ts';
-import { parseReply, timeIn, wireRequest } from '../../gossip/wire.ts';
+import { createGossipReplica } from '../../gossip/replica.ts';
+import { encodeGossipRequest, gossipReplyTime, parseGossipReply } from '../../gossip/wire.ts';
 import { programCommit } from '../../lib/commit.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { version } from '../../lib/version.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
-import { createTeller, type Teller } from '../../observed/told.ts';
-import type { Channels } from '../../rpc/channels.ts';
+import { createFactPublisher, type FactPublisher } from '../../observed/told.ts';
+import type { PeerChannels } from '../../rpc/channels.ts';
 import { connectionTo } from '../../rpc/peer-client.ts';
 import { peerMethods } from '../../rpc/proto.ts';
-import type { ClockStanding } from '../../volumes/purge.ts';
-import { type Clocks, createClocks } from './clocks.ts';
-import { type Contact, createContacts, reachFacts } from './contacts.ts';
+import type { ClockComparison } from '../../volumes/purge.ts';
+import { createPeerClocks, type PeerClocks } from './clocks.ts';
+import { createNodeContacts, type NodeContact, reachFacts } from './contacts.ts';
 import { createGossipPeers } from './peers.ts';
 
 /** The average time between two exchanges. Each delay is 0.5 to 1.5 times this. */
@@ -49,8 +49,8 @@ const DEPARTED_RETENTION_MS = 7 * 24 * 3_600_000;
 
 /** Receives all gossip traffic, for measurements. */
 export interface GossipCounter {
-  conversations(ended: readonly Conversation[]): void;
-  heard(request: Request): void;
+  conversations(ended: readonly GossipContact[]): void;
+  heard(request: GossipRequestMessage): void;
 }
 
 /** This node's part in gossip: it publishes its own facts and holds those of the other nodes. */
@@ -61,22 +61,22 @@ export interface NodeGossip {
   consulAnswers(): boolean;
   /** Returns undefined if the local Consul agent cannot be queried. */
   consulHasLeader(): boolean | undefined;
-  contacts(): ReadonlyMap<string, Contact>;
+  contacts(): ReadonlyMap<string, NodeContact>;
   /** Converts another node's timestamp to this node's clock. Returns 0 if that is impossible. */
-  toLocalTime: Clocks['toLocalTime'];
+  toLocalTime: PeerClocks['toLocalTime'];
   /** Compares this node's clock with the clocks of the other nodes. */
-  clock(): ClockStanding;
+  clock(): ClockComparison;
   /** Publishes facts. They reach the other nodes asynchronously. */
-  publish: Teller['publish'];
+  publish: FactPublisher['publish'];
   leave(): void;
-  handleRequest(request: Request): Reply;
+  handleRequest(request: GossipRequestMessage): GossipReplyMessage;
   run(signal: AbortSignal): Promise<void>;
 }
 
 export function createNodeGossip(deps: {
   node: string;
-  members: Pick<Members, 'watch'>;
-  channels: Channels;
+  members: Pick<ConsulMembers, 'watch'>;
+  channels: PeerChannels;
   port: number;
   logger: Logger;
   /** Set whenever gossip or the list of members has changed. */
@@ -90,7 +90,7 @@ export function createNodeGossip(deps: {
   const { node, logger, changed, counter, round = ROUND_INTERVAL_MS } = deps;
   const commit = programCommit();
   const random = Math.random;
-  const replica = createReplica({
+  const replica = createGossipReplica({
     node,
     random,
     incarnation: Date.now(),
@@ -100,23 +100,23 @@ export function createNodeGossip(deps: {
   });
   const gossip = createGossip({ replica, random });
   const peers = createGossipPeers({ node, states: replica.states, now: Date.now });
-  const clocks = createClocks({ node });
+  const clocks = createPeerClocks({ node });
   const address = async (name: string) => peers.addressOf(name);
   /** Sends gossip with the `Peer.Gossip` RPC. */
-  const transport: Transport = {
+  const transport: GossipTransport = {
     send: async (name, request, signal) => {
       const peer = await connectionTo({ ...deps, address }, name);
       const until = AbortSignal.any([signal, AbortSignal.timeout(EXCHANGE_TIMEOUT_MS)]);
       const options = { signal: until, deadline: EXCHANGE_TIMEOUT_MS };
       const startedAt = performance.now();
-      const reply = await peer.call(peerMethods.Gossip, wireRequest(request), options);
-      clocks.recordReply(name, timeIn(reply), performance.now() - startedAt);
-      return parseReply(reply);
+      const reply = await peer.call(peerMethods.Gossip, encodeGossipRequest(request), options);
+      clocks.recordReply(name, gossipReplyTime(reply), performance.now() - startedAt);
+      return parseGossipReply(reply);
     },
   };
   const rounds = { gossip, transport, random };
-  const contacts = createContacts(Date.now);
-  const { publish } = createTeller((key, value) => {
+  const contacts = createNodeContacts(Date.now);
+  const { publish } = createFactPublisher((key, value) => {
     replica.write(key, value);
     noteChange();
   });
@@ -132,7 +132,7 @@ export function createNodeGossip(deps: {
     replicaChanged.set();
   }
 
-  function recordExchanges(conversations: readonly Conversation[]): void {
+  function recordExchanges(conversations: readonly GossipContact[]): void {
     counter?.conversations(conversations);
     for (const { node: name, error } of conversations) {
       const { failures } = contacts.note(name, error);
@@ -155,7 +155,7 @@ export function createNodeGossip(deps: {
       replica.collect();
       noteChange();
       const unreachable = [...new Set([...contacts.failing(), ...peers.failed()])];
-      const retried = sample(unreachable, UNREACHABLE_NODES_PER_ROUND, random);
+      const retried = randomSample(unreachable, UNREACHABLE_NODES_PER_ROUND, random);
       void exchangeRound(rounds, [...peers.others().keys()], signal, retried).then(recordExchanges);
       await sleep(round * (0.5 + random()), signal);
     }

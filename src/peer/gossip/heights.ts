@@ -7,7 +7,7 @@ const BUCKET_COUNT = 144;
  * The peak values of some metrics in each ten minutes of the last day, stored by name. Each metric
  * needs about 600 bytes per name.
  */
-export interface Heights<Metric extends string> {
+export interface PeakHistory<Metric extends string> {
   record(name: string, values: Record<Metric, number>): void;
   /** Returns the sorted names that have a value from the last day. */
   names(): string[];
@@ -19,10 +19,10 @@ export interface Heights<Metric extends string> {
   since(): number;
 }
 
-export function createHeights<Metric extends string>(
+export function createPeakHistory<Metric extends string>(
   metrics: readonly Metric[],
   now: () => number = Date.now,
-): Heights<Metric> {
+): PeakHistory<Metric> {
   const width = metrics.length + 1;
   /** For each name, a ring buffer. Each slot holds the bucket's number, followed by its peaks. */
   const rings = new Map<string, { numbers: Float32Array; newest: number }>();

@@ -6,7 +6,7 @@ import type { Fact } from '../../observed/facts.ts';
 const VIRTUAL_INTERFACE = /^(lo|veth|br-|docker|virbr|vnet|tun|tap|wg|bond|team|cali|flannel)|[.@]/;
 
 /** Returns the bytes sent and received since boot, given the content of `/proc/net/dev`. */
-export function crossed(text: string): number {
+export function totalNetworkBytes(text: string): number {
   return text
     .split('\n')
     .slice(2)
@@ -25,7 +25,7 @@ export function createLoadMeter(
   let last: { at: number; bytes: number } | undefined;
   return async () => {
     const { bsize, blocks, bavail } = await statfs(store);
-    const next = { at: now(), bytes: crossed(await readFile('/proc/net/dev', 'utf8')) };
+    const next = { at: now(), bytes: totalNetworkBytes(await readFile('/proc/net/dev', 'utf8')) };
     const before = last ?? next;
     last = next;
     const seconds = (next.at - before.at) / 1_000;

@@ -1,28 +1,31 @@
-import { recordOf, type View } from '../../cluster/view.ts';
+import { type ClusterView, recordOf } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
 import type { NodeStatus } from '../../generated/covey/v1/NodeStatus.ts';
 import type { Memory } from '../../handlers/status/memory.ts';
-import { isCompleted } from '../../handlers/status/services.ts';
-import type { Signs } from '../../lease/signs.ts';
+import { isContainerCompleted } from '../../handlers/status/services.ts';
+import type { LeaseObserver } from '../../lease/signs.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Watched } from '../../lib/watched.ts';
 import type { Fact } from '../../observed/facts.ts';
-import { type Told, toldBy } from '../../observed/told.ts';
+import { type PublishedFacts, publishedFactsOf } from '../../observed/told.ts';
 import type { NodeGossip } from './gossip.ts';
 
-export function createMemory(deps: {
+export function createClusterMemory(deps: {
   node: string;
-  gossip: Pick<NodeGossip, 'states' | 'members' | 'consulAnswers' | 'consulHasLeader' | 'contacts' | 'toLocalTime'>;
-  view: () => View | undefined;
+  gossip: Pick<
+    NodeGossip,
+    'states' | 'members' | 'consulAnswers' | 'consulHasLeader' | 'contacts' | 'toLocalTime'
+  >;
+  view: () => ClusterView | undefined;
   changed: Pick<Watched<void>, 'changes'>;
-  signs: Pick<Signs, 'leaseOf'>;
+  signs: Pick<LeaseObserver, 'leaseOf'>;
   follows: Memory['follows'];
   backups: Memory['backups'];
 }): Memory {
   const { node, gossip, changed } = deps;
-  const factsOf = (name: string): Told | undefined => {
+  const factsOf = (name: string): PublishedFacts | undefined => {
     const state = gossip.states().get(name);
-    return state && toldBy(state);
+    return state && publishedFactsOf(state);
   };
 
   /** Returns the reachable nodes that report that they can reach the named node. */
@@ -75,7 +78,10 @@ export function createMemory(deps: {
       version: facts?.peer?.version ?? '',
       commit: facts?.peer?.commit ?? '',
       ...(facts?.serving && { generation: facts.serving.generation }),
-      containers: (facts?.containers ?? []).map((each) => ({ ...each, completed: isCompleted(each) })),
+      containers: (facts?.containers ?? []).map((each) => ({
+        ...each,
+        completed: isContainerCompleted(each),
+      })),
       quarantines: facts?.quarantines ?? [],
       volumes: (facts?.volumes ?? []).map((volume) => withLocalTimes(name, volume)),
       lacking: facts?.lacking ?? [],

@@ -2,11 +2,11 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { projectOf } from '../../app/identity.ts';
 import type { AppRecord } from '../../app/record.ts';
-import type { Served } from '../../cluster/served.ts';
-import { recordedIn, type View } from '../../cluster/view.ts';
+import type { ServedRoutes } from '../../cluster/served.ts';
+import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import type { Container } from '../../docker/containers.ts';
-import { type Check, type Examined, examine } from '../../doctor/check.ts';
-import { inventory } from '../../handlers/status/inventory.ts';
+import { type Check, type CheckResult, runChecks } from '../../doctor/check.ts';
+import { volumeInventory } from '../../handlers/status/inventory.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences } from '../../lib/output-block.ts';
@@ -14,12 +14,12 @@ import { poll } from '../../lib/retry.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { createWatched } from '../../lib/watched.ts';
 import type { Fact } from '../../observed/facts.ts';
-import type { Teller } from '../../observed/told.ts';
-import type { Replicas } from '../../volumes/replicas.ts';
+import type { FactPublisher } from '../../observed/told.ts';
+import type { ReplicationStates } from '../../volumes/replicas.ts';
 import { isOnlyCopy } from '../../volumes/snapshot-name.ts';
-import { type Store, watchStore } from '../../volumes/store.ts';
-import type { Pins } from '../../volumes/transfer/pins.ts';
-import { originsOf } from '../../volumes/unchanged.ts';
+import { type VolumeStore, watchVolumeStore } from '../../volumes/store.ts';
+import type { SnapshotPins } from '../../volumes/transfer/pins.ts';
+import { readVolumeOrigins } from '../../volumes/unchanged.ts';
 import { createLoadMeter } from './load.ts';
 
 /** The minimum time between two scans of the volume store. */
@@ -37,30 +37,30 @@ const MEMBERS_INTERVAL_MS = 3_000;
 const LAG_STEP_BYTES = 1024 * 1024;
 
 /** Observes this node's state and publishes it to the other nodes through gossip. */
-export interface Observing {
+export interface NodeObserver {
   containers(containers: readonly Container[]): void;
   /**
    * Call when the records change or the proxies start serving them. `view` is undefined if this
    * node has never read the records.
    */
-  records(view: View | undefined): void;
+  records(view: ClusterView | undefined): void;
   /** Call when the replication state or the clock comparison has changed. */
   volumes(): void;
   /** Polls the state that triggers no events, until the signal aborts. Never throws. */
   run(signal: AbortSignal): Promise<void>;
 }
 
-export interface ObservingDeps {
+export interface NodeObserverDeps {
   node: string;
-  publish: Teller['publish'];
-  served: Pick<Served, 'generation' | 'quarantines'>;
+  publish: FactPublisher['publish'];
+  served: Pick<ServedRoutes, 'generation' | 'quarantines'>;
   store: Pick<
-    Store,
+    VolumeStore,
     'root' | 'list' | 'provisional' | 'snapshots' | 'subvolumes' | 'troubles' | 'volumePath'
   >;
-  replicas: Pick<Replicas, 'of'>;
-  pins: Pick<Pins, 'common'>;
-  doubt: Parameters<typeof inventory>[0]['doubt'];
+  replicas: Pick<ReplicationStates, 'of'>;
+  pins: Pick<SnapshotPins, 'common'>;
+  doubt: Parameters<typeof volumeInventory>[0]['doubt'];
   onVolumes: () => void;
   /** Returns the current state of the named container. */
   container(name: string, signal: AbortSignal): Promise<Container | undefined>;
@@ -71,15 +71,18 @@ export interface ObservingDeps {
   logger: Logger;
 }
 
-export function createObserving(deps: ObservingDeps): Observing {
+export function createNodeObserver(deps: NodeObserverDeps): NodeObserver {
   const { node, publish, served, store, replicas, pins, doubt, logger } = deps;
   let lastContainers: readonly Container[] | undefined;
   let outsideStore: ReadonlySet<string> = new Set();
-  let view: View | undefined;
+  let view: ClusterView | undefined;
   let quorumServices = quorumServicesIn(undefined);
   /** The content of the store at the last scan. */
   let lastScan:
-    | Pick<Parameters<typeof inventory>[0], 'live' | 'snapshots' | 'subvolumes' | 'troubles' | 'origins'>
+    | Pick<
+        Parameters<typeof volumeInventory>[0],
+        'live' | 'snapshots' | 'subvolumes' | 'troubles' | 'origins'
+      >
     | undefined;
 
   function publishContainers(): void {
@@ -141,7 +144,7 @@ export function createObserving(deps: ObservingDeps): Observing {
   /** Uses the last scan, so a change of the records does not cause the store to be read again. */
   function publishVolumes(): void {
     if (!lastScan) return;
-    const facts = inventory({
+    const facts = volumeInventory({
       node,
       view,
       replicas,
@@ -166,7 +169,7 @@ export function createObserving(deps: ObservingDeps): Observing {
       ]);
       const live = all.filter((volume) => !provisional.includes(volume));
       const withOnlyCopy = new Set(snapshots.filter(isOnlyCopy).map(({ volume }) => volume));
-      const origins = await originsOf(
+      const origins = await readVolumeOrigins(
         store,
         live.filter((volume) => withOnlyCopy.has(volume)),
       );
@@ -204,7 +207,7 @@ export function createObserving(deps: ObservingDeps): Observing {
   const publishLoad = async () => publish('load', new Map([[undefined, await measureLoad()]]));
 
   async function check(signal: AbortSignal): Promise<void> {
-    const findings = (await examine(deps.checks, signal)).filter(({ state }) => state !== 'ok');
+    const findings = (await runChecks(deps.checks, signal)).filter(({ state }) => state !== 'ok');
     publish('finding', new Map(findings.flatMap(findingFacts)));
     publish('tenant', new Map(deps.tenants().map((each) => [each.tenant, each])));
   }
@@ -227,7 +230,7 @@ export function createObserving(deps: ObservingDeps): Observing {
     },
     volumes: publishVolumes,
     run: async (signal) => {
-      const watching = watchStore(store.root, {
+      const watching = watchVolumeStore(store.root, {
         onChange: volumes.set,
         onError: ({ message }) =>
           logger.warn(`Cannot watch the volume store, polling it once a minute instead: ${message}`),
@@ -251,7 +254,7 @@ export function createObserving(deps: ObservingDeps): Observing {
  * Returns a check's gossip entries by name. Each app gets its own entry, because a tenant may see
  * only the findings of their apps. An older peer shows each entry as a separate line.
  */
-function findingFacts({ apps, ...finding }: Examined): [string, Fact<'finding'>][] {
+function findingFacts({ apps, ...finding }: CheckResult): [string, Fact<'finding'>][] {
   const { check } = finding;
   if (apps === undefined) return [[check, finding]];
   return apps.map((each) => [`${check}/${each.app}/${each.subject ?? ''}`, { check, ...each }]);
@@ -269,9 +272,9 @@ function mountedOutside(root: string, containers: readonly Container[]): Set<str
 
 /** Returns the quorum services of each Compose project. */
 function quorumServicesIn(
-  view: View | undefined,
+  view: ClusterView | undefined,
 ): Map<string, NonNullable<AppRecord['balanced']>['services']> {
-  const all = view ? recordedIn(view) : [];
+  const all = view ? recordedAppsIn(view) : [];
   return new Map(
     all.flatMap(({ name, record: { balanced } }) =>
       balanced?.quorum ? [[projectOf(name), balanced.quorum]] : [],

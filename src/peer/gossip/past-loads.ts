@@ -1,27 +1,27 @@
 import type { LoadsReply } from '../../generated/covey/v1/LoadsReply.ts';
 import type { NodeLoad } from '../../generated/covey/v1/NodeLoad.ts';
 import { sleep } from '../../lib/sleep.ts';
-import { toldBy } from '../../observed/told.ts';
+import { publishedFactsOf } from '../../observed/told.ts';
 import type { NodeGossip } from './gossip.ts';
-import { createHeights } from './heights.ts';
+import { createPeakHistory } from './heights.ts';
 
 const SAMPLE_INTERVAL_MS = 30_000;
 
 /** The load of all nodes over the last day. */
-export interface PastLoads {
+export interface LoadHistory {
   reply(): LoadsReply;
   run(signal: AbortSignal): Promise<void>;
 }
 
-export function createPastLoads(
+export function createLoadHistory(
   { node, states, contacts }: { node: string } & Pick<NodeGossip, 'states' | 'contacts'>,
   now: () => number = Date.now,
-): PastLoads {
-  const peaks = createHeights(['cpu', 'memory', 'store', 'networkKb'], now);
+): LoadHistory {
+  const peaks = createPeakHistory(['cpu', 'memory', 'store', 'networkKb'], now);
 
   function sample(): void {
     for (const [name, state] of states()) {
-      const { load } = toldBy(state);
+      const { load } = publishedFactsOf(state);
       // The last load that an unreachable node published is outdated.
       if (load && (name === node || contacts().get(name)?.reached)) peaks.record(name, metricsOf(load));
     }

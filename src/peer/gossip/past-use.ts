@@ -1,36 +1,36 @@
 import { projectOf } from '../../app/identity.ts';
-import { recordedIn, type View } from '../../cluster/view.ts';
+import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import type { Container } from '../../docker/containers.ts';
 import type { Engine } from '../../docker/engine.ts';
 import type { PastUse } from '../../generated/covey/v1/PastUse.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { poll } from '../../lib/retry.ts';
 import type { Fact } from '../../observed/facts.ts';
-import { createHeights } from './heights.ts';
+import { createPeakHistory } from './heights.ts';
 
 /** The interval is long, because each sample needs one Docker request per container. */
 const SAMPLE_INTERVAL_MS = 5 * 60_000;
 
 /** The resource usage of this node's apps over the last day, and the age of their replicas. */
-export interface AppsPast {
+export interface AppUsageHistory {
   of(app: string): Required<PastUse>[];
   /** Takes samples periodically, until the signal aborts. */
   run(signal: AbortSignal): Promise<void>;
 }
 
-export function createAppsPast(
+export function createAppUsageHistory(
   deps: {
     node: string;
     engine: Pick<Engine, 'usage'>;
     containers: () => readonly Container[];
-    view: () => View | undefined;
+    view: () => ClusterView | undefined;
     volumes: () => readonly Fact<'volume'>[];
     logger: Logger;
   },
   now: () => number = Date.now,
-): AppsPast & { sample(signal: AbortSignal): Promise<void> } {
+): AppUsageHistory & { sample(signal: AbortSignal): Promise<void> } {
   const { node, engine, containers, view, volumes, logger } = deps;
-  const peaks = createHeights(['cpu', 'memoryMb', 'lagS'], now);
+  const peaks = createPeakHistory(['cpu', 'memoryMb', 'lagS'], now);
   /** For each container, its total CPU time in milliseconds and when that was read. */
   let previous = new Map<string, { cpu: number; at: number }>();
 
@@ -39,7 +39,7 @@ export function createAppsPast(
     const byProject = Map.groupBy(running, ({ project }) => project);
     const volumesByApp = Map.groupBy(volumes(), ({ app }) => app);
     const current: typeof previous = new Map();
-    for (const { name } of recordedIn(view() ?? { apps: [] })) {
+    for (const { name } of recordedAppsIn(view() ?? { apps: [] })) {
       const own = byProject.get(projectOf(name));
       if (!own) continue;
       let [cpu, memory] = [0, 0];

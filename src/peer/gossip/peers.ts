@@ -1,6 +1,6 @@
 import type { Member } from '../../consul/members.ts';
 import type { NodeState } from '../../gossip/node-state.ts';
-import { toldBy } from '../../observed/told.ts';
+import { publishedFactsOf } from '../../observed/told.ts';
 
 /** How long a node must be absent from Consul's members before it is treated as departed. */
 const DEPARTED_AFTER_MS = 60_000;
@@ -25,7 +25,7 @@ export function createGossipPeers(deps: {
   function others(): Map<string, string> {
     const addresses = new Map<string, string>();
     for (const state of isConsulAvailable ? [] : states().values()) {
-      const address = toldBy(state).peer?.address;
+      const address = publishedFactsOf(state).peer?.address;
       if (address !== undefined) addresses.set(state.stamp.node, address);
     }
     for (const { name, address, state } of members.values()) {

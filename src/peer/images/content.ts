@@ -1,29 +1,29 @@
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { type LoadedImage, startLoading } from '../../docker/images/image-archive.ts';
-import type { Images } from '../../docker/images/images.ts';
+import { type LoadedImage, startImageLoad } from '../../docker/images/image-archive.ts';
+import type { ImageApi } from '../../docker/images/images.ts';
 import {
+  canReadImageStore,
   chainIds,
-  isVisible,
-  type KnownLayers,
+  type LocalLayers,
   readStoredImage,
   type StoredLayer,
 } from '../../docker/images/stored-images.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
-export interface Offered {
+export interface OfferedImage {
   name: string;
   config: Buffer;
   layers: readonly Omit<StoredLayer, 'open'>[];
 }
 
 /** Validates the images that another node offers against the requested names. Errors: `invalid`. */
-export function readOffer(
-  images: readonly (Omit<Offered, 'config'> & { config: string })[],
+export function parseImageOffer(
+  images: readonly (Omit<OfferedImage, 'config'> & { config: string })[],
   names: readonly string[],
-): Offered[] {
+): OfferedImage[] {
   const offered = images.map((image) => ({ ...image, config: Buffer.from(image.config) }));
-  const hasAllLayers = ({ config, layers }: Offered) =>
+  const hasAllLayers = ({ config, layers }: OfferedImage) =>
     isDeepStrictEqual(
       diffIdsOf(config),
       layers.map(({ diffId }) => diffId),
@@ -48,9 +48,9 @@ function diffIdsOf(config: Buffer): string[] {
   }
 }
 
-export async function isHere(
-  engine: Pick<Images, 'image' | 'storage'>,
-  { name, config }: Pick<Offered, 'name' | 'config'>,
+export async function isImagePresent(
+  engine: Pick<ImageApi, 'image' | 'storage'>,
+  { name, config }: Pick<OfferedImage, 'name' | 'config'>,
   signal: AbortSignal,
 ): Promise<boolean> {
   const local = await engine.image(name, { signal });
@@ -61,18 +61,21 @@ export async function isHere(
   // In the containerd image store, the ID is not the digest of the configuration.
   // If the image store is not readable, matching layers have to suffice.
   const stored = await readStoredImage(storage, local).catch(() => undefined);
-  return stored?.config.equals(config) ?? !(await isVisible(storage));
+  return stored?.config.equals(config) ?? !(await canReadImageStore(storage));
 }
 
 /** Identifies a layer by the index of its image in the list and by its index in that image. */
-export interface Place {
+export interface LayerPosition {
   image: number;
   layer: number;
 }
 
-export function missingLayers(needed: readonly Offered[], { keysOf, files }: KnownLayers): Place[] {
+export function findMissingLayers(
+  needed: readonly OfferedImage[],
+  { keysOf, files }: LocalLayers,
+): LayerPosition[] {
   const seen = new Set(files.keys());
-  const missing: Place[] = [];
+  const missing: LayerPosition[] = [];
   for (const [image, { config }] of needed.entries()) {
     for (const [layer, key] of keysOf(diffIdsOf(config)).entries()) {
       if (!seen.has(key)) missing.push({ image, layer });
@@ -86,10 +89,10 @@ export function missingLayers(needed: readonly Offered[], { keysOf, files }: Kno
  * Returns the images with the files of all their layers.
  * @param sizes the size of each missing layer, in bytes
  */
-export function withFiles(
-  needed: readonly Offered[],
-  { keysOf, files }: KnownLayers,
-  missing: readonly Place[],
+export function withLayerFiles(
+  needed: readonly OfferedImage[],
+  { keysOf, files }: LocalLayers,
+  missing: readonly LayerPosition[],
   sizes: readonly number[],
 ): LoadedImage[] {
   const all = new Map(files);
@@ -113,19 +116,19 @@ export function withFiles(
  * Creates the images from layers that are all present, and removes obsolete partial images. Errors:
  * `failed` if a loaded image does not match the offer.
  */
-export async function complete(
-  engine: Pick<Images, 'image' | 'imageNames' | 'loadImages' | 'storage' | 'untagImage'>,
+export async function completeImages(
+  engine: Pick<ImageApi, 'image' | 'imageNames' | 'loadImages' | 'storage' | 'untagImage'>,
   images: readonly LoadedImage[],
   signal: AbortSignal,
 ): Promise<void> {
   if (images.length === 0) return;
   const remaining: LoadedImage[] = [];
-  for (const image of images) if (!(await isHere(engine, image, signal))) remaining.push(image);
-  const load: Parameters<typeof startLoading>[2] = (archive, stop) =>
+  for (const image of images) if (!(await isImagePresent(engine, image, signal))) remaining.push(image);
+  const load: Parameters<typeof startImageLoad>[2] = (archive, stop) =>
     engine.loadImages(archive, { signal: AbortSignal.any([signal, stop]) });
-  if (remaining.length > 0) await startLoading(remaining, [], load).finish();
+  if (remaining.length > 0) await startImageLoad(remaining, [], load).finish();
   for (const image of remaining) {
-    if (await isHere(engine, image, signal)) continue;
+    if (await isImagePresent(engine, image, signal)) continue;
     await engine.untagImage(image.name, { signal });
     throw new CoveyError(
       'failed',
@@ -148,7 +151,7 @@ const DAY_MS = 24 * 60 * 60_000;
 const dayOf = (time: number) => new Date(time).toISOString().slice(0, 10);
 
 /** Returns a partial image with the layers up to `top`. Its tag contains the current date. */
-export function lowerImage({ config, layers }: LoadedImage, top: number): LoadedImage {
+export function partialImageOf({ config, layers }: LoadedImage, top: number): LoadedImage {
   const { architecture, os, variant, rootfs } = JSON.parse(config.toString('utf8'));
   const below: string[] = rootfs.diff_ids.slice(0, top + 1);
   const lower = { architecture, os, variant, config: {}, rootfs: { type: 'layers', diff_ids: below } };

@@ -1,21 +1,21 @@
 import { Readable } from 'node:stream';
-import type { Members } from '../../consul/members.ts';
+import type { ConsulMembers } from '../../consul/members.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { assertKeptName, keptId } from '../../docker/images/image-name.ts';
+import { assertRetainedImageName, retainedImageId } from '../../docker/images/image-name.ts';
 import type { ImageLayers } from '../../docker/images/images.ts';
 import { type LayerArchive, readStoredImage, type StoredImage } from '../../docker/images/stored-images.ts';
 import type { RegainImage } from '../../engine/actions/containers.ts';
-import type { TakeImages } from '../../engine/actions/images.ts';
+import type { CopyImagesFromNode } from '../../engine/actions/images.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { addressOf, type PeerDirectory } from '../../rpc/peer-client.ts';
-import { acceptStreams, imageProtocol, openStream } from '../../rpc/streams.ts';
+import { acceptStreams, imageProtocol, openPeerStream } from '../../rpc/streams.ts';
 import type { TlsMaterial } from '../../rpc/tls.ts';
-import type { LinkTimes } from '../../volumes/transfer/link.ts';
+import type { LinkTimeouts } from '../../volumes/transfer/link.ts';
 import type { RateLimiter } from '../../volumes/transfer/rate-limiter.ts';
-import { dockerDisk } from '../doctor/disk.ts';
-import { createGiver, giveAll } from '../giver.ts';
-import { createImageTaker } from './take.ts';
+import { readDockerDisk } from '../doctor/disk.ts';
+import { createTransferSource, sendAndConfirm } from '../giver.ts';
+import { createImageFetcher } from './take.ts';
 
 /** Sets up sending images to other nodes and fetching images from them. */
 export function startImageTransfers(deps: {
@@ -27,12 +27,12 @@ export function startImageTransfers(deps: {
   logger: Logger;
 }) {
   const { engine, port, address, tls, pace, logger } = deps;
-  const fetcher = createImageTaker({
+  const fetcher = createImageFetcher({
     engine,
-    free: async () => (await dockerDisk(engine)).available,
+    free: async () => (await readDockerDisk(engine)).available,
     async open(name, signal) {
       const host = await addressOf(name, address);
-      return openStream({ host, port, name }, { tls, protocol: imageProtocol, signal });
+      return openPeerStream({ host, port, name }, { tls, protocol: imageProtocol, signal });
     },
   });
   const send = createImageSender({
@@ -54,11 +54,11 @@ export function startImageTransfers(deps: {
  * Returns a function that fetches a missing image from the first live node that has it, usually the
  * app's slave. Errors: `refused` if this node does not have enough disk space.
  */
-export function imageRegainer(deps: {
+export function createMissingImageFetcher(deps: {
   node: string;
-  members: Pick<Members, 'list'>;
+  members: Pick<ConsulMembers, 'list'>;
   /** Undefined without TLS, in which case no node sends images. */
-  take: TakeImages | undefined;
+  take: CopyImagesFromNode | undefined;
   logger: Logger;
 }): RegainImage {
   const { node, members, take, logger } = deps;
@@ -84,7 +84,7 @@ export function imageRegainer(deps: {
 interface ImageSenderDeps {
   engine: Pick<Engine, 'image'>;
   read(image: ImageLayers): Promise<StoredImage>;
-  times?: Partial<LinkTimes> | undefined;
+  times?: Partial<LinkTimeouts> | undefined;
   pace?: RateLimiter | undefined;
 }
 
@@ -93,15 +93,16 @@ interface ImageSenderDeps {
  * Errors: `invalid`, `not-found`.
  */
 function createImageSender({ engine, read, times, pace }: ImageSenderDeps) {
-  return createGiver('images', { times, pace }, async (link) => {
+  return createTransferSource('images', { times, pace }, async (link) => {
     const { names } = await link.receive('images');
     const images: StoredImage[] = [];
     for (const name of names) {
-      assertKeptName(name);
+      assertRetainedImageName(name);
       // The tag may have been removed while a container still uses the image, so also try its ID.
       const { signal } = link;
       const image =
-        (await engine.image(name, { signal })) ?? (await engine.image(keptId(name) ?? name, { signal }));
+        (await engine.image(name, { signal })) ??
+        (await engine.image(retainedImageId(name) ?? name, { signal }));
       if (image === undefined)
         throw new CoveyError('not-found', `Image ${name} does not exist on the sending node.`);
       images.push(await read(image));
@@ -127,7 +128,7 @@ function createImageSender({ engine, read, times, pace }: ImageSenderDeps) {
 
     const { from, unpacks } = await link.receive('send');
     const content = Readable.from(concatenate(archives, from, link.signal), { objectMode: false });
-    return giveAll(link, content, unpacks);
+    return sendAndConfirm(link, content, unpacks);
   });
 }
 

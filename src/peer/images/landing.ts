@@ -1,15 +1,15 @@
 import type { Readable } from 'node:stream';
 import {
+  type ImageLoad,
   type LayerFile,
   type LoadedImage,
-  type Loading,
-  startLoading,
+  startImageLoad,
 } from '../../docker/images/image-archive.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { lowerImage, type Place } from './content.ts';
+import { type LayerPosition, partialImageOf } from './content.ts';
 
 /** Layers that Docker loads together, as an image that consists of them and all lower layers. */
-export interface Part {
+export interface LayerBatch {
   image: LoadedImage;
   files: LayerFile[];
 }
@@ -19,7 +19,7 @@ const BATCH_BYTES = 64 * 1024 * 1024;
 
 const totalBytes = (files: readonly LayerFile[]) => files.reduce((sum, { bytes }) => sum + bytes, 0);
 
-export function partsOf(images: readonly LoadedImage[], missing: readonly Place[]): Part[] {
+export function batchLayers(images: readonly LoadedImage[], missing: readonly LayerPosition[]): LayerBatch[] {
   const groups: { image: number; top: number; files: LayerFile[] }[] = [];
   for (const { image, layer } of missing) {
     const file = images[image]?.layers[layer] as LayerFile;
@@ -31,7 +31,7 @@ export function partsOf(images: readonly LoadedImage[], missing: readonly Place[
   }
   return groups.map(({ image, top, files }) => {
     const fullImage = images[image] as LoadedImage;
-    return { files, image: top === fullImage.layers.length - 1 ? fullImage : lowerImage(fullImage, top) };
+    return { files, image: top === fullImage.layers.length - 1 ? fullImage : partialImageOf(fullImage, top) };
   });
 }
 
@@ -39,7 +39,7 @@ export function partsOf(images: readonly LoadedImage[], missing: readonly Place[
  * Receives the bytes of all batches in order, starting at `offset`. Docker loads one batch while
  * the next one arrives.
  */
-export interface Landing {
+export interface LayerLoader {
   offset: number;
   write(bytes: Buffer): Promise<void>;
   finish(): Promise<void>;
@@ -52,20 +52,20 @@ export interface Landing {
 
 interface PendingLoad {
   key: string;
-  loading: Loading;
+  loading: ImageLoad;
 }
 
 /**
  * @param pending the unfinished load of an earlier transfer. It is resumed if it matches the first
  * batch, and aborted otherwise.
  */
-export function land(
-  batches: readonly Part[],
+export function createLayerLoader(
+  batches: readonly LayerBatch[],
   load: (archive: Readable, signal: AbortSignal) => Promise<void>,
   pending: PendingLoad | undefined,
-): Landing {
+): LayerLoader {
   const queue = [...batches];
-  const keyOf = ({ image, files }: Part) => JSON.stringify([image.layers, files]);
+  const keyOf = ({ image, files }: LayerBatch) => JSON.stringify([image.layers, files]);
   let previous: Promise<void> = Promise.resolve();
   let current: PendingLoad | undefined;
   let writing: Promise<void> = Promise.resolve();
@@ -81,7 +81,7 @@ export function land(
         const batch = queue.shift();
         if (batch === undefined)
           throw new CoveyError('invalid', 'The sending node sent more image data than was requested.');
-        current = { key: keyOf(batch), loading: startLoading([batch.image], batch.files, load) };
+        current = { key: keyOf(batch), loading: startImageLoad([batch.image], batch.files, load) };
       }
       const { loading } = current;
       const chunk = remaining.subarray(0, loading.missing());

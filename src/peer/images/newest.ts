@@ -1,10 +1,10 @@
 import type { ComposeSettings } from '../../docker/compose/compose.ts';
-import { shortName } from '../../docker/images/image-name.ts';
+import { shortImageName } from '../../docker/images/image-name.ts';
 import { createManifestReader } from '../../docker/images/manifests.ts';
-import type { Registry } from '../../docker/images/registry.ts';
+import type { ImageRegistry } from '../../docker/images/registry.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { keyedLock } from '../../volumes/keyed-lock.ts';
+import { createKeyedLock } from '../../volumes/keyed-lock.ts';
 import { createImageComparison } from './same-image.ts';
 
 /** The digest that a registry returned for an image, or the error. */
@@ -19,7 +19,7 @@ interface DigestResult {
 const CACHE_TTL_MS = { answer: 4 * 60 * 60_000, failure: 15 * 60_000 };
 
 /** Returns the newest digest of an image. `now` bypasses the cache. */
-export type Newest = (
+export type GetNewestDigest = (
   image: string,
   options: { tenant: string | undefined; now: boolean },
 ) => Promise<DigestResult>;
@@ -28,14 +28,14 @@ export type Newest = (
  * Caches the digests that registries return. Each registry is queried for one image at a time. A
  * query continues when its caller stops waiting, until the signal aborts.
  */
-export function createNewest(
-  digestOf: Registry['digest'],
+export function createDigestCache(
+  digestOf: ImageRegistry['digest'],
   signal: AbortSignal,
   ttlMs = CACHE_TTL_MS,
-): Newest {
+): GetNewestDigest {
   const cache = new Map<string, DigestResult>();
   const inFlight = new Map<string, Promise<DigestResult>>();
-  const withLock = keyedLock();
+  const withLock = createKeyedLock();
   const isFresh = ({ at, error }: DigestResult) => {
     const age = Date.now() - at;
     // Setting the clock back must not extend the life of an entry.
@@ -68,20 +68,20 @@ export function createNewest(
 }
 
 /** Returns the cached registry queries that `createOutdatedCheck` needs. */
-export function createImageChecks(
-  registry: Pick<Registry, 'digest'>,
+export function createRegistryQueries(
+  registry: Pick<ImageRegistry, 'digest'>,
   settings: ComposeSettings,
   logger: Logger,
   signal: AbortSignal,
 ) {
   return {
-    newest: createNewest(registry.digest, signal),
+    newest: createDigestCache(registry.digest, signal),
     isSameImage: createImageComparison({ read: createManifestReader(settings), logger, signal }),
   };
 }
 
 /** Like Docker, treats the text before the first slash as the registry if it resembles a host. */
 function registryOf(image: string): string {
-  const [first = '', ...rest] = shortName(image).split('/');
+  const [first = '', ...rest] = shortImageName(image).split('/');
   return rest.length > 0 && /[.:]|^localhost$/.test(first) ? first : 'docker.io';
 }

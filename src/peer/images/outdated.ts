@@ -1,27 +1,27 @@
 import { projectOf } from '../../app/identity.ts';
-import type { Origins } from '../../app/origins.ts';
-import { deployFolder } from '../../app/record.ts';
+import type { ImageOrigins } from '../../app/origins.ts';
+import { deployDirectory } from '../../app/record.ts';
 import { loadReleases } from '../../cluster/releases.ts';
-import { recordOf, type View } from '../../cluster/view.ts';
+import { type ClusterView, recordOf } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
-import { readSealed } from '../../docker/compose/release-files.ts';
-import { imagesIn } from '../../docker/compose/sealed.ts';
+import { readPinnedModel } from '../../docker/compose/release-files.ts';
+import { declaredImagesOf } from '../../docker/compose/sealed.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { digestsIn, isPinned, keptId } from '../../docker/images/image-name.ts';
+import { isDigestReference, repositoryDigestsOf, retainedImageId } from '../../docker/images/image-name.ts';
 import type { AppImage } from '../../generated/covey/v1/AppImage.ts';
-import type { OutdatedHere } from '../../handlers/status/outdated.ts';
+import type { CheckLocalImages } from '../../handlers/status/outdated.ts';
 import { NODE_ARCHITECTURE } from '../../lib/architecture.ts';
 import { sleep } from '../../lib/sleep.ts';
-import type { Newest } from './newest.ts';
+import type { GetNewestDigest } from './newest.ts';
 import type { IsSameImage } from './same-image.ts';
 
 interface OutdatedDeps {
   node: string;
-  view: () => View | undefined;
+  view: () => ClusterView | undefined;
   kv: Pick<Kv, 'get'>;
   engine: Pick<Engine, 'image'>;
   deployRoot: string;
-  newest: Newest;
+  newest: GetNewestDigest;
   /** If omitted, any different digest is treated as a newer image. */
   isSameImage?: IsSameImage | undefined;
 }
@@ -43,7 +43,7 @@ const NO_RESPONSE_MESSAGE = 'the registry has not responded yet';
  * Returns a function that compares the images of an app whose master this node is with the newest
  * ones in their registries.
  */
-export function outdatedOn(deps: OutdatedDeps): OutdatedHere {
+export function createOutdatedCheck(deps: OutdatedDeps): CheckLocalImages {
   const { node, view, kv, engine, deployRoot, newest, isSameImage } = deps;
 
   /**
@@ -56,15 +56,15 @@ export function outdatedOn(deps: OutdatedDeps): OutdatedHere {
   ): Promise<{ used: UsedImage[]; tenant?: string }> {
     const record = recordOf(view(), app);
     if (record?.master !== node) return { used: [] };
-    const model = await readSealed(deployFolder(deployRoot, app, record));
+    const model = await readPinnedModel(deployDirectory(deployRoot, app, record));
     const releases = model ? await loadReleases(kv, app, signal) : [];
     const current = releases.find((each) => each.record.deploy_id === record.deploy_id);
-    const origins: Origins = current?.images.origins ?? {};
+    const origins: ImageOrigins = current?.images.origins ?? {};
     const used: UsedImage[] = [];
     for (const [service, { name, isBuilt, pinned: sealed }] of Object.entries(
-      model ? imagesIn(model, projectOf(app)) : {},
+      model ? declaredImagesOf(model, projectOf(app)) : {},
     )) {
-      const id = keptId(sealed ?? '');
+      const id = retainedImageId(sealed ?? '');
       if (id === undefined) continue; // The service is in an inactive profile, or its image is never pulled.
       const recorded = Object.entries(origins[id] ?? {}).filter(([, digest]) => digest !== '');
       const local = await engine.image(id, { signal });
@@ -83,7 +83,7 @@ export function outdatedOn(deps: OutdatedDeps): OutdatedHere {
           })),
         );
       } else {
-        const localDigests = digestsIn(name, local?.digests);
+        const localDigests = repositoryDigestsOf(name, local?.digests);
         used.push({
           service,
           image: name,
@@ -104,7 +104,7 @@ export function outdatedOn(deps: OutdatedDeps): OutdatedHere {
       const { image } = fields;
       const row = { app, ...fields, running: digests[0] ?? '', newest: '' };
       if (image === '') return { ...row, error: NOT_RECORDED_MESSAGE };
-      if (isPinned(image)) {
+      if (isDigestReference(image)) {
         const digest = image.slice(image.indexOf('@') + 1);
         return { ...row, running: digest, newest: digest, pinned: true };
       }

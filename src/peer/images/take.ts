@@ -1,25 +1,32 @@
 import { type Duplex, type Readable, Writable } from 'node:stream';
 import type { LoadedImage } from '../../docker/images/image-archive.ts';
-import { assertKeptName } from '../../docker/images/image-name.ts';
-import type { Images } from '../../docker/images/images.ts';
-import { knownLayers, PLAIN_LAYER } from '../../docker/images/stored-images.ts';
-import type { TakeImages } from '../../engine/actions/images.ts';
+import { assertRetainedImageName } from '../../docker/images/image-name.ts';
+import type { ImageApi } from '../../docker/images/images.ts';
+import { listLocalLayers, UNCOMPRESSED_LAYER_TYPE } from '../../docker/images/stored-images.ts';
+import type { CopyImagesFromNode } from '../../engine/actions/images.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { unlessAborted } from '../../lib/unless-aborted.ts';
-import { keyedLock } from '../../volumes/keyed-lock.ts';
-import { createLink, type Link, type LinkTimes } from '../../volumes/transfer/link.ts';
-import { canPack } from '../../volumes/transfer/packing.ts';
-import { createMeter, type Meter } from '../../volumes/transfer/progress.ts';
-import { describe, percent } from '../transfers/transfers.ts';
-import { complete, isHere, missingLayers, type Offered, readOffer, withFiles } from './content.ts';
-import { type Landing, land, partsOf } from './landing.ts';
+import { createKeyedLock } from '../../volumes/keyed-lock.ts';
+import { createTransferLink, type LinkTimeouts, type TransferLink } from '../../volumes/transfer/link.ts';
+import { supportsZstd } from '../../volumes/transfer/packing.ts';
+import { createTransferMeter, type TransferMeter } from '../../volumes/transfer/progress.ts';
+import { describeTransferProgress, transferPercent } from '../transfers/transfers.ts';
+import {
+  completeImages,
+  findMissingLayers,
+  isImagePresent,
+  type OfferedImage,
+  parseImageOffer,
+  withLayerFiles,
+} from './content.ts';
+import { batchLayers, createLayerLoader, type LayerLoader } from './landing.ts';
 
-export interface TakerDeps {
-  engine: Pick<Images, 'image' | 'images' | 'imageNames' | 'loadImages' | 'storage' | 'untagImage'>;
+export interface ImageFetcherDeps {
+  engine: Pick<ImageApi, 'image' | 'images' | 'imageNames' | 'loadImages' | 'storage' | 'untagImage'>;
   free(): Promise<number>;
   /** Opens a stream to a node. The transfer owns the stream from then on. */
   open(node: string, signal: AbortSignal): Promise<Duplex>;
-  times?: Partial<LinkTimes> | undefined;
+  times?: Partial<LinkTimeouts> | undefined;
 }
 
 /** How long Docker keeps waiting for the rest of a layer after an interrupted transfer. */
@@ -37,13 +44,13 @@ const COMPRESSED_SPACE_FACTOR = 4;
  * streamed to Docker as they arrive. After an interruption, the unfinished load stays open for a
  * while so that the next attempt can resume it.
  */
-export function createImageTaker({ engine, free, open, times }: TakerDeps): {
-  take: TakeImages;
+export function createImageFetcher({ engine, free, open, times }: ImageFetcherDeps): {
+  take: CopyImagesFromNode;
   /** Aborts the loads that interrupted transfers have left open. */
   close(): Promise<void>;
 } {
-  const withLock = keyedLock();
-  const interrupted = new Map<string, { loader: Landing; timer: NodeJS.Timeout }>();
+  const withLock = createKeyedLock();
+  const interrupted = new Map<string, { loader: LayerLoader; timer: NodeJS.Timeout }>();
 
   async function takePendingLoad(key: string) {
     const entry = interrupted.get(key);
@@ -59,24 +66,24 @@ export function createImageTaker({ engine, free, open, times }: TakerDeps): {
     },
 
     async take(node, names, { signal, report }) {
-      for (const name of names) assertKeptName(name);
+      for (const name of names) assertRetainedImageName(name);
       const requested = [...new Set(names)].sort();
       // A concurrent request for the same images waits, and then finds them present.
       return withLock(requested.join(), async () => {
         signal.throwIfAborted();
         if (await areAllPresent(requested, signal)) return { bytes: 0 };
-        const link = createLink(await open(node, signal), { other: node, signal, times });
-        const meter = createMeter((progress) => {
+        const link = createTransferLink(await open(node, signal), { other: node, signal, times });
+        const meter = createTransferMeter((progress) => {
           // Docker extracts layers during the transfer, so only the average rate predicts the
           // duration.
           const rate = (progress.bytes * 1000) / Math.max(1, progress.elapsedMs);
-          report(percent(progress), `Images: ${describe({ ...progress, rate })}`);
+          report(transferPercent(progress), `Images: ${describeTransferProgress({ ...progress, rate })}`);
         });
         try {
           const images = await receive(link, requested, meter);
           link.send({ kind: 'settled' });
           await link.close();
-          await complete(engine, images, signal);
+          await completeImages(engine, images, signal);
           return { bytes: link.received() };
         } catch (thrown) {
           const error = asCoveyError(thrown);
@@ -104,27 +111,29 @@ export function createImageTaker({ engine, free, open, times }: TakerDeps): {
    * Loads the missing layers into Docker, and returns the images that still have to be created from
    * them.
    */
-  async function receive(link: Link, names: string[], meter: Meter): Promise<LoadedImage[]> {
+  async function receive(link: TransferLink, names: string[], meter: TransferMeter): Promise<LoadedImage[]> {
     const { signal } = link;
     link.send({ kind: 'images', version: 1, names });
-    const offered = readOffer((await link.receive('offer')).images, names);
+    const offered = parseImageOffer((await link.receive('offer')).images, names);
     const pending = await unlessAborted(takePendingLoad(names.join()), signal);
-    const needed: Offered[] = [];
-    for (const image of offered) if (!(await isHere(engine, image, signal))) needed.push(image);
-    const localLayers = await knownLayers(engine, { signal });
-    const missing = missingLayers(needed, localLayers);
-    const indexInOffer = (image: number) => offered.indexOf(needed[image] as Offered);
+    const needed: OfferedImage[] = [];
+    for (const image of offered) if (!(await isImagePresent(engine, image, signal))) needed.push(image);
+    const localLayers = await listLocalLayers(engine, { signal });
+    const missing = findMissingLayers(needed, localLayers);
+    const indexInOffer = (image: number) => offered.indexOf(needed[image] as OfferedImage);
     link.send({ kind: 'lack', layers: missing.map(({ image, layer }) => [indexInOffer(image), layer]) });
     const { bytes: sizes } = await link.receive('sizes');
 
-    const images = withFiles(needed, localLayers, missing, sizes);
+    const images = withLayerFiles(needed, localLayers, missing, sizes);
     const load = (archive: Readable, stop: AbortSignal) => engine.loadImages(archive, { signal: stop });
-    const batches = partsOf(images, missing);
-    const loader = land(batches, load, pending);
+    const batches = batchLayers(images, missing);
+    const loader = createLayerLoader(batches, load, pending);
     try {
       const total = sizes.reduce((sum, bytes) => sum + bytes, 0) - loader.offset;
       meter.setTotal(total);
-      const isCompressed = batches.some(({ files }) => files.some(({ type }) => type !== PLAIN_LAYER));
+      const isCompressed = batches.some(({ files }) =>
+        files.some(({ type }) => type !== UNCOMPRESSED_LAYER_TYPE),
+      );
       await assertFreeSpace(total * (isCompressed ? COMPRESSED_SPACE_FACTOR : UNCOMPRESSED_SPACE_FACTOR));
       await streamLayers(link, loader, total, meter);
     } catch (thrown) {
@@ -153,7 +162,12 @@ export function createImageTaker({ engine, free, open, times }: TakerDeps): {
   }
 }
 
-async function streamLayers(link: Link, loader: Landing, total: number, meter: Meter): Promise<void> {
+async function streamLayers(
+  link: TransferLink,
+  loader: LayerLoader,
+  total: number,
+  meter: TransferMeter,
+): Promise<void> {
   const { promise: failed, reject } = Promise.withResolvers<never>();
   failed.catch(() => undefined); // The error is thrown below, unless the link fails first.
   const sink = new Writable({
@@ -164,7 +178,7 @@ async function streamLayers(link: Link, loader: Landing, total: number, meter: M
   }).on('error', reject);
   try {
     const ended = link.receive('end', sink);
-    link.send({ kind: 'send', from: loader.offset, unpacks: canPack });
+    link.send({ kind: 'send', from: loader.offset, unpacks: supportsZstd });
     await Promise.race([ended, failed]);
     if (link.received() !== total) {
       throw new CoveyError(

@@ -9,7 +9,7 @@ const [MAX_ATTEMPTS, WINDOW_MS] = [10, 60_000];
 const MAX_TRACKED_ADDRESSES = 10_000;
 
 /** Limits the invalid tokens that browsers may send, for each client address. */
-export interface Attempts {
+export interface LoginAttemptLimiter {
   /** @throws CoveyError `refused` if the address has recently sent too many invalid tokens */
   assertAllowed(address: string): void;
   /**
@@ -19,7 +19,7 @@ export interface Attempts {
   recordFailure(address: string, token: string): void;
 }
 
-export function createAttempts(now: () => number = () => performance.now()): Attempts {
+export function createLoginAttemptLimiter(now: () => number = () => performance.now()): LoginAttemptLimiter {
   /** Maps an address to the hashes of its invalid tokens, each with the time of its first use. */
   const failures = new Map<string, Map<string, number>>();
   const attemptsLeft = (address: string) => {
@@ -52,7 +52,7 @@ export function createAttempts(now: () => number = () => performance.now()): Att
  * comes from a node's Caddy, which appends the client's address to X-Forwarded-For.
  * @param isNodeAddress returns whether an address belongs to a node of the cluster
  */
-export function addressOf(
+export function clientAddressOf(
   { socket, headers }: IncomingMessage,
   isNodeAddress: (address: string) => boolean,
 ): string {

@@ -1,14 +1,14 @@
 import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
-import { accountIn, type Claims, describeGroups, personIn } from '../../access/login.ts';
-import { notAUser } from '../../access/recognise.ts';
+import { accountFromClaims, describeGroups, type OidcClaims, userFromClaims } from '../../access/login.ts';
+import { notAUserError } from '../../access/recognise.ts';
 import type { Config } from '../../config/schema.ts';
-import type { Sessions } from '../../handlers/access/sessions.ts';
+import type { LoginSessions } from '../../handlers/access/sessions.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { Guests } from '../../ui/answers.ts';
+import type { PublicUiHandlers } from '../../ui/answers.ts';
 import type { NodeAccess } from '../access.ts';
-import { createProvider, type Provider } from './provider.ts';
+import { createIdentityProvider, type IdentityProvider } from './provider.ts';
 
 /** The path on each site to which the identity provider redirects. */
 const REDIRECT_PATH = '/signed-in';
@@ -24,26 +24,26 @@ const finishSchema = z.object({
  * Creates the endpoints for signing in with the configured identity provider. A user who signs in
  * there receives a token. The browser stores the state of the sign-in, so any node can finish it.
  */
-export function createLogin(deps: {
+export function createSignInEndpoints(deps: {
   settings: Config['login'];
   access: Pick<NodeAccess, 'authenticateSignedIn'>;
-  sessions: Pick<Sessions, 'bind' | 'begin'>;
+  sessions: Pick<LoginSessions, 'bind' | 'begin'>;
   logger: Pick<Logger, 'error' | 'warn' | 'info'>;
-}): Guests {
+}): PublicUiHandlers {
   const { settings, access, sessions, logger } = deps;
   const { issuer, client = '', sites, scopes, session } = settings;
   if (issuer === undefined) return { 'sign-in/ways': async () => ({ sites: [] }) };
   const { host } = new URL(issuer);
-  let provider: Promise<Provider> | undefined;
+  let provider: Promise<IdentityProvider> | undefined;
 
-  async function loadProvider(): Promise<Provider> {
+  async function loadProvider(): Promise<IdentityProvider> {
     const [secret = settings.secret, ca] = await Promise.all(
       [settings.secretFile, settings.ca].map(readSettingFile),
     );
-    return createProvider({ issuer: issuer ?? '', client, secret: secret?.trim(), scopes, ca });
+    return createIdentityProvider({ issuer: issuer ?? '', client, secret: secret?.trim(), scopes, ca });
   }
 
-  function getProvider(): Promise<Provider> {
+  function getProvider(): Promise<IdentityProvider> {
     provider ??= loadProvider();
     provider.catch((thrown) => {
       provider = undefined;
@@ -61,11 +61,11 @@ export function createLogin(deps: {
   }
 
   /** Returns the token of a new session. */
-  async function startSession(claims: Claims, signal: AbortSignal): Promise<string> {
-    const { name: claimed, role } = personIn(claims, settings);
+  async function startSession(claims: OidcClaims, signal: AbortSignal): Promise<string> {
+    const { name: claimed, role } = userFromClaims(claims, settings);
     // A blocked user is bound too, so that a later rename at the provider does not lift the block.
-    const binding = await sessions.bind({ account: accountIn(claims), name: claimed, role }, signal);
-    if (binding === undefined) throw withGroups(notAUser(claimed), claims);
+    const binding = await sessions.bind({ account: accountFromClaims(claims), name: claimed, role }, signal);
+    if (binding === undefined) throw withGroups(notAUserError(claimed), claims);
     try {
       const { user: name } = access.authenticateSignedIn({ name: binding.name, role });
       return await sessions.begin({ name, role, binding, by: host, milliseconds: session }, signal);
@@ -76,7 +76,7 @@ export function createLogin(deps: {
   }
 
   /** Without a role, the cause is often a group name that `login.roles` spells differently. */
-  function withGroups(error: CoveyError, claims: Claims): CoveyError {
+  function withGroups(error: CoveyError, claims: OidcClaims): CoveyError {
     if (Object.keys(settings.roles).length === 0) return error;
     // The message is that of `authenticateSignedIn`.
     return new CoveyError(error.code, error.message, {

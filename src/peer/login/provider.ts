@@ -8,7 +8,7 @@ import type {
   HttpRequestOptions,
   TokenEndpointResponse,
 } from 'oauth4webapi';
-import type { Claims } from '../../access/login.ts';
+import type { OidcClaims } from '../../access/login.ts';
 import { CoveyError } from '../../lib/errors.ts';
 
 /** The state that a browser stores during a sign-in, so that any node can finish it. */
@@ -19,7 +19,7 @@ interface SignInState {
 }
 
 /** An OpenID Connect identity provider. */
-export interface Provider {
+export interface IdentityProvider {
   /**
    * Returns the provider's sign-in URL, which leads back to `redirect`, and the state for the
    * browser to store.
@@ -31,7 +31,7 @@ export interface Provider {
    * @throws CoveyError `denied` if it is not a valid response to this sign-in, and the errors of
    * `begin`
    */
-  finish(callback: { redirect: string; query: string; kept: SignInState }): Promise<Claims>;
+  finish(callback: { redirect: string; query: string; kept: SignInState }): Promise<OidcClaims>;
 }
 
 /** The total time for all requests to the provider in one step of a sign-in. */
@@ -42,13 +42,13 @@ const DISCOVERY_TTL_MS = 60 * 60_000;
 type Library = typeof import('oauth4webapi');
 
 /** Creates the provider's client. The OAuth library is loaded on the first sign-in. */
-export function createProvider(settings: {
+export function createIdentityProvider(settings: {
   issuer: string;
   client: string;
   secret?: string | undefined;
   scopes: string;
   ca?: string | undefined;
-}): Provider {
+}): IdentityProvider {
   const { issuer, client: client_id, secret, scopes, ca } = settings;
   const { host } = new URL(issuer);
   const client = { client_id };

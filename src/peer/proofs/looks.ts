@@ -1,7 +1,7 @@
-import type { Target } from '../../drill/connections/asker.ts';
-import { newConnections } from '../../drill/connections/http1.ts';
-import { whatCame } from '../../drill/expected.ts';
-import { run } from '../../lib/command.ts';
+import type { DrillTarget } from '../../drill/connections/asker.ts';
+import { createOneShotClient } from '../../drill/connections/http1.ts';
+import { describeRequestError } from '../../drill/expected.ts';
+import { runCommand } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { sleepOrThrow } from '../../lib/sleep.ts';
 
@@ -10,17 +10,17 @@ const RETRY_DELAY_MS = 500;
 /** The timeout of one request. It is long because the first request may have to fill a cache. */
 const REQUEST_TIMEOUT_MS = 60_000;
 
-export interface Page {
+export interface ProbedPage {
   status: number;
   /** The HTML title, or '' if the page has none. */
   title: string;
 }
 
 /** Requests a page once. Errors: any error of the connection. */
-export async function lookAtPage(target: Target, signal: AbortSignal): Promise<Page> {
+export async function probePage(target: DrillTarget, signal: AbortSignal): Promise<ProbedPage> {
   const withTimeout = AbortSignal.any([signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)]);
-  const { status, body } = await newConnections(target).send(withTimeout);
-  return { status, title: titleIn(Buffer.from(body).toString()) };
+  const { status, body } = await createOneShotClient(target).send(withTimeout);
+  return { status, title: parseHtmlTitle(Buffer.from(body).toString()) };
 }
 
 /**
@@ -29,14 +29,14 @@ export async function lookAtPage(target: Target, signal: AbortSignal): Promise<P
  * @param timeoutMs the time for all attempts
  * @throws CoveyError `failed` with the last result
  */
-export async function pageOf(
-  target: Target,
+export async function waitForPage(
+  target: DrillTarget,
   { what, timeoutMs, signal }: { what: string; timeoutMs: number; signal: AbortSignal },
-): Promise<Page> {
+): Promise<ProbedPage> {
   const deadline = AbortSignal.timeout(timeoutMs);
-  let last: Page | string | undefined;
+  let last: ProbedPage | string | undefined;
   for (;;) {
-    const page = await lookAtPage(target, AbortSignal.any([signal, deadline])).catch(whatCame);
+    const page = await probePage(target, AbortSignal.any([signal, deadline])).catch(describeRequestError);
     if (typeof page !== 'string' && page.status < 500) return page;
     signal.throwIfAborted();
     // A request that the timeout aborted is less informative than the previous one.
@@ -46,7 +46,7 @@ export async function pageOf(
   }
 }
 
-function pageError(what: string, last: Page | string): CoveyError {
+function pageError(what: string, last: ProbedPage | string): CoveyError {
   const hint =
     'Restore the backup into another volume to inspect its data. See docs/guides/restore-backup.md.';
   return typeof last === 'string'
@@ -55,26 +55,27 @@ function pageError(what: string, last: Page | string): CoveyError {
 }
 
 /** Formats a page as `200 “Shop”`. */
-export const pageText = ({ status, title }: Page): string => `${status}${title === '' ? '' : ` “${title}”`}`;
+export const formatProbedPage = ({ status, title }: ProbedPage): string =>
+  `${status}${title === '' ? '' : ` “${title}”`}`;
 
 const MAX_TITLE_LENGTH = 80;
 
 const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', '#39': "'" };
 
-export function titleIn(html: string): string {
+export function parseHtmlTitle(html: string): string {
   const [, found = ''] = /<title(?:\s[^>]*)?>([^<]*)</i.exec(html) ?? [];
   const text = found.replace(/&(amp|lt|gt|quot|#39);/g, (_, name: string) => ENTITIES[name] ?? '');
   const plain = text.replace(/[\s\p{Cc}]+/gu, ' ').trim();
   return plain.length > MAX_TITLE_LENGTH ? `${plain.slice(0, MAX_TITLE_LENGTH - 1)}…` : plain;
 }
 
-export interface Amount {
+export interface FileTotals {
   files: number;
   bytes: number;
 }
 
 /** Counts the regular files below a directory, and their bytes. */
-export async function amountIn(directory: string, signal: AbortSignal): Promise<Amount> {
+export async function countFiles(directory: string, signal: AbortSignal): Promise<FileTotals> {
   const totals = { files: 0, bytes: 0 };
   const onLine = (line: string) => {
     totals.files += 1;
@@ -82,6 +83,6 @@ export async function amountIn(directory: string, signal: AbortSignal): Promise<
   };
   // Run at the lowest priority, so that the apps on the node are not slowed down.
   const find = ['find', directory, '-type', 'f', '-printf', '%s\\n'];
-  await run('nice', ['-n', '19', ...find], { signal, timeoutMs: 0, onLine });
+  await runCommand('nice', ['-n', '19', ...find], { signal, timeoutMs: 0, onLine });
   return totals;
 }

@@ -4,35 +4,35 @@ import { z } from 'zod';
 import { formatSize } from '../../access/sizes.ts';
 import { upstreamsOf } from '../../app/definition/sites.ts';
 import { projectOf } from '../../app/identity.ts';
-import { type AppRecord, deployFolder, recordSchema, siteUrls } from '../../app/record.ts';
-import { pathsNamed } from '../../app/tenant/judge.ts';
-import type { Answered, TryBackup } from '../../backups/proofs.ts';
+import { type AppRecord, deployDirectory, recordSchema, siteUrls } from '../../app/record.ts';
+import { referencedHostPaths } from '../../app/tenant/judge.ts';
+import type { VerificationResult, VerifyBackupCopy } from '../../backups/proofs.ts';
 import type { Repository, Restic } from '../../backups/restic.ts';
 import type { BackupStore } from '../../backups/store.ts';
-import { leavingPaths } from '../../docker/compose/checkout.ts';
+import { findEscapingPaths } from '../../docker/compose/checkout.ts';
 import type { Compose } from '../../docker/compose/compose.ts';
-import { COPY, copyOf } from '../../docker/compose/copy.ts';
-import { readSealed, writeSealed } from '../../docker/compose/release-files.ts';
-import { ownUnnamed } from '../../docker/containers.ts';
+import { COPY_PROJECT, createIsolatedCopy } from '../../docker/compose/copy.ts';
+import { readPinnedModel, writePinnedModel } from '../../docker/compose/release-files.ts';
+import { exclusiveAnonymousVolumes } from '../../docker/containers.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
-import { keptRepository } from '../../docker/images/image-name.ts';
-import { sitesOf } from '../../drill/sites.ts';
-import { bringUp, type RegainImage } from '../../engine/actions/containers.ts';
-import { type HealthTimes, untilUp } from '../../engine/actions/health.ts';
+import { retainedImageRepository } from '../../docker/images/image-name.ts';
+import { selectDrillSites } from '../../drill/sites.ts';
+import { type RegainImage, startRelease } from '../../engine/actions/containers.ts';
+import { type HealthTimes, waitUntilUp } from '../../engine/actions/health.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import { ifThere } from '../../lib/files.ts';
+import { ifExists } from '../../lib/files.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Problem } from '../../lib/problem.ts';
 import { createWarning, warningFields } from '../../lib/warnings.ts';
 import { createSubvolume, deleteSubvolume, isSubvolume } from '../../volumes/btrfs.ts';
-import { keyedLock } from '../../volumes/keyed-lock.ts';
-import type { Store } from '../../volumes/store.ts';
+import { createKeyedLock } from '../../volumes/keyed-lock.ts';
+import type { VolumeStore } from '../../volumes/store.ts';
 import type { NodeSecretFiles } from '../secrets/files.ts';
-import { type Amount, amountIn, lookAtPage, pageOf, pageText } from './looks.ts';
+import { countFiles, type FileTotals, formatProbedPage, probePage, waitForPage } from './looks.ts';
 
 /** Verifies the backups of apps with a test restore on this node, one at a time. */
-export interface NodeProofs {
-  verify: TryBackup;
+export interface BackupVerifier {
+  verify: VerifyBackupCopy;
   /** Removes the remains of a test restore that was interrupted by a crash of the peer. */
   sweep(signal: AbortSignal): Promise<void>;
 }
@@ -44,7 +44,7 @@ interface BackupVerifierDeps {
   node: string;
   deployRoot: string;
   engine: Engine;
-  store: Pick<Store, 'root' | 'newest' | 'snapshotPath'>;
+  store: Pick<VolumeStore, 'root' | 'newest' | 'snapshotPath'>;
   restic: Pick<Restic, 'load' | 'size'>;
   backupStore: Pick<BackupStore, 'open'>;
   secrets: Pick<NodeSecretFiles, 'folder' | 'withTempDirectory'>;
@@ -68,31 +68,23 @@ const CLEANUP_TIMEOUT_MS = 10 * 60_000;
 /** The file `app.json` of a backup. */
 const appFileSchema = z.looseObject({ record: recordSchema });
 
-export function createProofs(deps: BackupVerifierDeps): NodeProofs {
-  const {
-    node,
-    deployRoot,
-    engine,
-    compose,
-    store,
-    restic,
-    backupStore,
-    secrets,
-    edge,
-    logger,
-  } = deps;
+export function createBackupVerifier(deps: BackupVerifierDeps): BackupVerifier {
+  const { node, deployRoot, engine, compose, store, restic, backupStore, secrets, edge, logger } = deps;
   const health = { ...deps.health, timeout: Math.max(MIN_HEALTH_TIMEOUT_MS, deps.health.timeout) };
   const workDir = join(store.root, 'backups', 'proof');
-  const withLock = keyedLock();
+  const withLock = createKeyedLock();
 
   async function removeCopy(signal: AbortSignal): Promise<void> {
     const all = await engine.containers({ signal });
-    for (const { id } of all.filter(({ project }) => project === COPY))
+    for (const { id } of all.filter(({ project }) => project === COPY_PROJECT))
       await engine.removeContainer(id, { force: true, signal });
-    for (const volume of [...ownUnnamed(all, COPY), ...(await engine.volumes({ project: COPY, signal }))])
+    for (const volume of [
+      ...exclusiveAnonymousVolumes(all, COPY_PROJECT),
+      ...(await engine.volumes({ project: COPY_PROJECT, signal })),
+    ])
       await engine.removeVolume(volume, { signal });
-    await engine.removeNetworks(COPY, { signal });
-    for (const name of await engine.imageNames(keptRepository(COPY), { signal }))
+    await engine.removeNetworks(COPY_PROJECT, { signal });
+    for (const name of await engine.imageNames(retainedImageRepository(COPY_PROJECT), { signal }))
       await engine.untagImage(name, { signal });
     if (await isSubvolume(workDir)) await deleteSubvolume(workDir, { signal });
   }
@@ -127,38 +119,40 @@ export function createProofs(deps: BackupVerifierDeps): NodeProofs {
     },
     signal: AbortSignal,
   ): Promise<{ folder: string; warnings: Problem[] }> {
-    const originalDir = deployFolder(deployRoot, app, record);
+    const originalDir = deployDirectory(deployRoot, app, record);
     const releaseDir = join(workDir, 'release', basename(originalDir));
-    const model = await readSealed(releaseDir);
+    const model = await readPinnedModel(releaseDir);
     if (model === undefined)
       throw new CoveyError('failed', `The backup of ${app} does not contain a release that can be started.`, {
         hint: `Deploy the app again, then run \`covey backup ${app}\`.`,
       });
     const emptyFile = join(workDir, 'nothing');
     await writeFile(emptyFile, '');
-    const paths = pathsNamed(model).map((path) => normalize(path).replace(originalDir, () => releaseDir));
+    const paths = referencedHostPaths(model).map((path) =>
+      normalize(path).replace(originalDir, () => releaseDir),
+    );
     const locations = {
-      leaving: await leavingPaths(releaseDir, paths),
+      leaving: await findEscapingPaths(releaseDir, paths),
       project: projectOf(app),
       secrets: secrets.folder,
       nothing: emptyFile,
       release: { was: originalDir, is: releaseDir },
       volumes: new Map(volumes.map((volume) => [volume, join(workDir, 'volumes', volume)])),
     };
-    const copy = copyOf(model, locations, (await engine.version({ signal })).version);
+    const copy = createIsolatedCopy(model, locations, (await engine.version({ signal })).version);
     // A missing image is fetched from another node when the copy starts.
     for (const [name, originalName] of copy.images)
       if (await engine.imageId(originalName, { signal }))
         await engine.tagImage(originalName, name, { signal });
     for (const file of copy.secrets) {
-      const value = await ifThere(readFile(join(backupDir, 'secrets', file.name)));
+      const value = await ifExists(readFile(join(backupDir, 'secrets', file.name)));
       if (value !== undefined) await put(file, value);
       else if (!file.optional)
         throw new CoveyError('failed', `The backup of ${app} does not contain the secret ${file.name}.`, {
           hint: `Run \`covey secret set ${app} ${file.name}\`, then \`covey backup ${app}\`.`,
         });
     }
-    await writeSealed(releaseDir, COPY, copy.config);
+    await writePinnedModel(releaseDir, COPY_PROJECT, copy.config);
     const warnings = copy.missing.map((path) =>
       createWarning('backup-lacks-path', {
         subject: path,
@@ -190,10 +184,10 @@ export function createProofs(deps: BackupVerifierDeps): NodeProofs {
     { containers, sites }: { containers: readonly Container[]; sites: ReturnType<typeof copyUpstreamsOf> },
     signal: AbortSignal,
   ): Promise<string> {
-    const site = sitesOf(siteUrls(record)).at(-1);
+    const site = selectDrillSites(siteUrls(record)).at(-1);
     const responses: string[] = [];
     for (const { container: name, service, port, http } of sites) {
-      const address = containers.find((each) => each.name === name)?.networks[COPY];
+      const address = containers.find((each) => each.name === name)?.networks[COPY_PROJECT];
       if (!http || address === undefined) continue;
       const target = {
         node,
@@ -203,18 +197,18 @@ export function createProofs(deps: BackupVerifierDeps): NodeProofs {
         // Send the header that the proxies send. Many apps respond with a redirect without it.
         headers: { 'x-forwarded-proto': site?.scheme ?? 'http' },
       };
-      const page = await pageOf(target, {
+      const page = await waitForPage(target, {
         what: `${service}:${port} of the test restore`,
         timeoutMs: health.timeout,
         signal,
       });
-      responses.push(`${service}:${port} responds with ${pageText(page)}`);
+      responses.push(`${service}:${port} responds with ${formatProbedPage(page)}`);
     }
     if (responses.length === 0) return sites.length > 0 ? 'its ports are open' : 'its containers are running';
     if (site === undefined) return responses.join(', ');
     const port = edge[site.scheme];
-    const live = await lookAtPage({ node, address: edge.address, port, site: { ...site, path: '/' } }, signal)
-      .then((page) => `responds with ${pageText(page)}`)
+    const live = await probePage({ node, address: edge.address, port, site: { ...site, path: '/' } }, signal)
+      .then((page) => `responds with ${formatProbedPage(page)}`)
       .catch(() => 'does not respond'); // The backup is not at fault if the live site is down.
     signal.throwIfAborted();
     return `${responses.join(', ')}, the live site ${live}`;
@@ -222,9 +216,9 @@ export function createProofs(deps: BackupVerifierDeps): NodeProofs {
 
   async function runTestRestore(
     { app, id }: { app: string; id: string },
-    { signal, report }: Parameters<TryBackup>[1],
+    { signal, report }: Parameters<VerifyBackupCopy>[1],
     [secretsDir, put]: Parameters<TempSecretsWork>,
-  ): Promise<Pick<Answered, 'found' | 'warnings' | 'warningDetails'>> {
+  ): Promise<Pick<VerificationResult, 'found' | 'warnings' | 'warningDetails'>> {
     const { repository } = await backupStore.open(signal);
     await assertFreeSpace(repository, id, signal);
     await mkdir(join(store.root, 'backups'), { recursive: true, mode: 0o700 });
@@ -233,7 +227,7 @@ export function createProofs(deps: BackupVerifierDeps): NodeProofs {
     await restic.load(repository, { id, include: ['/app.json', '/secrets'], into: backupDir }, { signal });
     const { record } = appFileSchema.parse(JSON.parse(await readFile(join(backupDir, 'app.json'), 'utf8')));
     await restic.load(repository, { id, include: ['/volumes', '/release'], into: workDir }, { signal });
-    const volumes = (await ifThere(readdir(join(workDir, 'volumes')))) ?? [];
+    const volumes = (await ifExists(readdir(join(workDir, 'volumes')))) ?? [];
     const data = await describeRestoredData(volumes, signal);
     report('load', data);
     report('start', '');
@@ -243,19 +237,19 @@ export function createProofs(deps: BackupVerifierDeps): NodeProofs {
       signal,
     );
     const onLine = (line: string) => report('start', line);
-    await bringUp(
+    await startRelease(
       { compose, engine, regainImage: deps.regainImage },
-      { folder: releaseDir, project: COPY },
+      { folder: releaseDir, project: COPY_PROJECT },
       { signal, onLine },
     );
     report('ask', '');
     const sites = copyUpstreamsOf(record);
     const reportHealth = (_: number, detail: string) => report('ask', detail);
-    const containers = await untilUp(
+    const containers = await waitUntilUp(
       { engine, health },
-      { project: COPY, sites },
+      { project: COPY_PROJECT, sites },
       { signal, report: reportHealth },
-      COPY,
+      COPY_PROJECT,
     );
     const responses = await describeResponses(record, { containers, sites }, signal);
     report('ask', responses);
@@ -264,8 +258,8 @@ export function createProofs(deps: BackupVerifierDeps): NodeProofs {
 
   async function verify(
     backup: { app: string; id: string },
-    options: Parameters<TryBackup>[1],
-  ): Promise<Answered> {
+    options: Parameters<VerifyBackupCopy>[1],
+  ): Promise<VerificationResult> {
     const { signal, report } = options;
     const startedAt = performance.now();
     report('load', '');
@@ -273,7 +267,9 @@ export function createProofs(deps: BackupVerifierDeps): NodeProofs {
     let took = 0;
     let result: Awaited<ReturnType<typeof runTestRestore>>;
     try {
-      result = await secrets.withTempDirectory(COPY, (...tempDir) => runTestRestore(backup, options, tempDir));
+      result = await secrets.withTempDirectory(COPY_PROJECT, (...tempDir) =>
+        runTestRestore(backup, options, tempDir),
+      );
       took = Math.round(performance.now() - startedAt);
     } catch (thrown) {
       await removeCopy(AbortSignal.timeout(CLEANUP_TIMEOUT_MS)).catch((cleanupError) =>
@@ -302,18 +298,18 @@ function copyUpstreamsOf(record: AppRecord) {
   const services = new Map(Object.entries(record.ct).map(([service, name]) => [name, service]));
   return upstreamsOf(record).flatMap(({ container, ...site }) => {
     const service = services.get(container);
-    return service === undefined ? [] : [{ ...site, service, container: `${COPY}-${service}-1` }];
+    return service === undefined ? [] : [{ ...site, service, container: `${COPY_PROJECT}-${service}-1` }];
   });
 }
 
-async function countAllFiles(directories: readonly string[], signal: AbortSignal): Promise<Amount> {
-  const all: Amount[] = [];
-  for (const directory of directories) all.push(await amountIn(directory, signal));
+async function countAllFiles(directories: readonly string[], signal: AbortSignal): Promise<FileTotals> {
+  const all: FileTotals[] = [];
+  for (const directory of directories) all.push(await countFiles(directory, signal));
   return {
     files: all.reduce((sum, { files }) => sum + files, 0),
     bytes: all.reduce((sum, { bytes }) => sum + bytes, 0),
   };
 }
 
-const formatTotals = ({ files, bytes }: Amount): string =>
+const formatTotals = ({ files, bytes }: FileTotals): string =>
   `${files} ${files === 1 ? 'file' : 'files'} (${formatSize(bytes)}B)`;

@@ -1,13 +1,19 @@
 import { once } from 'node:events';
 import { createServer, isIP } from 'node:net';
 import { SWARM_PREFIX } from '../../app/keys.ts';
-import { recordedIn, type View } from '../../cluster/view.ts';
-import { type AppFinding, type Check, checks, combineAppFindings, error } from '../../doctor/check.ts';
+import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
+import {
+  type AppFinding,
+  type Check,
+  combineAppFindings,
+  defineChecks,
+  errorFinding,
+} from '../../doctor/check.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { hasCode } from '../../lib/files.ts';
 import { specificHosts } from '../../render/haproxy/binds.ts';
 import { readHaproxy } from '../../render/haproxy/definition.ts';
-import { bindsOf, type HaproxyDefinition } from '../../render/haproxy/sections.ts';
+import { frontendBinds, type HaproxyDefinition } from '../../render/haproxy/sections.ts';
 
 const HINT =
   'Restore the address (`ip address` lists those of the node), ' +
@@ -18,15 +24,18 @@ const HINT =
  * Reports apps that bind an IP address that this node does not have. HAProxy accepts such a bind,
  * but no connection arrives there.
  */
-export function bindAddressChecks(view: () => View | undefined): Check[] {
-  return checks(HINT, {
+export function bindAddressChecks(view: () => ClusterView | undefined): Check[] {
+  return defineChecks(HINT, {
     'app addresses': async () => {
       const findings: AppFinding[] = [];
       for (const [name, definition] of definitionsIn(view())) {
-        const binds = Object.values(definition).flatMap(({ frontend = {} }) => bindsOf(frontend));
+        const binds = Object.values(definition).flatMap(({ frontend = {} }) => frontendBinds(frontend));
         for (const address of new Set(binds.flatMap(specificHosts).filter((host) => isIP(host) !== 0))) {
           if (await isAssigned(address)) continue;
-          const finding = error(`${name} is unreachable at ${address}: this node has no such address`, HINT);
+          const finding = errorFinding(
+            `${name} is unreachable at ${address}: this node has no such address`,
+            HINT,
+          );
           findings.push({ ...finding, app: name, reason: 'bind-address-missing', subject: address });
         }
       }
@@ -35,9 +44,11 @@ export function bindAddressChecks(view: () => View | undefined): Check[] {
   });
 }
 
-function* definitionsIn(view: View | undefined): Iterable<[name: string, definition: HaproxyDefinition]> {
+function* definitionsIn(
+  view: ClusterView | undefined,
+): Iterable<[name: string, definition: HaproxyDefinition]> {
   if (view === undefined) return;
-  for (const { name, record } of recordedIn(view)) {
+  for (const { name, record } of recordedAppsIn(view)) {
     try {
       yield [name, readHaproxy(record.haproxy)];
     } catch (thrown) {

@@ -1,4 +1,4 @@
-import { formatHold, type Hold, hasEnded, parseHold } from '../../app/hold.ts';
+import { formatHold, type Hold, isHoldFinished, parseHold } from '../../app/hold.ts';
 import { HOLD_PREFIX, JOURNAL_PREFIX, lockKey } from '../../app/keys.ts';
 import type { Kv, KvEntry } from '../../consul/kv.ts';
 import type { Locks } from '../../consul/lock.ts';
@@ -6,7 +6,7 @@ import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sleep.ts';
 
-export interface HoldsDeps {
+export interface HoldCleanupDeps {
   kv: Pick<Kv, 'list' | 'get' | 'cas' | 'remove'>;
   locks: Pick<Locks, 'holder'>;
   logger: Logger;
@@ -23,8 +23,8 @@ export interface HoldsDeps {
  * Removes holds that finished a while ago, and releases holds whose operation no longer exists. All
  * peers do this, which is safe because each write is a check-and-set. Runs until the signal aborts.
  */
-export async function tendHolds(
-  { kv, locks, logger, every = 5_000, after = 60_000 }: HoldsDeps,
+export async function cleanUpHolds(
+  { kv, locks, logger, every = 5_000, after = 60_000 }: HoldCleanupDeps,
   signal: AbortSignal,
 ): Promise<void> {
   /** For each hold, when this peer first saw its current version. */
@@ -46,7 +46,7 @@ export async function tendHolds(
     const { key, value, modifyIndex } = entry;
     const hold = parseHold(value);
     // An unreadable hold does not hold any requests.
-    if (hold === undefined || hasEnded(hold)) {
+    if (hold === undefined || isHoldFinished(hold)) {
       if (performance.now() - unchangedSince(entry) >= after) await kv.remove(key, modifyIndex, signal);
       return;
     }

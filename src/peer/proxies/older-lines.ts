@@ -1,29 +1,32 @@
 import type { AppRecord } from '../../app/record.ts';
-import { recordedIn, type View } from '../../cluster/view.ts';
+import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { yieldToEventLoop } from '../../lib/sleep.ts';
-import { unsafeIn } from '../../render/caddyfile/problems.ts';
-import { readHaproxy, refusedIn } from '../../render/haproxy/definition.ts';
+import { caddyfileViolations } from '../../render/caddyfile/problems.ts';
+import { haproxyViolations, readHaproxy } from '../../render/haproxy/definition.ts';
 
 /**
  * Returns a function that logs the lines in the CADDYFILE and HAPROXY of this master's apps that a
  * new commit could no longer contain. Such lines are still served. Each record is checked once. A
  * thousand apps take a second, so the function yields to the event loop between apps.
  */
-export function olderLines(
+export function createLegacyConfigWarner(
   node: string,
   logger: Pick<Logger, 'warn'>,
   signal: AbortSignal,
-): (view: View | undefined) => Promise<void> {
+): (view: ClusterView | undefined) => Promise<void> {
   const seen = new WeakSet<AppRecord>();
   return async (view) => {
     const nodes = view?.members.map(({ address }) => address);
-    for (const { name: app, record } of recordedIn(view ?? { apps: [] })) {
+    for (const { name: app, record } of recordedAppsIn(view ?? { apps: [] })) {
       if (record.master !== node || seen.has(record)) continue;
       seen.add(record);
       await yieldToEventLoop();
       if (signal.aborted) return;
-      for (const violation of [...unsafeIn(record.caddyfile, nodes), ...haproxyViolationsOf(record)])
+      for (const violation of [
+        ...caddyfileViolations(record.caddyfile, nodes),
+        ...haproxyViolationsOf(record),
+      ])
         logger.warn(
           { app },
           `The app's proxy configuration is still served, but would be rejected in a new commit: ${violation}`,
@@ -34,7 +37,7 @@ export function olderLines(
 
 function haproxyViolationsOf({ haproxy }: AppRecord): string[] {
   try {
-    return refusedIn(readHaproxy(haproxy));
+    return haproxyViolations(readHaproxy(haproxy));
   } catch {
     return []; // The app's quarantine already reports an unreadable definition.
   }

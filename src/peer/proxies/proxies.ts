@@ -1,33 +1,33 @@
 import { CLUSTER_NETWORK, isTenantNetwork } from '../../access/people.ts';
 import { SWARM_PREFIX } from '../../app/keys.ts';
 import type { AppRecord } from '../../app/record.ts';
-import { followSources, lastKnownIn } from '../../cluster/follow.ts';
-import { createGate } from '../../cluster/gate.ts';
-import { allRefused, type Served } from '../../cluster/served.ts';
-import { recordedIn, recordOf, type Sources, type View, viewOf } from '../../cluster/view.ts';
+import { openSourcesCache, watchSources } from '../../cluster/follow.ts';
+import { createRecordGate } from '../../cluster/gate.ts';
+import { listQuarantinedParts, type ServedRoutes } from '../../cluster/served.ts';
+import { type ClusterView, recordedAppsIn, recordOf, type ViewSources, viewOf } from '../../cluster/view.ts';
 import type { Config } from '../../config/schema.ts';
 import type { Kv } from '../../consul/kv.ts';
-import type { Members } from '../../consul/members.ts';
+import type { ConsulMembers } from '../../consul/members.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
-import { firstName } from '../../engine/actions/names.ts';
+import { canonicalContainerName } from '../../engine/actions/names.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { type Applier, createApplier } from '../../proxy/applier.ts';
-import { askCheck } from '../../proxy/ask-check.ts';
+import { probeCheckSite } from '../../proxy/ask-check.ts';
 import { type BalanceControl, haproxyBalance } from '../../proxy/balance.ts';
 import { type CaddyDetour, type CaddyRequests, createCaddy } from '../../proxy/caddy/caddy.ts';
-import { asidesIn } from '../../proxy/cutover/asides.ts';
-import { serveQuestions } from '../../proxy/cutover/questions.ts';
-import { goodPartsIn } from '../../proxy/good-parts.ts';
-import { addressesOf, lookUp, serveNames } from '../../proxy/haproxy/dns.ts';
-import { createHaproxy, isFailingToStart } from '../../proxy/haproxy/haproxy.ts';
-import { commandSocket } from '../../proxy/haproxy/runtime.ts';
-import { createRoutes, type Routes } from '../../proxy/routes.ts';
+import { createDiversions } from '../../proxy/cutover/asides.ts';
+import { serveHoldSubrequests } from '../../proxy/cutover/questions.ts';
+import { createGoodPartsStore } from '../../proxy/good-parts.ts';
+import { containerAddresses, resolveContainerName, serveContainerDns } from '../../proxy/haproxy/dns.ts';
+import { createHaproxy, isHaproxyFailingToStart } from '../../proxy/haproxy/haproxy.ts';
+import { createHaproxyCommand } from '../../proxy/haproxy/runtime.ts';
+import { createProxyRoutes, type ProxyRoutes } from '../../proxy/routes.ts';
 import { saveSoon } from '../../proxy/save-soon.ts';
-import type { StandIn } from '../../proxy/stand-ins.ts';
-import { olderLines } from './older-lines.ts';
-import { caddySettings, haproxySettings, pathsOf } from './settings.ts';
-import { underWayBy } from './under-way.ts';
+import type { SetReplacements } from '../../proxy/stand-ins.ts';
+import { createLegacyConfigWarner } from './older-lines.ts';
+import { caddySettingsOf, haproxySettingsOf, proxyPathsOf } from './settings.ts';
+import { createInFlightCounter } from './under-way.ts';
 
 /** The DNS server at which HAProxy resolves container names. */
 const DNS_ADDRESS = { host: '127.0.0.1', port: 7753 };
@@ -36,16 +36,16 @@ const DNS_ADDRESS = { host: '127.0.0.1', port: 7753 };
 const HOLD_SERVER_ADDRESS = { host: '127.0.0.1', port: 7755 };
 
 /** The node's proxies, kept in sync with the records. */
-export interface Proxies {
+export interface NodeProxies {
   /** The view that this node stored when it last ran. */
-  remembered: View | undefined;
+  remembered: ClusterView | undefined;
   /**
    * Returns the newest view, or the stored one. Undefined if this node has never read the records.
    */
-  view(): View | undefined;
-  progress: Routes['progress'];
+  view(): ClusterView | undefined;
+  progress: ProxyRoutes['progress'];
   /** Waits for the first view from Consul. If the signal aborts first, returns the stored view. */
-  waitForView(signal: AbortSignal): Promise<View | undefined>;
+  waitForView(signal: AbortSignal): Promise<ClusterView | undefined>;
   check(name: string, record: AppRecord, signal: AbortSignal): Promise<void>;
   /**
    * Returns `Applier.show` for the newest view, including all rejected parts.
@@ -56,7 +56,7 @@ export interface Proxies {
   idle(): Promise<void>;
   requests: CaddyRequests['requests'];
   balance: BalanceControl;
-  standIn: StandIn;
+  standIn: SetReplacements;
   /** Makes the proxies reload their complete configuration. */
   reload(): void;
   detour: CaddyDetour['detour'];
@@ -68,22 +68,22 @@ export async function startProxies(deps: {
   engine: Engine;
   /** Direct access to Consul's keys. */
   kv: Kv;
-  members: Members;
-  served: Served;
+  members: ConsulMembers;
+  served: ServedRoutes;
   logger: Logger;
   signal: AbortSignal;
   /** Receives all containers on the machine whenever one changes. */
   onContainers: (containers: readonly Container[]) => void;
   /** Receives the records that this node now uses, either from Consul or from its stored copy. */
-  onSources: (sources: Sources) => void;
+  onSources: (sources: ViewSources) => void;
   /** Called when the records change, and when the proxies start serving them. */
-  onRecords: (view: View | undefined) => void;
-}): Promise<Proxies> {
+  onRecords: (view: ClusterView | undefined) => void;
+}): Promise<NodeProxies> {
   const { config, engine, kv, members, served, logger, signal } = deps;
   const execIn = (container: string) => (argv: readonly string[], execSignal: AbortSignal, input?: string) =>
     engine.exec(container, argv, { signal: execSignal, ...(input === undefined ? {} : { input }) });
-  const paths = pathsOf(config);
-  const goodParts = goodPartsIn(config.state, logger);
+  const paths = proxyPathsOf(config);
+  const goodParts = createGoodPartsStore(config.state, logger);
   const savingParts = saveSoon(goodParts.save, ({ message }) =>
     logger.error(`Cannot save the last working proxy configuration to disk: ${message}`),
   );
@@ -97,16 +97,16 @@ export async function startProxies(deps: {
     },
   });
   let currentContainers: readonly Container[] = [];
-  const countInFlight = underWayBy({
-    apps: () => recordedIn(view() ?? { apps: [] }).map(({ name }) => name),
+  const countInFlight = createInFlightCounter({
+    apps: () => recordedAppsIn(view() ?? { apps: [] }).map(({ name }) => name),
     containers: () => currentContainers,
     requests: caddy.requests,
     signal,
   });
-  const diversions = asidesIn(config.run, { inFlight: countInFlight, holdMs: config.cutover.hold });
-  const holdServer = await serveQuestions(diversions, HOLD_SERVER_ADDRESS);
+  const diversions = createDiversions(config.run, { inFlight: countInFlight, holdMs: config.cutover.hold });
+  const holdServer = await serveHoldSubrequests(diversions, HOLD_SERVER_ADDRESS);
   const haproxyFailsToStart = () =>
-    isFailingToStart(currentContainers.find(({ name }) => name === config.haproxyContainer));
+    isHaproxyFailingToStart(currentContainers.find(({ name }) => name === config.haproxyContainer));
   const applier = createApplier({
     haproxyFailsToStart,
     node: config.node,
@@ -114,11 +114,11 @@ export async function startProxies(deps: {
     haproxy: createHaproxy({
       paths: { config: paths.config, map: paths.haproxy.domainMap, serverState: paths.haproxy.serverState },
       exec: execIn(config.haproxyContainer),
-      runtime: commandSocket(paths.haproxy.socket),
-      master: commandSocket(paths.master),
+      runtime: createHaproxyCommand(paths.haproxy.socket),
+      master: createHaproxyCommand(paths.master),
     }),
-    settings: caddySettings(config),
-    haproxySettings: haproxySettings(config),
+    settings: caddySettingsOf(config),
+    haproxySettings: haproxySettingsOf(config),
     goodParts: { ...goodParts, save: savingParts.save },
     diversions: {
       ...diversions,
@@ -126,15 +126,15 @@ export async function startProxies(deps: {
       clear: (apps) => diversions.clear(apps).catch(({ message }) => logger.warn(message)),
     },
   });
-  const lastKnown = lastKnownIn(config.state, logger);
+  const lastKnown = openSourcesCache(config.state, logger);
   const savingLastKnown = saveSoon(lastKnown.save, ({ message }) =>
     logger.error(`Cannot cache the records on disk: ${message}`),
   );
   const stored = await lastKnown.load();
   if (stored) deps.onSources(stored);
   const remembered = stored && viewOf(stored);
-  const warnAboutLegacyConfig = olderLines(config.node, logger, signal);
-  const routes = createRoutes({
+  const warnAboutLegacyConfig = createLegacyConfigWarner(config.node, logger, signal);
+  const routes = createProxyRoutes({
     node: config.node,
     applier,
     served,
@@ -155,8 +155,8 @@ export async function startProxies(deps: {
   deps.onRecords(view());
 
   const firstView = Promise.withResolvers<void>();
-  const gate = createGate({ kv, logger, signal }, stored);
-  const following = followSources({ kv, members, logger }, signal, (received) => {
+  const gate = createRecordGate({ kv, logger, signal }, stored);
+  const following = watchSources({ kv, members, logger }, signal, (received) => {
     const sources = gate(received);
     deps.onSources(sources);
     routes.update(sources);
@@ -171,8 +171,8 @@ export async function startProxies(deps: {
   const watching = watchContainers(
     { engine, names: [config.haproxyContainer, config.caddyContainer], logger, signal },
     (containers) => {
-      const named = containers.map((each) => ({ ...each, first: firstName(each) }));
-      addresses = addressesOf(named, CLUSTER_NETWORK, isTenantNetwork);
+      const named = containers.map((each) => ({ ...each, first: canonicalContainerName(each) }));
+      addresses = containerAddresses(named, CLUSTER_NETWORK, isTenantNetwork);
       const wasFailing = haproxyFailsToStart();
       currentContainers = containers;
       if (!wasFailing && haproxyFailsToStart()) {
@@ -185,9 +185,11 @@ export async function startProxies(deps: {
     },
     () => routes.reapply(),
   );
-  const dnsServer = await serveNames(DNS_ADDRESS, (name) => lookUp(name, addresses, view()));
+  const dnsServer = await serveContainerDns(DNS_ADDRESS, (name) =>
+    resolveContainerName(name, addresses, view()),
+  );
 
-  const current = (): View => {
+  const current = (): ClusterView => {
     const now = view();
     if (now) return now;
     throw new CoveyError('unavailable', 'This node has not read the records from Consul yet.', {
@@ -212,9 +214,9 @@ export async function startProxies(deps: {
     },
     show: async (app) => {
       const now = current();
-      if (app !== undefined) assertThere(app, now);
+      if (app !== undefined) assertAppInView(app, now);
       const shown = await applier.show(now, app);
-      return { ...shown, refused: allRefused(now, shown.refused, served.quarantines(), app) };
+      return { ...shown, refused: listQuarantinedParts(now, shown.refused, served.quarantines(), app) };
     },
     idle: () => caddy.idle(),
     requests: caddy.requests,
@@ -226,7 +228,7 @@ export async function startProxies(deps: {
         const balance = record && haproxyBalance(record);
         // For a service without a site, HAProxy checks the service directly.
         if (balance === undefined) return record?.balanced?.hosts.length === 0;
-        return askCheck(paths.haproxy.caddyHttp, app, { checks: balance.checks, scheme }, until);
+        return probeCheckSite(paths.haproxy.caddyHttp, app, { checks: balance.checks, scheme }, until);
       },
     },
     close: async () => {
@@ -242,7 +244,7 @@ export async function startProxies(deps: {
 }
 
 /** Throws `not-found` if the view has no such app or swarm key. Exported for its test. */
-export function assertThere(app: string, { apps, swarm = [] }: View): void {
+export function assertAppInView(app: string, { apps, swarm = [] }: ClusterView): void {
   if (apps.some(({ name }) => name === app)) return;
   if (swarm.some(({ key }) => `${SWARM_PREFIX}${key}` === app)) return;
   if (app.startsWith(SWARM_PREFIX)) throw new CoveyError('not-found', `There is no key ${app} in Consul.`);

@@ -2,23 +2,27 @@ import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Config } from '../../config/schema.ts';
-import { tokenOf } from '../../consul/client.ts';
-import { type CaddySettings, caddyPaths } from '../../render/caddy.ts';
-import { type HaproxySettings, haproxyDefaults, type Proof } from '../../render/haproxy/settings.ts';
+import { readConsulToken } from '../../consul/client.ts';
+import { type CaddySettings, defaultCaddyPaths } from '../../render/caddy.ts';
+import {
+  type HaproxySettings,
+  haproxyDefaults,
+  type ProxyNodeSecret,
+} from '../../render/haproxy/settings.ts';
 
 /** Returns Caddy's settings for this node's configuration. */
-export function caddySettings(config: Config): CaddySettings {
+export function caddySettingsOf(config: Config): CaddySettings {
   return {
     internalCa: config.certificates === 'internal',
     acme: config.acme,
-    paths: pathsOf(config).caddy,
+    paths: proxyPathsOf(config).caddy,
   };
 }
 
 /** Returns the paths of the proxies' files and sockets. */
-export function pathsOf({ state, run }: Pick<Config, 'state' | 'run'>) {
+export function proxyPathsOf({ state, run }: Pick<Config, 'state' | 'run'>) {
   const caddy = {
-    ...caddyPaths,
+    ...defaultCaddyPaths,
     admin: join(run, 'caddy-admin.sock'),
     http: join(run, 'caddy-http.sock'),
     https: join(run, 'caddy-https.sock'),
@@ -46,10 +50,10 @@ const IPV6_PROC_FILE = '/proc/net/if_inet6';
  * Consul token (see `node/consul.sh`). A node requires the secret once Consul rejects anonymous
  * access, because all other nodes send it by then.
  */
-function nodeSecretOf({ consul }: Pick<Config, 'consul'>): Proof | undefined {
+function nodeSecretOf({ consul }: Pick<Config, 'consul'>): ProxyNodeSecret | undefined {
   let token: string | undefined;
   try {
-    token = tokenOf(consul);
+    token = readConsulToken(consul);
   } catch {
     return undefined; // Every call to Consul reports this error, and clients must still be served.
   }
@@ -62,7 +66,7 @@ function nodeSecretOf({ consul }: Pick<Config, 'consul'>): Proof | undefined {
  * Returns HAProxy's settings for this node's configuration.
  * @param ipv6 whether the host supports IPv6. The peer and HAProxy both use the host's network.
  */
-export function haproxySettings(config: Config, ipv6 = existsSync(IPV6_PROC_FILE)): HaproxySettings {
+export function haproxySettingsOf(config: Config, ipv6 = existsSync(IPV6_PROC_FILE)): HaproxySettings {
   const { hold, queue } = config.cutover;
   const { linger, processes, trusted, proxyProtocol } = config.edge;
   // A node with holding turned off never takes part in a hold, so this value is unused.
@@ -74,7 +78,7 @@ export function haproxySettings(config: Config, ipv6 = existsSync(IPV6_PROC_FILE
     proxyProtocol,
     proof: nodeSecretOf(config),
     linger: { time: `${Math.ceil(linger / 1_000)}s`, processes },
-    paths: pathsOf(config).haproxy,
+    paths: proxyPathsOf(config).haproxy,
     hold: { seconds, queue },
   };
 }

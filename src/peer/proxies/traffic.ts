@@ -49,7 +49,7 @@ const accessLogSchema = z.object({
 });
 
 /** The requests to this node's sites in the last 24 hours. */
-export interface Traffic {
+export interface TrafficCounter {
   /** Returns the start of the current bucket, in Unix milliseconds, and the app's sites. */
   of(app: string): { since: number; sites: Required<SiteTraffic>[] };
   /** Reads Caddy's log periodically, until the signal aborts. */
@@ -60,14 +60,14 @@ export interface Traffic {
  * Counts requests from the log that Caddy writes anyway, so counting does not slow them down.
  * @param deps.caddy returns Caddy's container, or undefined if there is none at the moment
  */
-export function createTraffic(
+export function createTrafficCounter(
   deps: {
     caddy: () => Pick<Container, 'id' | 'name'> | undefined;
     engine: Pick<Engine, 'logLines'>;
     logger: Logger;
   },
   now: () => number = Date.now,
-): Traffic & { readLog(signal: AbortSignal): Promise<void> } {
+): TrafficCounter & { readLog(signal: AbortSignal): Promise<void> } {
   const { caddy, engine, logger } = deps;
   const sites = new Map<string, Site>();
   /** The buckets of the last day in which this peer has read the log. */

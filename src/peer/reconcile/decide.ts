@@ -1,9 +1,9 @@
-import { needsOf, servicesOn } from '../../app/definition/balanced.ts';
-import { type AppRecord, deployFolder } from '../../app/record.ts';
+import { balancedServicesOn, releaseNeedsOf } from '../../app/definition/balanced.ts';
+import { type AppRecord, deployDirectory } from '../../app/record.ts';
 import type { RecordedApp, ViewedApp } from '../../cluster/view.ts';
 import type { Container } from '../../docker/containers.ts';
 
-export interface Situation {
+export interface ReconcileSituation {
   node: string;
   deployRoot: string;
   /** The app according to the records, or undefined if it has no record. */
@@ -37,19 +37,19 @@ export interface Situation {
   /** The app may run here only with the lease, and this node does not hold it. */
   isForbidden: boolean;
   /** The kinds of work whose retry delay has not passed yet. */
-  inBackOff: Pick<ReadonlySet<Work>, 'has'>;
+  inBackOff: Pick<ReadonlySet<ReconcileWork>, 'has'>;
   /**
    * The results of the queries that precede any work. They are undefined in the first call, whose
    * decision shows whether the queries are needed.
    */
-  asked?: Asked | undefined;
+  asked?: ReconcilePreconditions | undefined;
 }
 
 /**
  * The situation of an app that an uncommitted operation has started on this node. It takes
  * precedence over all other state of the app.
  */
-export interface Unrecorded {
+export interface UncommittedSituation {
   node: string;
   app: ViewedApp | undefined;
   /** The operation's coordinator. `isReached` is true if this node can reach it. */
@@ -59,7 +59,7 @@ export interface Unrecorded {
   isLeaderUnreachable: boolean;
 }
 
-export interface Asked {
+export interface ReconcilePreconditions {
   isLocked: boolean;
   /** An interrupted operation must be undone on this node first. The undo then starts the app. */
   isToBeUndone: boolean;
@@ -84,21 +84,23 @@ export interface Asked {
  * - `wait`: do nothing yet. `soon` requests polling, because no event signals the end of the wait.
  * - `settled`: there is nothing to do.
  */
-export type Decision =
+export type ReconcileDecision =
   | { verdict: 'start' | 'clear' | 'follow' | 'fetch' }
   | { verdict: 'stop'; containers?: readonly Container[]; why: string }
   | { verdict: 'wait'; soon: boolean; why: string }
   | { verdict: 'ask'; why: string }
   | { verdict: 'settled'; why?: string };
 
-export type Work = 'start' | 'stop' | 'clear' | 'follow' | 'fetch';
-export type ToDo = Extract<Decision, { verdict: Work }>;
+export type ReconcileWork = 'start' | 'stop' | 'clear' | 'follow' | 'fetch';
+export type WorkDecision = Extract<ReconcileDecision, { verdict: ReconcileWork }>;
 
-export const isWork = (decision: Decision): decision is ToDo =>
+export const isWorkDecision = (decision: ReconcileDecision): decision is WorkDecision =>
   !['wait', 'ask', 'settled'].includes(decision.verdict);
 
 /** Decides the next action for one app on this node. This is the only function that does so. */
-export function decide(situation: Situation | Unrecorded): Decision {
+export function decideReconciliation(
+  situation: ReconcileSituation | UncommittedSituation,
+): ReconcileDecision {
   if ('by' in situation) return decideUncommitted(situation);
   const { node, app, isBoot, isDestroyed, asked: preconditions } = situation;
   if (app === undefined) {
@@ -130,8 +132,8 @@ function decideUncommitted({
   by: coordinator,
   isReached,
   isLeaderUnreachable,
-}: Unrecorded): Decision {
-  const master = masterOf(app);
+}: UncommittedSituation): ReconcileDecision {
+  const master = masterOfViewedApp(app);
   // A new app runs nowhere else. A local coordinator undoes the operation when it loses its lock.
   if (master === undefined || coordinator === node || isReached || !isLeaderUnreachable)
     return { verdict: 'wait', soon: true, why: 'an operation has not finished' };
@@ -153,7 +155,7 @@ function decideUncommitted({
 }
 
 /** Decides for an app whose master is this node. All of it must run, unless a user stopped it. */
-function decideAsMaster(situation: Situation, app: RecordedApp): Decision {
+function decideAsMaster(situation: ReconcileSituation, app: RecordedApp): ReconcileDecision {
   const { node, isDue, isForbidden, inBackOff, asked: preconditions } = situation;
   if (!isDue && hasUnusedReleaseDirs(situation, app)) {
     if (inBackOff.has('clear')) return WAIT_FOR_RETRY;
@@ -177,10 +179,13 @@ function decideAsMaster(situation: Situation, app: RecordedApp): Decision {
 /**
  * Decides for an app of another master. This node keeps only the parts that the record assigns it.
  */
-function decideForOtherMaster(situation: Situation, { name, record }: RecordedApp): Decision {
+function decideForOtherMaster(
+  situation: ReconcileSituation,
+  { name, record }: RecordedApp,
+): ReconcileDecision {
   const { node, deployRoot, isBoot, isCurrent, inBackOff, asked: preconditions } = situation;
-  const directory = deployFolder(deployRoot, name, record);
-  const services = servicesOn(node, record);
+  const directory = deployDirectory(deployRoot, name, record);
+  const services = balancedServicesOn(node, record);
   // Services of an older release would serve outdated responses.
   const running = situation.containers
     .filter(isActiveIn(situation))
@@ -206,7 +211,7 @@ function decideForOtherMaster(situation: Situation, { name, record }: RecordedAp
         `set the master back to ${node}, then move the app.`,
     };
   const hasLeftovers = foreign.length > 0 || situation.volumes.length > 0;
-  const todo: Work[] = [];
+  const todo: ReconcileWork[] = [];
   if (hasLeftovers || (services.length === 0 && hasOldReleaseDirs(situation, record, directory)))
     todo.push('clear');
   // Leftovers from the time when this node was the master must be removed first.
@@ -216,39 +221,43 @@ function decideForOtherMaster(situation: Situation, { name, record }: RecordedAp
     !isAsRecorded(situation, services, directory)
   )
     todo.push('follow');
-  if (needsOf(node, record)?.images === 'all' && !situation.hasRelease) todo.push('fetch');
+  if (releaseNeedsOf(node, record)?.images === 'all' && !situation.hasRelease) todo.push('fetch');
   const next = todo.find((work) => !inBackOff.has(work));
   if (next === undefined) return todo.length === 0 ? { verdict: 'settled' } : WAIT_FOR_RETRY;
-  return preconditions?.isLocked ? WAIT_FOR_OPERATION : ({ verdict: next } as Decision);
+  return preconditions?.isLocked ? WAIT_FOR_OPERATION : ({ verdict: next } as ReconcileDecision);
 }
 
 /** A running operation manages its own nodes, and may be moving the app to this one. */
-const WAIT_FOR_OPERATION: Decision = {
+const WAIT_FOR_OPERATION: ReconcileDecision = {
   verdict: 'wait',
   soon: true,
   why: 'an operation is running on the app',
 };
 
 /** The loop sets a timer for the retry when the work fails, so there is no need to poll. */
-const WAIT_FOR_RETRY: Decision = { verdict: 'wait', soon: false, why: 'waiting to retry after a failure' };
+const WAIT_FOR_RETRY: ReconcileDecision = {
+  verdict: 'wait',
+  soon: false,
+  why: 'waiting to retry after a failure',
+};
 
-const stop = (containers: readonly Container[], why: string): Decision => {
+const stop = (containers: readonly Container[], why: string): ReconcileDecision => {
   return { verdict: 'stop', containers, why };
 };
 
-export const masterOf = (app: ViewedApp | undefined): string | undefined =>
+export const masterOfViewedApp = (app: ViewedApp | undefined): string | undefined =>
   app && 'record' in app ? app.record.master : undefined;
 
 /**
  * Matches active containers of releases in the deploy directory. Other containers belong to users.
  */
 const isActiveIn =
-  ({ deployRoot }: Situation) =>
+  ({ deployRoot }: ReconcileSituation) =>
   ({ workingDir, state }: Container): boolean =>
     workingDir.startsWith(`${deployRoot}/`) && state !== 'exited' && state !== 'created';
 
 /** Returns true if some container runs, and all others are tasks that have succeeded since boot. */
-function isUp({ containers, bootedAt }: Situation): boolean {
+function isUp({ containers, bootedAt }: ReconcileSituation): boolean {
   const isDone = ({ state, exitCode, restartable, startedAt }: Container) =>
     state === 'exited' && exitCode === 0 && !restartable && startedAt.getTime() > bootedAt;
   const running = containers.filter(({ state }) => state === 'running');
@@ -259,7 +268,7 @@ function isUp({ containers, bootedAt }: Situation): boolean {
  * Returns true if the services of the release in `directory` are here. Ignores one-off containers.
  */
 function isAsRecorded(
-  { containers, isOut, isDue }: Situation,
+  { containers, isOut, isDue }: ReconcileSituation,
   services: readonly string[],
   directory: string,
 ): boolean {
@@ -274,16 +283,20 @@ function isAsRecorded(
  * Returns true if directories of other releases exist, and all containers belong to the recorded
  * one. An operation removes its own directories, unless its journal was lost with Consul's data.
  */
-function hasUnusedReleaseDirs(situation: Situation, { name, record }: RecordedApp): boolean {
+function hasUnusedReleaseDirs(situation: ReconcileSituation, { name, record }: RecordedApp): boolean {
   const { deployRoot, isCurrent, containers, folders } = situation;
-  const recordedDir = deployFolder(deployRoot, name, record);
+  const recordedDir = deployDirectory(deployRoot, name, record);
   if (!isCurrent || record.commit === undefined || folders.length < 2 || !folders.includes(recordedDir))
     return false;
   return containers.length > 0 && containers.every(({ workingDir }) => workingDir === recordedDir);
 }
 
 /** Returns true if there are directories to remove. A slave keeps its only one, of any release. */
-function hasOldReleaseDirs({ node, folders }: Situation, { slave }: AppRecord, recordedDir: string): boolean {
+function hasOldReleaseDirs(
+  { node, folders }: ReconcileSituation,
+  { slave }: AppRecord,
+  recordedDir: string,
+): boolean {
   if (slave !== node) return folders.length > 0;
   return folders.length > 1 && folders.includes(recordedDir);
 }

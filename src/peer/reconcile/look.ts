@@ -1,40 +1,40 @@
 import { uptime } from 'node:os';
-import { writersOn } from '../../app/claims.ts';
+import { volumeWritersOn } from '../../app/claims.ts';
 import { composeSchema, volumeNames } from '../../app/definition/compose.ts';
 import { projectOf } from '../../app/identity.ts';
 import { APP_PREFIX, lockKey } from '../../app/keys.ts';
-import { type AppRecord, assertNoVolumeLost, deployFolder, parseRecord } from '../../app/record.ts';
-import { appIn, recordedIn, type View } from '../../cluster/view.ts';
+import { type AppRecord, assertNoVolumeLost, deployDirectory, parseRecord } from '../../app/record.ts';
+import { appIn, type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Locks } from '../../consul/lock.ts';
 import type { Compose } from '../../docker/compose/compose.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
-import { begunOf, readJournal, startersOf } from '../../engine/journal.ts';
-import type { Keeper } from '../../lease/keeper.ts';
+import { nodesThatStartedApp, readJournal, startedStepsOf } from '../../engine/journal.ts';
+import type { LeaseKeeper } from '../../lease/keeper.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
-import type { Store } from '../../volumes/store.ts';
-import type { Asked, Situation } from './decide.ts';
-import type { Releases } from './releases.ts';
+import type { VolumeStore } from '../../volumes/store.ts';
+import type { ReconcilePreconditions, ReconcileSituation } from './decide.ts';
+import type { StandbyReleases } from './releases.ts';
 
-export interface LookDeps {
+export interface ReconcileInspectDeps {
   node: string;
   deployRoot: string;
   engine: Pick<Engine, 'containers'>;
   compose: Pick<Compose, 'config'>;
-  store: Pick<Store, 'list' | 'provisional'>;
+  store: Pick<VolumeStore, 'list' | 'provisional'>;
   locks: Pick<Locks, 'holder'>;
   kv: Pick<Kv, 'get'>;
   /** Scans the deploy directory once. The result returns the full paths of an app's releases. */
   deployments(): Promise<(app: string) => string[]>;
-  lease: Pick<Keeper, 'forbids' | 'covers'>;
-  releases: Pick<Releases, 'isHere'>;
+  lease: Pick<LeaseKeeper, 'forbids' | 'covers'>;
+  releases: Pick<StandbyReleases, 'isHere'>;
   /** The view that this node stored when it last ran. */
-  remembered: View | undefined;
+  remembered: ClusterView | undefined;
 }
 
 /** The apps' resources on this node. They are indexed, because there may be thousands of apps. */
-export interface Here {
+export interface LocalAppResources {
   /** The containers by Compose project. */
   containers: ReadonlyMap<string, readonly Container[]>;
   volumes: ReadonlySet<string>;
@@ -46,17 +46,17 @@ export interface Here {
 }
 
 /** The part of an app's situation that the loop tracks itself. */
-export type Course = Pick<Situation, 'isBoot' | 'isCurrent' | 'isDue' | 'inBackOff'>;
+export type ReconcileLoopState = Pick<ReconcileSituation, 'isBoot' | 'isCurrent' | 'isDue' | 'inBackOff'>;
 
-export async function lookAt(
-  { node, engine, store, deployments }: LookDeps,
-  { view, signal, project }: { view: View; signal: AbortSignal; project?: string },
-): Promise<Here> {
+export async function scanLocalResources(
+  { node, engine, store, deployments }: ReconcileInspectDeps,
+  { view, signal, project }: { view: ClusterView; signal: AbortSignal; project?: string },
+): Promise<LocalAppResources> {
   const containers = await engine.containers({ signal, ...(project === undefined ? {} : { project }) });
   return {
     containers: Map.groupBy(containers, (container) => container.project),
     volumes: new Set(await store.list()),
-    writers: writersOn(node, recordedIn(view)),
+    writers: volumeWritersOn(node, recordedAppsIn(view)),
     folders: await deployments(),
     bootedAt: Date.now() - uptime() * 1000,
   };
@@ -65,17 +65,17 @@ export async function lookAt(
 /**
  * Returns the names of the recorded apps, followed by the local Compose projects without a record.
  */
-export function namesOf({ apps }: View, { containers }: Here): string[] {
+export function appNamesToReconcile({ apps }: ClusterView, { containers }: LocalAppResources): string[] {
   const projects = new Set(apps.map(({ name }) => projectOf(name)));
   const unrecorded = [...containers.keys()].filter((name) => name !== '' && !projects.has(name));
   return [...apps.map(({ name }) => name), ...unrecorded];
 }
 
-export async function situationOf(
-  deps: LookDeps,
-  { view, local, name }: { view: View; local: Here; name: string },
-  loopState: Course,
-): Promise<Situation> {
+export async function buildReconcileSituation(
+  deps: ReconcileInspectDeps,
+  { view, local, name }: { view: ClusterView; local: LocalAppResources; name: string },
+  loopState: ReconcileLoopState,
+): Promise<ReconcileSituation> {
   const { node, deployRoot, lease, remembered } = deps;
   const app = appIn(view, name);
   const recorded = app && 'record' in app ? app : undefined;
@@ -110,8 +110,8 @@ export async function situationOf(
  * because no operation can run. For an app with automatic failover it throws instead, because a
  * failover may be running on the other side of a partition.
  */
-export async function isLocked(
-  { locks, lease }: LookDeps,
+export async function isAppLocked(
+  { locks, lease }: ReconcileInspectDeps,
   app: string,
   signal: AbortSignal,
 ): Promise<boolean> {
@@ -124,12 +124,15 @@ export async function isLocked(
 }
 
 /** Queries the preconditions for starting an app as its master. Stops at the first that fails. */
-export async function askBeforeStart(
-  deps: LookDeps,
+export async function queryStartPreconditions(
+  deps: ReconcileInspectDeps,
   { name, record }: { name: string; record: AppRecord },
   signal: AbortSignal,
-): Promise<Asked> {
-  const preconditions: Asked = { isLocked: await isLocked(deps, name, signal), isToBeUndone: false };
+): Promise<ReconcilePreconditions> {
+  const preconditions: ReconcilePreconditions = {
+    isLocked: await isAppLocked(deps, name, signal),
+    isToBeUndone: false,
+  };
   if (preconditions.isLocked) return preconditions;
   preconditions.isToBeUndone = await hasPendingUndo(deps, name, record, signal);
   if (preconditions.isToBeUndone) return preconditions;
@@ -148,7 +151,7 @@ export async function askBeforeStart(
  * committed its failover may still be running the app.
  */
 async function hasPendingUndo(
-  { kv, node, lease }: LookDeps,
+  { kv, node, lease }: ReconcileInspectDeps,
   app: string,
   record: AppRecord,
   signal: AbortSignal,
@@ -156,8 +159,8 @@ async function hasPendingUndo(
   try {
     const entry = (await readJournal(kv, app, signal))?.entry;
     if (entry === undefined || entry.committed) return false;
-    if (record.takeover && startersOf(entry).some((other) => other !== node)) return true;
-    return begunOf(entry).some(({ step }) => step.node === node);
+    if (record.takeover && nodesThatStartedApp(entry).some((other) => other !== node)) return true;
+    return startedStepsOf(entry).some(({ step }) => step.node === node);
   } catch (thrown) {
     // No undo runs while Consul is unavailable, or from a journal that cannot be parsed.
     if (['unavailable', 'invalid'].includes(asCoveyError(thrown).code) && !lease.covers(app)) return false;
@@ -167,7 +170,7 @@ async function hasPendingUndo(
 
 /** Reads the master from Consul's leader, because the local view may not show a failover yet. */
 async function readCurrentMaster(
-  { kv }: LookDeps,
+  { kv }: ReconcileInspectDeps,
   app: string,
   signal: AbortSignal,
 ): Promise<string | undefined> {
@@ -180,7 +183,7 @@ async function readCurrentMaster(
  * list volumes that no service uses. Those were never created and are ignored.
  */
 async function describeLostVolumes(
-  { store, compose, deployRoot }: LookDeps,
+  { store, compose, deployRoot }: ReconcileInspectDeps,
   app: string,
   record: AppRecord,
   signal: AbortSignal,
@@ -189,7 +192,7 @@ async function describeLostVolumes(
   const present = (await store.list()).filter((volume) => !provisional.includes(volume));
   if (record.volumes.every((volume) => present.includes(volume))) return undefined;
   const project = projectOf(app);
-  const directory = deployFolder(deployRoot, app, record);
+  const directory = deployDirectory(deployRoot, app, record);
   const config = composeSchema.parse(await compose.config(directory, project, { signal }));
   try {
     assertNoVolumeLost(record, volumeNames(config, project), present);

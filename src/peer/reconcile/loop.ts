@@ -1,31 +1,45 @@
 import { projectOf } from '../../app/identity.ts';
-import { deployFolder, hasUnderscores } from '../../app/record.ts';
-import { appIn, recordOf, type View } from '../../cluster/view.ts';
+import { deployDirectory, hasUnderscores } from '../../app/record.ts';
+import { appIn, type ClusterView, recordOf } from '../../cluster/view.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
-import { bringUp } from '../../engine/actions/containers.ts';
-import type { StartAgain } from '../../lease/keeper.ts';
+import { startRelease } from '../../engine/actions/containers.ts';
+import type { RestartApp } from '../../lease/keeper.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { createLogFilter } from '../../lib/log-filter.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { joinSentences, singleLine } from '../../lib/output-block.ts';
 import { sleep } from '../../lib/sleep.ts';
 import type { Watched } from '../../lib/watched.ts';
-import { createBackOff } from '../back-off.ts';
-import { type Decision, decide, isWork, type ToDo, type Work } from './decide.ts';
-import { askBeforeStart, type Here, isLocked, type LookDeps, lookAt, namesOf, situationOf } from './look.ts';
-import type { Releases } from './releases.ts';
+import { createBackoffTracker } from '../back-off.ts';
+import {
+  decideReconciliation,
+  isWorkDecision,
+  type ReconcileDecision,
+  type ReconcileWork,
+  type WorkDecision,
+} from './decide.ts';
+import {
+  appNamesToReconcile,
+  buildReconcileSituation,
+  isAppLocked,
+  type LocalAppResources,
+  queryStartPreconditions,
+  type ReconcileInspectDeps,
+  scanLocalResources,
+} from './look.ts';
+import type { StandbyReleases } from './releases.ts';
 
-type BringUpDeps = Parameters<typeof bringUp>[0];
+type BringUpDeps = Parameters<typeof startRelease>[0];
 
-export interface LoopDeps extends LookDeps, BringUpDeps {
-  engine: LookDeps['engine'] & BringUpDeps['engine'] & Pick<Engine, 'stopContainer'>;
-  compose: LookDeps['compose'] & BringUpDeps['compose'];
+export interface ReconcileLoopDeps extends ReconcileInspectDeps, BringUpDeps {
+  engine: ReconcileInspectDeps['engine'] & BringUpDeps['engine'] & Pick<Engine, 'stopContainer'>;
+  compose: ReconcileInspectDeps['compose'] & BringUpDeps['compose'];
   /** Removes the parts of the app that no longer belong on this node, under the app's lock. */
   leave(app: string, signal: AbortSignal): Promise<void>;
   /** Updates this node's services of the app to the recorded release, under the app's lock. */
   follow(app: string, signal: AbortSignal): Promise<void>;
-  releases: Releases;
-  view(): View | undefined;
+  releases: StandbyReleases;
+  view(): ClusterView | undefined;
   /** Returns true once the records have been read from Consul since the peer started. */
   isCurrent(): boolean;
   /** Set when the records or containers change. The loop also sets it to request another pass. */
@@ -36,7 +50,7 @@ export interface LoopDeps extends LookDeps, BringUpDeps {
 }
 
 /** Reconciles the containers, volumes and releases on this node with the records. */
-export interface Loop {
+export interface ReconcileLoop {
   run(signal: AbortSignal): Promise<void>;
   /**
    * Resolves after the first attempt to stop the apps of other masters and start this node's own,
@@ -44,19 +58,19 @@ export interface Loop {
    */
   ready: Promise<void>;
   /** Restarts an app that covey itself has stopped. */
-  start: StartAgain;
+  start: RestartApp;
   /**
    * Restarts an app that was stopped for lack of the lease. Returns false while an uncommitted
    * operation has the app running, because an undo may stop it again.
    */
-  startWithLease: StartAgain;
+  startWithLease: RestartApp;
 }
 
 /**
  * For each kind of work: the minimum delay before it is repeated after a success (`rest`), the
  * maximum retry delay after a failure (`longest`), both in milliseconds, and the log message.
  */
-const WORK_SETTINGS: Record<Work, { rest: number; longest?: number; failed: string }> = {
+const WORK_SETTINGS: Record<ReconcileWork, { rest: number; longest?: number; failed: string }> = {
   // Users are waiting for these, so they are retried quickly.
   start: { rest: 0, longest: 5_000, failed: 'Cannot start the app' },
   stop: { rest: 0, longest: 5_000, failed: 'Cannot stop the app' },
@@ -78,7 +92,7 @@ const IDLE_INTERVAL_MS = 60_000;
 /** Limits the rate of passes, because the records may change many times per second. */
 const MIN_PASS_INTERVAL_MS = 1_000;
 
-export function createLoop(deps: LoopDeps): Loop {
+export function createReconcileLoop(deps: ReconcileLoopDeps): ReconcileLoop {
   const { node, logger, releases } = deps;
   const wake = deps.changes.set;
   /** The apps that are due to start. See `ReconcileSituation.isDue`. */
@@ -90,13 +104,13 @@ export function createLoop(deps: LoopDeps): Loop {
    */
   const startupPasses = new Set<boolean>();
   const ready = Promise.withResolvers<void>();
-  const backOff = createBackOff();
+  const backOff = createBackoffTracker();
   /** The queued and running work by kind and app. Each promise has the result of `runWork`. */
   const pending = new Map<string, Promise<boolean>>();
   /**
    * The end of each kind's queue. Work of one kind runs in sequence, independently of other kinds.
    */
-  const queueTails = new Map<Work, Promise<unknown>>();
+  const queueTails = new Map<ReconcileWork, Promise<unknown>>();
   const logFilter = createLogFilter();
   /** The apps of other masters for which Consul has a conflicting record. */
   let disputed: readonly string[] = [];
@@ -116,34 +130,48 @@ export function createLoop(deps: LoopDeps): Loop {
     if (logFilter.isNew(text, app)) logger[level]({ app }, text);
   }
 
-  const versionOf = (view: View, name: string) => appIn(view, name)?.index ?? 0;
+  const versionOf = (view: ClusterView, name: string) => appIn(view, name)?.index ?? 0;
 
-  function situationFor(view: View, local: Here, name: string, isBoot: boolean) {
+  function situationFor(view: ClusterView, local: LocalAppResources, name: string, isBoot: boolean) {
     const version = versionOf(view, name);
-    const inBackOff = { has: (work: Work) => !backOff.isDue(`${work} ${name}`, version) };
+    const inBackOff = { has: (work: ReconcileWork) => !backOff.isDue(`${work} ${name}`, version) };
     const loopState = { isBoot, isCurrent: deps.isCurrent(), isDue: due.has(name), later: inBackOff };
-    return situationOf(deps, { view, local, name }, loopState);
+    return buildReconcileSituation(deps, { view, local, name }, loopState);
   }
 
   /** Decides again for one app, with fresh state and the preconditions of the intended work. */
-  async function recheck(view: View, name: string, work: Work, signal: AbortSignal): Promise<Decision> {
-    const local = await lookAt(deps, { view, signal, project: projectOf(name) });
+  async function recheck(
+    view: ClusterView,
+    name: string,
+    work: ReconcileWork,
+    signal: AbortSignal,
+  ): Promise<ReconcileDecision> {
+    const local = await scanLocalResources(deps, { view, signal, project: projectOf(name) });
     const current = await situationFor(view, local, name, work === 'stop');
-    const { verdict } = decide(current);
+    const { verdict } = decideReconciliation(current);
     const record = recordOf(view, name);
     if (verdict === 'start' && record)
-      return decide({ ...current, asked: await askBeforeStart(deps, { name, record }, signal) });
+      return decideReconciliation({
+        ...current,
+        asked: await queryStartPreconditions(deps, { name, record }, signal),
+      });
     // A fetch needs no lock, and yields to operations automatically.
-    if (verdict !== 'stop' && verdict !== 'clear' && verdict !== 'follow') return decide(current);
-    const preconditions = { isLocked: await isLocked(deps, name, signal), isToBeUndone: false };
-    return decide({ ...current, asked: preconditions });
+    if (verdict !== 'stop' && verdict !== 'clear' && verdict !== 'follow')
+      return decideReconciliation(current);
+    const preconditions = { isLocked: await isAppLocked(deps, name, signal), isToBeUndone: false };
+    return decideReconciliation({ ...current, asked: preconditions });
   }
 
   /**
    * Executes a decision. Errors: `locked` or `cancelled` if it yields to an operation, and those of
    * the work itself.
    */
-  async function execute(view: View, name: string, decision: ToDo, signal: AbortSignal): Promise<void> {
+  async function execute(
+    view: ClusterView,
+    name: string,
+    decision: WorkDecision,
+    signal: AbortSignal,
+  ): Promise<void> {
     const project = projectOf(name);
     const record = recordOf(view, name);
     if (decision.verdict === 'clear') await deps.leave(name, signal);
@@ -154,8 +182,8 @@ export function createLoop(deps: LoopDeps): Loop {
       await stop(name, all, decision.why, signal);
     } else if (record) {
       logger.info({ app: name }, 'Starting the app because this node is its master');
-      const directory = deployFolder(deps.deployRoot, name, record);
-      await bringUp(
+      const directory = deployDirectory(deps.deployRoot, name, record);
+      await startRelease(
         deps,
         { folder: directory, project, underscores: hasUnderscores(project, record) },
         { signal },
@@ -175,7 +203,7 @@ export function createLoop(deps: LoopDeps): Loop {
   }
 
   /** Performs one piece of work. Returns true if it is done or no longer needed. Never throws. */
-  async function runWork(work: Work, name: string, signal: AbortSignal): Promise<boolean> {
+  async function runWork(work: ReconcileWork, name: string, signal: AbortSignal): Promise<boolean> {
     const view = deps.view();
     if (view === undefined || signal.aborted) return false;
     const key = `${work} ${name}`;
@@ -184,7 +212,7 @@ export function createLoop(deps: LoopDeps): Loop {
     try {
       // The state may have changed while the work was queued.
       const decision = await recheck(view, name, work, signal);
-      if (!isWork(decision)) return handleNoWork(view, name, decision);
+      if (!isWorkDecision(decision)) return handleNoWork(view, name, decision);
       if (decision.verdict !== work) {
         wakeSoon();
         return false;
@@ -213,7 +241,11 @@ export function createLoop(deps: LoopDeps): Loop {
   }
 
   /** Handles a decision that involves no work. Returns true if the app is settled. */
-  function handleNoWork(view: View, name: string, decision: Exclude<Decision, ToDo>): boolean {
+  function handleNoWork(
+    view: ClusterView,
+    name: string,
+    decision: Exclude<ReconcileDecision, WorkDecision>,
+  ): boolean {
     if (decision.verdict === 'settled') {
       due.delete(name);
       if (decision.why !== undefined) logOnce(name, decision.why);
@@ -233,7 +265,7 @@ export function createLoop(deps: LoopDeps): Loop {
    * @param after the promise to wait for. Defaults to the previous work of the same kind.
    */
   function enqueue(
-    work: Work,
+    work: ReconcileWork,
     name: string,
     signal: AbortSignal,
     after?: Promise<unknown>,
@@ -249,20 +281,25 @@ export function createLoop(deps: LoopDeps): Loop {
     return done;
   }
 
-  async function decideOrWait(view: View, local: Here, name: string, isBoot: boolean): Promise<Decision> {
+  async function decideOrWait(
+    view: ClusterView,
+    local: LocalAppResources,
+    name: string,
+    isBoot: boolean,
+  ): Promise<ReconcileDecision> {
     try {
-      return decide(await situationFor(view, local, name, isBoot));
+      return decideReconciliation(await situationFor(view, local, name, isBoot));
     } catch (thrown) {
       logOnce(name, `Cannot inspect the app: ${asCoveyError(thrown).message}`);
       return { verdict: 'wait', soon: true, why: 'the app cannot be inspected' };
     }
   }
 
-  async function runPass(view: View, signal: AbortSignal): Promise<void> {
+  async function runPass(view: ClusterView, signal: AbortSignal): Promise<void> {
     releases.begin(view, signal);
-    const local = await lookAt(deps, { view, signal });
+    const local = await scanLocalResources(deps, { view, signal });
     const isCurrent = deps.isCurrent();
-    const names = namesOf(view, local).filter((name) => !deps.isUnrecorded(name));
+    const names = appNamesToReconcile(view, local).filter((name) => !deps.isUnrecorded(name));
     if (!startupPasses.has(isCurrent)) {
       for (const name of names) if (!seenAtStartup.has(name)) due.add(name);
       for (const name of names) seenAtStartup.add(name);
@@ -279,14 +316,14 @@ export function createLoop(deps: LoopDeps): Loop {
     const starts: Promise<boolean>[] = [];
     for (const name of names) {
       const decision = await decideOrWait(view, local, name, false);
-      if (!isWork(decision)) handleNoWork(view, name, decision);
+      if (!isWorkDecision(decision)) handleNoWork(view, name, decision);
       else if (decision.verdict === 'start') starts.push(enqueue('start', name, signal));
       else void enqueue(decision.verdict, name, signal);
     }
     void Promise.all(starts).then(() => ready.resolve());
   }
 
-  async function tryPass(view: View, signal: AbortSignal): Promise<void> {
+  async function tryPass(view: ClusterView, signal: AbortSignal): Promise<void> {
     try {
       await runPass(view, signal);
     } catch (thrown) {
@@ -296,7 +333,7 @@ export function createLoop(deps: LoopDeps): Loop {
     }
   }
 
-  const start: StartAgain = async (name, until) => {
+  const start: RestartApp = async (name, until) => {
     const view = deps.view();
     if (view === undefined || recordOf(view, name)?.master !== node) return true;
     const wasDue = due.has(name);

@@ -1,17 +1,17 @@
 import { join } from 'node:path';
-import { needsOf } from '../../app/definition/balanced.ts';
-import { deployFolder } from '../../app/record.ts';
-import type { RecordedApp, View } from '../../cluster/view.ts';
-import { readSealed } from '../../docker/compose/release-files.ts';
-import { imagesIn, imagesOfAll } from '../../docker/compose/sealed.ts';
+import { releaseNeedsOf } from '../../app/definition/balanced.ts';
+import { deployDirectory } from '../../app/record.ts';
+import type { ClusterView, RecordedApp } from '../../cluster/view.ts';
+import { readPinnedModel } from '../../docker/compose/release-files.ts';
+import { declaredImagesOf, pinnedImagesOf } from '../../docker/compose/sealed.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { foreignArchitecture } from '../../docker/images/architecture.ts';
-import { keptRepository } from '../../docker/images/image-name.ts';
+import { retainedImageRepository } from '../../docker/images/image-name.ts';
 import { isOtherArchitecture } from '../../lib/architecture.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import { exists } from '../../lib/files.ts';
+import { pathExists } from '../../lib/files.ts';
 
-export interface ReleasesDeps {
+export interface StandbyReleasesDeps {
   node: string;
   deployRoot: string;
   engine: Pick<Engine, 'image' | 'imageNames'>;
@@ -30,8 +30,8 @@ export interface ReleasesDeps {
  * Tracks the releases that this node needs as a slave: their git checkouts and their images. Call
  * `begin` before each pass of the reconciliation loop.
  */
-export interface Releases {
-  begin(view: View, signal: AbortSignal): void;
+export interface StandbyReleases {
+  begin(view: ClusterView, signal: AbortSignal): void;
   /** Returns true if the release is complete on this node, or is not needed here. */
   isHere(app: RecordedApp): Promise<boolean>;
   /** May take hours. Errors: `locked` or `cancelled` if the fetch yields to an operation. */
@@ -42,7 +42,7 @@ export interface Releases {
 /** How long a release is assumed to stay complete before it is checked again. */
 const RECHECK_INTERVAL_MS = 60_000;
 
-export function createReleases(deps: ReleasesDeps): Releases {
+export function createStandbyReleases(deps: StandbyReleasesDeps): StandbyReleases {
   const { node, deployRoot, engine } = deps;
   /** For each app, the index of its record when the release was found to be complete. */
   const complete = new Map<string, number>();
@@ -52,16 +52,16 @@ export function createReleases(deps: ReleasesDeps): Releases {
   let passSignal = new AbortController().signal;
 
   async function isComplete(app: string, directory: string): Promise<boolean> {
-    const model = await readSealed(directory);
-    const images = imagesOfAll(model);
-    if (images === undefined || !(await exists(join(directory, '.git')))) return false;
+    const model = await readPinnedModel(directory);
+    const images = pinnedImagesOf(model);
+    if (images === undefined || !(await pathExists(join(directory, '.git')))) return false;
     retainedImages ??= engine
-      .imageNames(keptRepository('*'), { signal: passSignal })
+      .imageNames(retainedImageRepository('*'), { signal: passSignal })
       .then((names) => new Set(names));
     const names = await retainedImages;
     if (!images.every((name) => names.has(name))) return false;
     // Earlier versions accepted the images of a master with another CPU architecture.
-    for (const { pinned: sealed, platform } of Object.values(imagesIn(model, '')))
+    for (const { pinned: sealed, platform } of Object.values(declaredImagesOf(model, '')))
       if (sealed && (await foreignArchitecture(engine, sealed, { platform, signal: passSignal })))
         return !isOtherArchitecture(await deps.sourceArchitecture(app, passSignal));
     return true;
@@ -86,9 +86,9 @@ export function createReleases(deps: ReleasesDeps): Releases {
       for (const name of missing.keys()) if (!names.has(name)) setMissing(name, undefined);
     },
     async isHere({ name, index, record }) {
-      const isNeeded = needsOf(node, record)?.images === 'all';
+      const isNeeded = releaseNeedsOf(node, record)?.images === 'all';
       if (isNeeded && complete.get(name) !== index) {
-        if (!(await isComplete(name, deployFolder(deployRoot, name, record)))) return false;
+        if (!(await isComplete(name, deployDirectory(deployRoot, name, record)))) return false;
         complete.set(name, index);
       }
       setMissing(name, undefined);

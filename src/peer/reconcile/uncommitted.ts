@@ -1,16 +1,16 @@
 import { APP_PREFIX } from '../../app/keys.ts';
-import { appIn, readApp, type View, type ViewedApp } from '../../cluster/view.ts';
+import { appIn, type ClusterView, readApp, type ViewedApp } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
-import { kindOf } from '../../engine/actions/table.ts';
+import { stepKindOf } from '../../engine/actions/table.ts';
 import { readJournal } from '../../engine/journal.ts';
 import type { Action } from '../../engine/plan.ts';
-import { RENEWAL_DEADLINE, STOP_AFTER } from '../../lease/bounds.ts';
-import type { StartAgain } from '../../lease/keeper.ts';
+import { LEASE_RENEW_TIMEOUT_MS, LEASE_STOP_AFTER_MS } from '../../lease/bounds.ts';
+import type { RestartApp } from '../../lease/keeper.ts';
 import type { StopApps } from '../../lease/stopping.ts';
-import { type Clock, sinceBoot, startDeadline } from '../../lib/clock.ts';
+import { type Clock, sinceBootClock, startDeadline } from '../../lib/clock.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { decide, masterOf } from './decide.ts';
+import { decideReconciliation, masterOfViewedApp } from './decide.ts';
 
 const CHECK_INTERVAL_MS = 1_000;
 
@@ -20,7 +20,7 @@ const CHECK_INTERVAL_MS = 1_000;
  * the steps on this node, so it usually starts the previous release elsewhere after this time. It
  * is also long enough for Consul to elect a new leader.
  */
-const STOP_WHEN_UNREACHABLE_MS = STOP_AFTER;
+const STOP_WHEN_UNREACHABLE_MS = LEASE_STOP_AFTER_MS;
 
 const STOP_GRACE_SECONDS = 2;
 
@@ -29,7 +29,7 @@ const STOP_GRACE_SECONDS = 2;
  * timer, because on a partitioned node an app may have to stop before it is started elsewhere. It
  * removes nothing: either the undo does that, or the operation commits and the app is restarted.
  */
-export interface Uncommitted {
+export interface UncommittedGuard {
   /** Registers a step that is about to run or be undone here for the coordinator `by`. */
   step(app: string, by: string, action: Action, undoes: boolean): void;
   /** Returns true if the app is being monitored. */
@@ -40,7 +40,7 @@ export interface Uncommitted {
    */
   recreatesVolumes(app: string): boolean;
   /** Runs until the signal aborts, and never throws. `start` starts an app as after a boot. */
-  run(start: StartAgain, signal: AbortSignal): Promise<void>;
+  run(start: RestartApp, signal: AbortSignal): Promise<void>;
 }
 
 interface StartedApp {
@@ -60,16 +60,16 @@ interface OperationState {
   isOver: boolean;
 }
 
-export function createUncommitted(deps: {
+export function createUncommittedGuard(deps: {
   node: string;
   kv: Pick<Kv, 'get'>;
-  view: () => View | undefined;
+  view: () => ClusterView | undefined;
   reaches: (node: string) => boolean;
   stop: StopApps;
   time?: Clock;
   logger: Pick<Logger, 'error' | 'debug'>;
-}): Uncommitted {
-  const { node, kv, view, reaches, stop, time = sinceBoot, logger } = deps;
+}): UncommittedGuard {
+  const { node, kv, view, reaches, stop, time = sinceBootClock, logger } = deps;
   const started = new Map<string, StartedApp>();
   const viewed = (app: string) => appIn(view(), app);
 
@@ -78,7 +78,7 @@ export function createUncommitted(deps: {
     { index }: StartedApp,
     signal: AbortSignal,
   ): Promise<OperationState> {
-    const deadline = startDeadline(time, RENEWAL_DEADLINE, signal);
+    const deadline = startDeadline(time, LEASE_RENEW_TIMEOUT_MS, signal);
     try {
       // Read the journal first, so that the record is at least as recent as the commit.
       const isOver = await isOperationOver(kv, app, deadline.signal);
@@ -91,7 +91,7 @@ export function createUncommitted(deps: {
       return {
         app: viewedApp,
         isFromLeader: false,
-        isOver: masterOf(viewedApp) === node && viewedApp?.index !== index,
+        isOver: masterOfViewedApp(viewedApp) === node && viewedApp?.index !== index,
       };
     } finally {
       deadline.done();
@@ -101,7 +101,7 @@ export function createUncommitted(deps: {
   async function checkApp(
     app: string,
     entry: StartedApp,
-    start: StartAgain,
+    start: RestartApp,
     signal: AbortSignal,
   ): Promise<void> {
     const queriedAt = time.now();
@@ -109,14 +109,14 @@ export function createUncommitted(deps: {
     if (signal.aborted || started.get(app) !== entry) return;
     if (state.isFromLeader) entry.confirmedAt = queriedAt;
     if (state.isOver) {
-      const needsRestart = entry.isStopped && masterOf(state.app) === node;
+      const needsRestart = entry.isStopped && masterOfViewedApp(state.app) === node;
       // `start` uses this node's view of the records, which lags slightly behind the leader.
-      const isDone = !needsRestart || (masterOf(viewed(app)) === node && (await start(app, signal)));
+      const isDone = !needsRestart || (masterOfViewedApp(viewed(app)) === node && (await start(app, signal)));
       if (isDone && started.get(app) === entry) started.delete(app);
       return;
     }
     const isLeaderUnreachable = time.now() - entry.confirmedAt >= STOP_WHEN_UNREACHABLE_MS;
-    const decision = decide({
+    const decision = decideReconciliation({
       node,
       app: state.app,
       by: entry.by,
@@ -133,7 +133,7 @@ export function createUncommitted(deps: {
 
   return {
     step: (app, by, action, undoes) => {
-      const { app: effect } = kindOf(action);
+      const { app: effect } = stepKindOf(action);
       const before = started.get(app);
       if (before && (effect === 'leaves' || (undoes && effect === 'starts'))) {
         before.isScripted = false;
@@ -146,7 +146,7 @@ export function createUncommitted(deps: {
       const viewedApp = viewed(app);
       // Services that run here in addition to another master need no monitoring.
       const isAdditionalNode =
-        'services' in action && action.services !== undefined && masterOf(viewedApp) !== node;
+        'services' in action && action.services !== undefined && masterOfViewedApp(viewedApp) !== node;
       if (undoes || effect !== 'starts' || isAdditionalNode) return;
       const isScripted = action.kind === 'script' || (before?.isScripted ?? false);
       const isStopped = before?.isStopped ?? false;

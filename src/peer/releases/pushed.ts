@@ -1,9 +1,9 @@
 import { identify } from '../../app/identity.ts';
 import { PUSHED_PREFIX } from '../../app/keys.ts';
-import { dueOf, isPushed, type Pushed, parsePushed } from '../../app/pushed.ts';
-import { appIn, recordOf, type View } from '../../cluster/view.ts';
+import { isPushedRepo, nextPushedCopyTask, type PushedBranch, parsePushed } from '../../app/pushed.ts';
+import { appIn, type ClusterView, recordOf } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
-import { type Copies, MOST } from '../../git/copies.ts';
+import { MAX_PUSHED_BYTES, type PushedRepositories } from '../../git/copies.ts';
 import type { Git } from '../../git/git.ts';
 import { changePushed, loadPushed } from '../../handlers/apps/push.ts';
 import type { PushedHere } from '../../handlers/deps.ts';
@@ -11,13 +11,13 @@ import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { connectionTo, type PeerDirectory } from '../../rpc/peer-client.ts';
 import { peerMethods } from '../../rpc/proto.ts';
-import { keyedLock } from '../../volumes/keyed-lock.ts';
-import type { Job, Kind } from '../schedule/schedule.ts';
+import { createKeyedLock } from '../../volumes/keyed-lock.ts';
+import type { JobKind, ScheduledJob } from '../schedule/schedule.ts';
 
 interface PushedCommitsDeps extends PeerDirectory {
   node: string;
   kv: Kv;
-  copies: Copies;
+  copies: PushedRepositories;
   logger: Pick<Logger, 'info' | 'warn'>;
 }
 
@@ -29,7 +29,7 @@ export interface PushedCommits {
   /** Wraps a git client so that it can also resolve and check out pushed commits. */
   wrapGit(git: Git): Git;
   /** The jobs that fetch the copies that this node needs and remove those it no longer needs. */
-  jobKind: Kind;
+  jobKind: JobKind;
 }
 
 /** The idle timeout of a fetch. It is long because the sender first packs the entire history. */
@@ -37,11 +37,11 @@ const IDLE_TIMEOUT_MS = 5 * 60_000;
 
 const RETRY_DELAY_MS = { first: 1_000, longest: 10 * 60_000 };
 
-export function createPushed(deps: PushedCommitsDeps): PushedCommits {
+export function createPushedCommits(deps: PushedCommitsDeps): PushedCommits {
   const { node, kv, copies, logger } = deps;
   /** Serializes the work on each app's copy. */
-  const withLock = keyedLock();
-  let pushedByApp: ReadonlyMap<string, Pushed> = new Map();
+  const withLock = createKeyedLock();
+  let pushedByApp: ReadonlyMap<string, PushedBranch> = new Map();
 
   async function* streamPack(
     other: string,
@@ -57,7 +57,7 @@ export function createPushed(deps: PushedCommitsDeps): PushedCommits {
    * Fetches the commit unless this node has it. Errors: `unavailable`, with the reason for each
    * node that should have it.
    */
-  async function obtain(app: string, { commit, nodes }: Pushed, signal: AbortSignal): Promise<void> {
+  async function obtain(app: string, { commit, nodes }: PushedBranch, signal: AbortSignal): Promise<void> {
     const fetchCommit = async () => {
       if (await copies.has(app, commit, signal)) return;
       const base = (await copies.latestCommit(app, signal)) ?? '';
@@ -65,7 +65,12 @@ export function createPushed(deps: PushedCommitsDeps): PushedCommits {
       for (const other of nodes) {
         if (other === node) continue;
         try {
-          await copies.receivePack(app, streamPack(other, { app, commit, known: base }, signal), { commit }, signal);
+          await copies.receivePack(
+            app,
+            streamPack(other, { app, commit, known: base }, signal),
+            { commit },
+            signal,
+          );
           return;
         } catch (thrown) {
           signal.throwIfAborted();
@@ -84,13 +89,13 @@ export function createPushed(deps: PushedCommitsDeps): PushedCommits {
     await withLock(app, fetchCommit, signal);
   }
 
-  async function drop(app: string, view: View, signal: AbortSignal): Promise<'done' | 'later'> {
+  async function drop(app: string, view: ClusterView, signal: AbortSignal): Promise<'done' | 'later'> {
     return await withLock(
       app,
       async () => {
         const record = recordOf(view, app);
-        const isDropDue = (current: Pushed) => {
-          const next = dueOf(current, record, node, Date.now());
+        const isDropDue = (current: PushedBranch) => {
+          const next = nextPushedCopyTask(current, record, node, Date.now());
           return next?.what === 'drop' && next.due <= Date.now();
         };
         let isDropped = false;
@@ -111,13 +116,13 @@ export function createPushed(deps: PushedCommitsDeps): PushedCommits {
     );
   }
 
-  function jobsOf(app: string, pushed: Pushed, view: View): Job[] {
+  function jobsOf(app: string, pushed: PushedBranch, view: ClusterView): ScheduledJob[] {
     const found = appIn(view, app);
     // The record is unreadable, so it is unknown which nodes need a copy.
     if (found && !('record' in found)) return [];
-    const next = dueOf(pushed, found?.record, node, Date.now());
+    const next = nextPushedCopyTask(pushed, found?.record, node, Date.now());
     if (next === undefined) return [];
-    const run: Job['run'] = async (signal) => {
+    const run: ScheduledJob['run'] = async (signal) => {
       if (next.what === 'drop') return await drop(app, view, signal);
       await obtain(app, pushed, signal);
       await changePushed(kv, app, signal, (current) =>
@@ -135,7 +140,7 @@ export function createPushed(deps: PushedCommitsDeps): PushedCommits {
 
   return {
     here: {
-      most: MOST,
+      most: MAX_PUSHED_BYTES,
       obtain,
       add: (app, pack, incoming, onStored, signal) =>
         withLock(
@@ -151,11 +156,11 @@ export function createPushed(deps: PushedCommitsDeps): PushedCommits {
     wrapGit: (git) => ({
       ...git,
       resolve: async (repo, branch, options) => {
-        if (!isPushed(repo)) return await git.resolve(repo, branch, options);
+        if (!isPushedRepo(repo)) return await git.resolve(repo, branch, options);
         return (await findPushed(repo, branch, options?.signal)).commit;
       },
       checkout: async (repo, branch, requestedCommit, dir, options = {}) => {
-        if (!isPushed(repo)) return await git.checkout(repo, branch, requestedCommit, dir, options);
+        if (!isPushedRepo(repo)) return await git.checkout(repo, branch, requestedCommit, dir, options);
         const { signal = new AbortController().signal } = options;
         const commit = requestedCommit ?? (await findPushed(repo, branch, signal)).commit;
         const copy = async () => {
@@ -183,7 +188,11 @@ export function createPushed(deps: PushedCommitsDeps): PushedCommits {
   };
 
   /** Errors: `not-found` if the branch has not been pushed. */
-  async function findPushed(repo: string, branch: string, signal: AbortSignal | undefined): Promise<Pushed> {
+  async function findPushed(
+    repo: string,
+    branch: string,
+    signal: AbortSignal | undefined,
+  ): Promise<PushedBranch> {
     const found = await loadPushed(kv, identify(repo, branch).name, signal);
     if (found) return found;
     throw new CoveyError('not-found', `Branch ${branch} of ${repo} has not been pushed to this cluster.`, {
@@ -192,7 +201,7 @@ export function createPushed(deps: PushedCommitsDeps): PushedCommits {
   }
 
   /** Logs and skips an invalid entry. The next push reports what is wrong with it. */
-  function parseOrSkip(app: string, value: string): [string, Pushed][] {
+  function parseOrSkip(app: string, value: string): [string, PushedBranch][] {
     try {
       return [[app, parsePushed(app, value)]];
     } catch (thrown) {

@@ -1,21 +1,21 @@
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
-import { unpack } from '../../docker/archive.ts';
-import type { Report } from '../../engine/actions/action.ts';
-import type { TakeRelease } from '../../engine/actions/fetch.ts';
+import { extractTarStream } from '../../docker/archive.ts';
+import type { ReportStepProgress } from '../../engine/actions/action.ts';
+import type { CopyReleaseFromNode } from '../../engine/actions/fetch.ts';
 import type { ReleaseChunk__Output } from '../../generated/covey/v1/ReleaseChunk.ts';
-import { folderOf, type ReleaseDeps } from '../../handlers/releases/release.ts';
+import { findReleaseDirectory, type ReleaseDeps } from '../../handlers/releases/release.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { addressOf, connectionTo, type PeerDirectory } from '../../rpc/peer-client.ts';
 import { peerMethods } from '../../rpc/proto.ts';
-import { acceptStreams, openStream, releaseProtocol } from '../../rpc/streams.ts';
+import { acceptStreams, openPeerStream, releaseProtocol } from '../../rpc/streams.ts';
 import type { TlsMaterial } from '../../rpc/tls.ts';
-import { createLink } from '../../volumes/transfer/link.ts';
-import { canPack } from '../../volumes/transfer/packing.ts';
+import { createTransferLink } from '../../volumes/transfer/link.ts';
+import { supportsZstd } from '../../volumes/transfer/packing.ts';
 import type { RateLimiter } from '../../volumes/transfer/rate-limiter.ts';
-import { createGiver, giveAll } from '../giver.ts';
+import { createTransferSource, sendAndConfirm } from '../giver.ts';
 
 /** The dependencies for sending releases to other nodes and fetching releases from them. */
 interface ReleaseTransfersDeps extends PeerDirectory {
@@ -29,14 +29,14 @@ export function startReleaseTransfers(deps: ReleaseTransfersDeps) {
   const { releases, port, tls, pace, logger } = deps;
   const open = async (name: string, signal: AbortSignal) => {
     const host = await addressOf(name, deps.address);
-    return openStream({ host, port, name }, { tls, protocol: releaseProtocol, signal });
+    return openPeerStream({ host, port, name }, { tls, protocol: releaseProtocol, signal });
   };
-  const take = createReleaseTaker({ ...deps, open: tls && open });
-  const send = createGiver('releases', { pace }, async (link) => {
+  const take = createReleaseFetcher({ ...deps, open: tls && open });
+  const send = createTransferSource('releases', { pace }, async (link) => {
     const { app, folder, unpacks } = await link.receive('release');
-    const dir = await folderOf(releases, { app, folder, gitOnly: true });
+    const dir = await findReleaseDirectory(releases, { app, folder, gitOnly: true });
     const content = Readable.from(releases.pack(join(dir, '.git'), link.signal), { objectMode: false });
-    return giveAll(link, content, unpacks);
+    return sendAndConfirm(link, content, unpacks);
   });
   const acceptor = acceptStreams({ name: releaseProtocol, handle: send, logger });
   return { take, protocols: { [releaseProtocol]: acceptor.protocol }, close: acceptor.close };
@@ -53,20 +53,20 @@ const REPORT_INTERVAL_BYTES = 10 * MEGABYTE;
  * Returns a function that fetches a release over a raw stream. It falls back to gRPC without TLS,
  * and for peers of version 0.1.0.
  */
-export function createReleaseTaker(
+export function createReleaseFetcher(
   deps: PeerDirectory & {
     /** Opens a stream, which the transfer owns from then on. Undefined without TLS. */
     open: ((node: string, signal: AbortSignal) => Promise<TLSSocket>) | undefined;
   },
-): TakeRelease {
-  const fetchOverGrpc: TakeRelease = async (node, release, into, { signal, report }) => {
+): CopyReleaseFromNode {
+  const fetchOverGrpc: CopyReleaseFromNode = async (node, release, into, { signal, report }) => {
     const peer = await connectionTo(deps, node);
     const chunks = peer.stream(
       peerMethods.Release,
       { ...release, gitOnly: true },
       { signal, idle: IDLE_TIMEOUT_MS },
     );
-    await unpack(withProgress(verifyComplete(chunks, node), report), into, signal);
+    await extractTarStream(withProgress(verifyComplete(chunks, node), report), into, signal);
   };
 
   return async (node, release, into, options) => {
@@ -82,18 +82,18 @@ export function createReleaseTaker(
 async function fetchOverStream(
   socket: TLSSocket,
   { node, release, into }: { node: string; release: { app: string; folder: string }; into: string },
-  { signal, report }: Parameters<TakeRelease>[3],
+  { signal, report }: Parameters<CopyReleaseFromNode>[3],
 ): Promise<void> {
-  const link = createLink(socket, { other: node, signal });
+  const link = createTransferLink(socket, { other: node, signal });
   const archive = new PassThrough();
-  const extracted = unpack(withProgress(archive, report), into, link.signal);
+  const extracted = extractTarStream(withProgress(archive, report), into, link.signal);
   const exitedEarly = extracted.then(() => {
     throw new CoveyError('failed', 'Cannot extract the release: `tar` exited before the transfer finished.');
   });
   exitedEarly.catch(() => undefined); // The error is thrown below, unless the link fails first.
   try {
     const ended = link.receive('end', archive);
-    link.send({ kind: 'release', version: 1, ...release, unpacks: canPack });
+    link.send({ kind: 'release', version: 1, ...release, unpacks: supportsZstd });
     const { bytes } = await Promise.race([ended, exitedEarly]);
     if (bytes !== link.received()) throw incompleteTransferError(node, link.received());
     archive.end();
@@ -133,7 +133,10 @@ async function* verifyComplete(
   if (expected === 0 || expected !== received) throw incompleteTransferError(node, received);
 }
 
-async function* withProgress(chunks: AsyncIterable<Uint8Array>, report: Report): AsyncGenerator<Uint8Array> {
+async function* withProgress(
+  chunks: AsyncIterable<Uint8Array>,
+  report: ReportStepProgress,
+): AsyncGenerator<Uint8Array> {
   let received = 0;
   let reported = 0;
   for await (const data of chunks) {

@@ -1,14 +1,14 @@
-import { backupEvery } from '../../app/definition/backup.ts';
-import { firstWithin, type Hours } from '../../app/hours.ts';
-import type { KnownBackups } from '../../backups/last.ts';
-import { OWN } from '../../backups/store.ts';
+import { backupIntervalMs } from '../../app/definition/backup.ts';
+import { type Hours, nextTimeWithinHours } from '../../app/hours.ts';
+import type { BackupState } from '../../backups/last.ts';
+import { CLUSTER_APP_NAME } from '../../backups/store.ts';
 import { isRetentionPending, upkeepDue } from '../../backups/upkeep.ts';
 import { UPKEEP_TASKS, type UpkeepTask } from '../../backups/upkeep-state.ts';
-import { recordedIn } from '../../cluster/view.ts';
+import { recordedAppsIn } from '../../cluster/view.ts';
 import type { Member } from '../../consul/members.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Watched } from '../../lib/watched.ts';
-import type { Job, Kind } from './schedule.ts';
+import type { JobKind, ScheduledJob } from './schedule.ts';
 
 /** The retry delays after a failure. `first` also applies if an operation holds the lock. */
 const RETRY_MS = { first: 5 * 60_000, longest: 60 * 60_000 };
@@ -24,21 +24,21 @@ const MAX_CLUSTER_BACKUP_AGE_MS = 24 * 60 * 60_000;
  * The live node with the first name does this. If two nodes disagree on which are live, both send
  * the same data, which costs little.
  */
-export function clusterBackups(deps: {
+export function clusterBackupJobs(deps: {
   node: string;
-  backupState: () => KnownBackups | undefined;
+  backupState: () => BackupState | undefined;
   members: () => Promise<readonly Pick<Member, 'name' | 'state'>[]>;
   digest: (signal: AbortSignal) => Promise<string>;
   backUp: (signal: AbortSignal) => Promise<unknown>;
   retry?: typeof RETRY_MS;
-}): Kind {
+}): JobKind {
   const { node, backupState, members, digest, backUp, retry = RETRY_MS } = deps;
   let checkedAt = 0;
 
   async function run(signal: AbortSignal): Promise<'done'> {
     const startedAt = Date.now();
     const live = (await members()).filter(({ state }) => state === 'alive').map(({ name }) => name);
-    const { good } = backupState()?.last.get(OWN) ?? {};
+    const { good } = backupState()?.last.get(CLUSTER_APP_NAME) ?? {};
     const isRecent = good && startedAt - good.at < MAX_CLUSTER_BACKUP_AGE_MS && good.at <= startedAt;
     if (live.toSorted()[0] === node && (!isRecent || good.digest !== (await digest(signal))))
       await backUp(signal);
@@ -53,7 +53,7 @@ export function clusterBackups(deps: {
       const { every = 0, hours } = backupState() ?? {};
       if (every === 0) return [];
       const due = dueWithin(hours, Math.min(checkedAt, Date.now()) + CHANGE_CHECK_INTERVAL_MS);
-      return [{ key: OWN, subject: {}, due, retry, run }];
+      return [{ key: CLUSTER_APP_NAME, subject: {}, due, retry, run }];
     },
   };
 }
@@ -63,13 +63,13 @@ export function clusterBackups(deps: {
  * newest backup, because not every node may have access to the store. If that node is down, any
  * other node runs them.
  */
-export function backupUpkeep(deps: {
+export function backupUpkeepJobs(deps: {
   node: string;
   members: () => Promise<readonly Pick<Member, 'name' | 'state'>[]>;
-  backupState: Pick<Watched<KnownBackups | undefined>, 'get' | 'changes'>;
+  backupState: Pick<Watched<BackupState | undefined>, 'get' | 'changes'>;
   run: (task: UpkeepTask, signal: AbortSignal) => Promise<boolean>;
-}): Kind {
-  async function isLeftToAnotherNode({ last }: KnownBackups): Promise<boolean> {
+}): JobKind {
+  async function isLeftToAnotherNode({ last }: BackupState): Promise<boolean> {
     const backups = [...last.values()].flatMap(({ good }) => good ?? []);
     const sender = backups.toSorted((a, b) => a.at - b.at).at(-1)?.node;
     if (sender === deps.node) return false;
@@ -77,7 +77,7 @@ export function backupUpkeep(deps: {
   }
 
   // A run that starts from outdated state finds nothing to do. Newer state must end its back-off.
-  let latest: KnownBackups | undefined;
+  let latest: BackupState | undefined;
   let version = 0;
 
   return {
@@ -89,7 +89,7 @@ export function backupUpkeep(deps: {
       if (backupState === undefined) return [];
       if (backupState !== latest) version += 1;
       latest = backupState;
-      return UPKEEP_TASKS.map((task): Job => {
+      return UPKEEP_TASKS.map((task): ScheduledJob => {
         const due = upkeepDue(task, backupState, Date.now());
         // An operator who changes the retention may be waiting for the space.
         const ignoresHours = !Number.isFinite(due) || (task === 'prune' && isRetentionPending(backupState));
@@ -112,7 +112,7 @@ export function backupUpkeep(deps: {
 /** Returns the earliest time within `hours` at which a job that is due at `due` may start. */
 function dueWithin(hours: Hours | undefined, due: number): number {
   const now = Date.now();
-  const opens = hours ? firstWithin(hours, Math.max(due, now)) : due;
+  const opens = hours ? nextTimeWithinHours(hours, Math.max(due, now)) : due;
   return opens > now ? opens : due;
 }
 
@@ -121,12 +121,12 @@ function dueWithin(hours: Hours | undefined, due: number): number {
  * sends it, because the master is up whenever the app is. Backups run one at a time, starting with
  * the app that has waited longest.
  */
-export function backups(deps: {
+export function backupJobs(deps: {
   node: string;
-  backupState: () => KnownBackups | undefined;
+  backupState: () => BackupState | undefined;
   backUp: (app: string, signal: AbortSignal) => Promise<{ at: number }>;
   retry?: typeof RETRY_MS;
-}): Kind {
+}): JobKind {
   const { node, backupState, backUp, retry = RETRY_MS } = deps;
   /**
    * The times of the latest backups started here. They bridge the delay until Consul reports them.
@@ -149,10 +149,10 @@ export function backups(deps: {
     jobs: (view) => {
       const { every: defaultIntervalMs = 0, hours, last } = backupState() ?? {};
       if (defaultIntervalMs === 0) return [];
-      return recordedIn(view)
+      return recordedAppsIn(view)
         .filter(({ record }) => record.master === node)
-        .flatMap(({ name: app, record }): Job[] => {
-          const every = backupEvery(record, defaultIntervalMs);
+        .flatMap(({ name: app, record }): ScheduledJob[] => {
+          const every = backupIntervalMs(record, defaultIntervalMs);
           if (every === 0) return [];
           const at = Math.max(last?.get(app)?.good?.at ?? 0, backedUpAt.get(app) ?? 0);
           // A clock that was set back must not postpone the backup.

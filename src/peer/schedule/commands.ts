@@ -1,21 +1,27 @@
 import { randomUUID } from 'node:crypto';
 import { type CronRun, cronRunsSchema, UPDATE_JOB } from '../../app/cron-runs.ts';
-import { type CronCommand, nextRun } from '../../app/definition/cron.ts';
+import { type CronJob, nextRun } from '../../app/definition/cron.ts';
 import { cronOperation, withOperation } from '../../app/history.ts';
 import { projectOf } from '../../app/identity.ts';
 import { CRON_PREFIX } from '../../app/keys.ts';
 import { parseDeployDate } from '../../app/record.ts';
-import { recordedIn } from '../../cluster/view.ts';
+import { recordedAppsIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Engine } from '../../docker/engine.ts';
 import { runInService } from '../../docker/run-in-service.ts';
-import { type AppFinding, type Check, checks, combineAppFindings, error } from '../../doctor/check.ts';
-import { noteOperation } from '../../engine/operations/log.ts';
+import {
+  type AppFinding,
+  type Check,
+  combineAppFindings,
+  defineChecks,
+  errorFinding,
+} from '../../doctor/check.ts';
+import { updateHistory } from '../../engine/operations/log.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { readJson } from '../../lib/json.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { singleLine } from '../../lib/output-block.ts';
-import type { Job, Kind } from './schedule.ts';
+import type { JobKind, ScheduledJob } from './schedule.ts';
 
 interface StoredRuns {
   index: number;
@@ -27,7 +33,7 @@ interface CronJobDeps {
   kv: Pick<Kv, 'get' | 'cas' | 'transaction'>;
   engine: Pick<Engine, 'containers' | 'exec'>;
   logger: Logger;
-  update: UpdateByClock;
+  update: RunScheduledUpdate;
 }
 
 /**
@@ -35,13 +41,13 @@ interface CronJobDeps {
  * Returns the failure, if any: `tried` names the images that failed to start, and `disrupted` means
  * that the app was interrupted. A failure with neither is retried before the next scheduled time.
  */
-export type UpdateByClock = (
+export type RunScheduledUpdate = (
   app: string,
   tried: string | undefined,
   signal: AbortSignal,
 ) => Promise<{ error: string; tried?: string; disrupted?: boolean } | undefined>;
 
-/** The first delay is the time for which `createNewest` caches a failed registry request. */
+/** The first delay is the time for which `createDigestCache` caches a failed registry request. */
 const UPDATE_RETRY_MS = { first: 15 * 60_000, longest: 6 * 3_600_000 };
 
 /** The delay equals the time that the update has been failing, so it doubles with each attempt. */
@@ -49,7 +55,7 @@ function updateRetryTime(failingSince: number, now: number): number {
   return now + Math.min(Math.max(now - failingSince, UPDATE_RETRY_MS.first), UPDATE_RETRY_MS.longest);
 }
 
-type NamedSchedule = Pick<CronCommand, 'name' | 'schedule' | 'timezone'>;
+type NamedSchedule = Pick<CronJob, 'name' | 'schedule' | 'timezone'>;
 
 const CRON_JOB_TIMEOUT_MS = 6 * 3_600_000;
 
@@ -66,11 +72,11 @@ const RETRY_MS = { first: 5_000, longest: 60_000 };
  * app's containers. Each run is stored in Consul before it starts, so that neither another node nor
  * this one starts it a second time.
  */
-export function commands({ node, kv, engine, logger, update }: CronJobDeps): Kind & { checks: Check[] } {
+export function cronJobs({ node, kv, engine, logger, update }: CronJobDeps): JobKind & { checks: Check[] } {
   /** The stored runs of the apps whose master is this node. */
   let runsByApp = new Map<string, StoredRuns>();
   /** The jobs that those apps currently declare. */
-  let declared: { app: string; command: NamedSchedule | CronCommand }[] = [];
+  let declared: { app: string; command: NamedSchedule | CronJob }[] = [];
 
   async function load(app: string): Promise<StoredRuns> {
     const key = `${CRON_PREFIX}${app}`;
@@ -104,21 +110,17 @@ export function commands({ node, kv, engine, logger, update }: CronJobDeps): Kin
     return false;
   }
 
-  async function run(
-    app: string,
-    { name, service, command }: CronCommand,
-    signal: AbortSignal,
-  ): Promise<string> {
+  async function run(app: string, { name, service, command }: CronJob, signal: AbortSignal): Promise<string> {
     const invocation = { project: projectOf(app), name, service, command };
     return runInService(engine, invocation, { signal, timeoutMs: CRON_JOB_TIMEOUT_MS });
   }
 
   async function runCronJob(
     app: string,
-    command: CronCommand,
+    command: CronJob,
     last: CronRun | undefined,
     signal: AbortSignal,
-  ): ReturnType<Job['run']> {
+  ): ReturnType<ScheduledJob['run']> {
     const { name, schedule } = command;
     const startedAt = Date.now();
     if (!(await storeRun(app, name, { schedule, at: startedAt }, last?.at))) return 'soon';
@@ -136,7 +138,7 @@ export function commands({ node, kv, engine, logger, update }: CronJobDeps): Kin
     job: NamedSchedule,
     last: CronRun | undefined,
     signal: AbortSignal,
-  ): ReturnType<Job['run']> {
+  ): ReturnType<ScheduledJob['run']> {
     const { name, schedule } = job;
     const startedAt = Date.now();
     const failingSince = last?.error === undefined ? startedAt : (last.failingSince ?? last.at);
@@ -162,7 +164,7 @@ export function commands({ node, kv, engine, logger, update }: CronJobDeps): Kin
   /** Runs a cron job and records its outcome in the app's history. Returns the failure, if any. */
   async function runAndRecord(
     app: string,
-    command: CronCommand,
+    command: CronJob,
     signal: AbortSignal,
   ): Promise<{ error: string } | undefined> {
     const { name } = command;
@@ -179,7 +181,7 @@ export function commands({ node, kv, engine, logger, update }: CronJobDeps): Kin
       output?: string;
       error?: { code: string; message: string };
     }) =>
-      noteOperation({ kv, logger, app }, (history) =>
+      updateHistory({ kv, logger, app }, (history) =>
         withOperation(history, { ...operation, ended: Date.now(), ...result }),
       );
     try {
@@ -202,7 +204,7 @@ export function commands({ node, kv, engine, logger, update }: CronJobDeps): Kin
     // With a limit, the slow cron jobs of one app would delay those of all other apps.
     concurrency: Number.POSITIVE_INFINITY,
     jobs: async (view) => {
-      const own = recordedIn(view).filter(
+      const own = recordedAppsIn(view).filter(
         ({ record }) => record.master === node && (record.cron?.length || record.update),
       );
       const found = own.map(async ({ name }) => [name, runsByApp.get(name) ?? (await load(name))] as const);
@@ -228,7 +230,7 @@ export function commands({ node, kv, engine, logger, update }: CronJobDeps): Kin
         };
       });
     },
-    checks: checks('Run `docker logs covey-peer` to see the cause.', {
+    checks: defineChecks('Run `docker logs covey-peer` to see the cause.', {
       'commands by the clock': async () =>
         combineAppFindings(
           declared.flatMap(({ app, command: { name } }) => {
@@ -244,11 +246,11 @@ export function commands({ node, kv, engine, logger, update }: CronJobDeps): Kin
 function jobFinding(app: string, job: string, failure: string): AppFinding {
   const hint = `Run \`covey history ${app}\` for details.`;
   return job === UPDATE_JOB
-    ? { app, reason: 'update-failed', ...error(`a scheduled job of ${app} failed: ${failure}`, hint) }
+    ? { app, reason: 'update-failed', ...errorFinding(`a scheduled job of ${app} failed: ${failure}`, hint) }
     : {
         app,
         reason: 'cron-job-failed',
         subject: job,
-        ...error(`cron job ${job} of ${app} failed: ${failure}`, hint),
+        ...errorFinding(`cron job ${job} of ${app} failed: ${failure}`, hint),
       };
 }

@@ -1,13 +1,13 @@
-import { servicesOn } from '../../app/definition/balanced.ts';
-import { siteHosts } from '../../app/definition/sites.ts';
-import { recordedIn, type View } from '../../cluster/view.ts';
-import type { TakeCertificates } from '../../engine/actions/routes.ts';
+import { balancedServicesOn } from '../../app/definition/balanced.ts';
+import { validSiteHosts } from '../../app/definition/sites.ts';
+import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
+import type { CopyCertificatesFromNode } from '../../engine/actions/routes.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { Kind } from './schedule.ts';
+import type { JobKind } from './schedule.ts';
 
-export interface CopiesDeps {
+export interface CertificateCopyDeps {
   node: string;
-  fetchCertificates: TakeCertificates;
+  fetchCertificates: CopyCertificatesFromNode;
   /** Reloads Caddy's configuration, so that it uses the copied certificates. */
   reload: () => void;
   logger: Logger;
@@ -34,13 +34,13 @@ interface CertificateCopy {
  * routed to the master. Certificates are only a few kilobytes, and copying does not wait for
  * operations.
  */
-export function copies({
+export function certificateCopyJobs({
   node,
   fetchCertificates,
   reload,
   logger,
   times = TIMES_MS,
-}: CopiesDeps): Kind {
+}: CertificateCopyDeps): JobKind {
   /** The schedule of each copy. A different master or host list starts a new schedule. */
   let next = new Map<string, { due: number; gap: number }>();
 
@@ -61,7 +61,7 @@ export function copies({
     concurrency: 1,
     jobs: (view) => {
       const keyOf = ({ app, master, hosts }: CertificateCopy) => JSON.stringify([app, master, hosts]);
-      const keyed = copiesOf(node, view).map((copy) => ({ copy, key: keyOf(copy) }));
+      const keyed = certificateCopiesOf(node, view).map((copy) => ({ copy, key: keyOf(copy) }));
       const initialSchedule = () => ({ due: Date.now() + times.first, gap: times.first });
       // A clock that was set back must not postpone the copy. The capped time is stored, because a
       // time that is recomputed from now would never be reached.
@@ -87,11 +87,11 @@ export function copies({
   };
 }
 
-export function copiesOf(node: string, view: View): CertificateCopy[] {
-  return recordedIn(view).flatMap(({ name, record }) => {
-    const isServed = servicesOn(node, record).length > 0;
+export function certificateCopiesOf(node: string, view: ClusterView): CertificateCopy[] {
+  return recordedAppsIn(view).flatMap(({ name, record }) => {
+    const isServed = balancedServicesOn(node, record).length > 0;
     if (record.master === node || (record.slave !== node && !isServed)) return [];
-    const hosts = siteHosts(name, record);
+    const hosts = validSiteHosts(name, record);
     return hosts.length === 0 ? [] : [{ app: name, master: record.master, hosts, isServed }];
   });
 }

@@ -1,7 +1,7 @@
-import type { KnownBackups } from '../../backups/last.ts';
-import { recordedIn } from '../../cluster/view.ts';
+import type { BackupState } from '../../backups/last.ts';
+import { recordedAppsIn } from '../../cluster/view.ts';
 import { asCoveyError } from '../../lib/errors.ts';
-import type { Kind } from './schedule.ts';
+import type { JobKind } from './schedule.ts';
 
 /** The retry delays. `first` applies while another backup is being verified. */
 const RETRY_MS = { first: 5 * 60_000, longest: 60 * 60_000 };
@@ -15,12 +15,12 @@ const DELAY_AFTER_FAILURE_MS = 24 * 60 * 60_000;
  * Verifies the newest backup of each app whose master is this node. The test restore itself may run
  * on another node.
  */
-export function proofs(deps: {
+export function verificationJobs(deps: {
   node: string;
-  backupState: () => KnownBackups | undefined;
+  backupState: () => BackupState | undefined;
   verify: (app: string, signal: AbortSignal) => Promise<unknown>;
   retry?: typeof RETRY_MS;
-}): Kind {
+}): JobKind {
   const { node, backupState, verify, retry = RETRY_MS } = deps;
   /**
    * When the verifications started here finished. This bridges the delay until Consul reports them.
@@ -45,7 +45,7 @@ export function proofs(deps: {
     jobs: (view) => {
       const { prove: every = 0, last, proofs: verifications } = backupState() ?? {};
       if (every === 0) return [];
-      return recordedIn(view)
+      return recordedAppsIn(view)
         .filter(({ name, record }) => record.master === node && last?.get(name)?.good)
         .map(({ name: app }) => {
           const { good, failed } = verifications?.get(app) ?? {};

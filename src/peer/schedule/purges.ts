@@ -1,16 +1,16 @@
-import { retentionOn, snapshotted } from '../../app/definition/schedules.ts';
+import { retentionOn, snapshottedVolumes } from '../../app/definition/schedules.ts';
 import { APP_PREFIX, JOURNAL_PREFIX } from '../../app/keys.ts';
 import { parseRecord } from '../../app/record.ts';
-import { namedByReleases } from '../../cluster/releases.ts';
-import { recordedIn, type View, volumesIn } from '../../cluster/view.ts';
+import { loadRollbackSnapshots } from '../../cluster/releases.ts';
+import { type ClusterView, recordedAppsIn, replicatedVolumesIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { parseRetention } from '../../lib/durations.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { written } from '../../lib/state-file.ts';
+import { logFailedWrite } from '../../lib/state-file.ts';
 import type { Purger, PurgeTimes } from '../../volumes/purge.ts';
-import type { Job, Kind } from './schedule.ts';
+import type { JobKind, ScheduledJob } from './schedule.ts';
 
-export interface PurgeDeps {
+export interface PurgeJobDeps {
   node: string;
   times: PurgeTimes;
   kv: Pick<Kv, 'get'>;
@@ -37,8 +37,15 @@ type VolumeToPurge = { app: string; index: number; volume: string };
  * Purges the snapshots of the volumes that are written on this node or replicated to it. Also
  * removes the leftover parts of initial transfers, for any volume.
  */
-export function purges({ node, times, kv, purger, logger, every = PURGE_INTERVAL_MS }: PurgeDeps): Kind {
-  let retainedFor: View | undefined;
+export function purgeJobs({
+  node,
+  times,
+  kv,
+  purger,
+  logger,
+  every = PURGE_INTERVAL_MS,
+}: PurgeJobDeps): JobKind {
+  let retainedFor: ClusterView | undefined;
   let sweepAt = Date.now() + Math.min(FIRST_PURGE_DELAY_MS.after, every);
 
   async function dueAt(volume: string): Promise<number> {
@@ -51,11 +58,14 @@ export function purges({ node, times, kv, purger, logger, every = PURGE_INTERVAL
       storedAt === undefined
         ? now + Math.min(FIRST_PURGE_DELAY_MS.after + Math.random() * FIRST_PURGE_DELAY_MS.spread, every)
         : now + every;
-    await written(logger, times.set(volume, next));
+    await logFailedWrite(logger, times.set(volume, next));
     return next;
   }
 
-  async function purgeVolume({ app, volume }: VolumeToPurge, signal: AbortSignal): ReturnType<Job['run']> {
+  async function purgeVolume(
+    { app, volume }: VolumeToPurge,
+    signal: AbortSignal,
+  ): ReturnType<ScheduledJob['run']> {
     const snapshots: string[] = [];
     try {
       const order = await readPurgeOrder(app, volume, signal);
@@ -65,7 +75,7 @@ export function purges({ node, times, kv, purger, logger, every = PURGE_INTERVAL
       // A volume that is replicated constantly is purged between transfers, a part at a time.
       if (!purged?.done) return purged?.held ? 'later' : 'soon';
       const next = purged.held === null ? every : Math.min(every, RETRY_MS.longest);
-      await written(logger, times.set(volume, Date.now() + next));
+      await logFailedWrite(logger, times.set(volume, Date.now() + next));
       return 'done';
     } finally {
       if (snapshots.length > 0)
@@ -97,11 +107,11 @@ export function purges({ node, times, kv, purger, logger, every = PURGE_INTERVAL
     const retention = entry && retentionOn(node, parseRecord(app, entry.value), volume);
     if (!retention) return null;
     const { pattern, partner } = retention;
-    const releases = await namedByReleases(kv, app, signal);
+    const releases = await loadRollbackSnapshots(kv, app, signal);
     return { volume, ages: parseRetention(pattern), partner, releases };
   }
 
-  const sweepJob = (): Job => {
+  const sweepJob = (): ScheduledJob => {
     sweepAt = Math.min(sweepAt, Date.now() + every);
     return { key: 'parts', subject: {}, due: sweepAt, retry: RETRY_MS, run: sweep };
   };
@@ -110,10 +120,10 @@ export function purges({ node, times, kv, purger, logger, every = PURGE_INTERVAL
     failure: 'Cannot purge snapshots',
     concurrency: 1,
     jobs: async (view) => {
-      const recordedVolumes = view === retainedFor ? undefined : volumesIn(view);
-      if (recordedVolumes) await written(logger, times.retain(recordedVolumes));
+      const recordedVolumes = view === retainedFor ? undefined : replicatedVolumesIn(view);
+      if (recordedVolumes) await logFailedWrite(logger, times.retain(recordedVolumes));
       retainedFor = view;
-      const volumes = purgeJobs(node, view).map(async (job): Promise<Job> => {
+      const volumes = volumesToPurge(node, view).map(async (job): Promise<ScheduledJob> => {
         const { app, index, volume } = job;
         const subject = { app, volume };
         const run = (signal: AbortSignal) => purgeVolume(job, signal);
@@ -132,9 +142,9 @@ export function purges({ node, times, kv, purger, logger, every = PURGE_INTERVAL
   };
 }
 
-export function purgeJobs(node: string, view: View): VolumeToPurge[] {
-  return recordedIn(view).flatMap(({ name, index, record }) =>
-    snapshotted(record)
+export function volumesToPurge(node: string, view: ClusterView): VolumeToPurge[] {
+  return recordedAppsIn(view).flatMap(({ name, index, record }) =>
+    snapshottedVolumes(record)
       .filter((volume) => retentionOn(node, record, volume) !== null)
       .map((volume) => ({ app: name, index, volume })),
   );

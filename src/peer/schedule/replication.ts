@@ -1,16 +1,16 @@
 import { randomUUID } from 'node:crypto';
-import { replicateEvery } from '../../app/definition/schedules.ts';
-import { recordedIn, type View, volumesIn } from '../../cluster/view.ts';
+import { replicationIntervalMs } from '../../app/definition/schedules.ts';
+import { type ClusterView, recordedAppsIn, replicatedVolumesIn } from '../../cluster/view.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { singleLine } from '../../lib/output-block.ts';
-import { written } from '../../lib/state-file.ts';
-import type { Replicas, Replication } from '../../volumes/replicas.ts';
+import { logFailedWrite } from '../../lib/state-file.ts';
+import type { ReplicationState, ReplicationStates } from '../../volumes/replicas.ts';
 import type { Mandate } from '../../volumes/transfer/send.ts';
-import type { Kind } from './schedule.ts';
+import type { JobKind } from './schedule.ts';
 
 /** A volume that this node periodically replicates to another node. */
-export interface ReplicationJob {
+export interface VolumeToReplicate {
   app: string;
   index: number;
   volume: string;
@@ -23,18 +23,18 @@ export interface ReplicationJob {
  * Sends a volume's state if it has changed. The result's `at` is the time of the state that both
  * nodes now have, in Unix milliseconds.
  */
-export type Replicate = (
-  job: Pick<ReplicationJob, 'volume' | 'to' | 'every'> & {
+export type ReplicateIfChanged = (
+  job: Pick<VolumeToReplicate, 'volume' | 'to' | 'every'> & {
     mandate: Mandate;
-    pending: Replication['pending'];
+    pending: ReplicationState['pending'];
   },
   options: { onSnapshot: (made: { snapshot: string; at: number }) => Promise<void>; signal: AbortSignal },
 ) => Promise<{ at: number; snapshot: string; bytes: number; parent: string | null; durationMs: number }>;
 
-export interface ReplicationDeps {
+export interface ReplicationJobDeps {
   node: string;
-  replicas: Replicas;
-  replicate: Replicate;
+  replicas: ReplicationStates;
+  replicate: ReplicateIfChanged;
   logger: Logger;
 }
 
@@ -48,16 +48,16 @@ const FIRST_RUN_SPREAD_MS = 10_000;
 const CLOCK_TOLERANCE_MS = 2_000;
 
 /** Replicates the volumes of this master's apps to their slaves, each at its own interval. */
-export function replications({ node, replicas, replicate, logger }: ReplicationDeps): Kind {
+export function replicationJobs({ node, replicas, replicate, logger }: ReplicationJobDeps): JobKind {
   /** The start times for volumes that were never replicated. */
   const firstTimes = new Map<string, number>();
-  let prunedFor: View | undefined;
+  let prunedFor: ClusterView | undefined;
 
-  async function dueAt({ volume, to, every }: ReplicationJob, key: string): Promise<number> {
+  async function dueAt({ volume, to, every }: VolumeToReplicate, key: string): Promise<number> {
     const now = Date.now();
     // The replica's age is unknown in this case, so the volume is replicated again.
     if (replicas.of(volume, to).equalAt > now + CLOCK_TOLERANCE_MS)
-      await written(logger, replicas.resetSyncTime(volume, to));
+      await logFailedWrite(logger, replicas.resetSyncTime(volume, to));
     const planned = firstTimes.get(key) ?? now + Math.random() * Math.min(FIRST_RUN_SPREAD_MS, every / 10);
     // A clock that was set back must not postpone the first run. The capped time is stored, because
     // a time that is recomputed from now would never be reached.
@@ -68,22 +68,22 @@ export function replications({ node, replicas, replicate, logger }: ReplicationD
     return equalAt === 0 ? first : equalAt + every;
   }
 
-  async function replicateOnce(job: ReplicationJob, signal: AbortSignal): Promise<'done'> {
+  async function replicateOnce(job: VolumeToReplicate, signal: AbortSignal): Promise<'done'> {
     const { app, volume, to, every } = job;
     try {
       const mandate = { app, fence: null, operation: `replicate-${randomUUID()}` };
       const done = await replicate(
         { volume, to, every, mandate, pending: replicas.of(volume, to).pending },
-        { signal, onSnapshot: (made) => written(logger, replicas.recordPending(volume, to, made)) },
+        { signal, onSnapshot: (made) => logFailedWrite(logger, replicas.recordPending(volume, to, made)) },
       );
-      await written(logger, replicas.recordInSync(volume, to, done));
+      await logFailedWrite(logger, replicas.recordInSync(volume, to, done));
       const { snapshot, bytes, parent, durationMs } = done;
       if (bytes > 0)
         logger.info({ app, volume, to, snapshot, bytes, parent, durationMs }, 'Replicated the volume');
       return 'done';
     } catch (thrown) {
       const failure = { at: Date.now(), error: singleLine(asCoveyError(thrown).message) };
-      if (!signal.aborted) await written(logger, replicas.recordFailure(volume, to, failure));
+      if (!signal.aborted) await logFailedWrite(logger, replicas.recordFailure(volume, to, failure));
       throw thrown;
     }
   }
@@ -93,11 +93,11 @@ export function replications({ node, replicas, replicate, logger }: ReplicationD
     // More parallel transfers would only slow each other down.
     concurrency: 2,
     jobs: async (view) => {
-      const recordedVolumes = view === prunedFor ? undefined : volumesIn(view);
-      if (recordedVolumes) await written(logger, replicas.retain(recordedVolumes));
+      const recordedVolumes = view === prunedFor ? undefined : replicatedVolumesIn(view);
+      if (recordedVolumes) await logFailedWrite(logger, replicas.retain(recordedVolumes));
       prunedFor = view;
       return Promise.all(
-        jobsOf(node, view).map(async (job) => {
+        volumesToReplicate(node, view).map(async (job) => {
           const { app, index, volume, to, every } = job;
           const key = JSON.stringify([app, volume, to]);
           const retry = { ...RETRY_MS, longest: Math.min(every, RETRY_MS.longest) };
@@ -110,12 +110,12 @@ export function replications({ node, replicas, replicate, logger }: ReplicationD
   };
 }
 
-export function jobsOf(node: string, view: View): ReplicationJob[] {
-  return recordedIn(view).flatMap(({ name, index, record }) => {
+export function volumesToReplicate(node: string, view: ClusterView): VolumeToReplicate[] {
+  return recordedAppsIn(view).flatMap(({ name, index, record }) => {
     const to = record.slave;
     if (record.master !== node || to === null || to === node) return [];
     return record.volumes
-      .map((volume) => ({ app: name, index, volume, to, every: replicateEvery(record, volume) }))
+      .map((volume) => ({ app: name, index, volume, to, every: replicationIntervalMs(record, volume) }))
       .filter(({ every }) => every > 0);
   });
 }

@@ -1,14 +1,14 @@
 import { lockKey } from '../../app/keys.ts';
-import type { View } from '../../cluster/view.ts';
+import type { ClusterView } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import { createLogFilter } from '../../lib/log-filter.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { BackoffRange } from '../../lib/retry.ts';
 import { createWatched, type Watched } from '../../lib/watched.ts';
-import { createBackOff } from '../back-off.ts';
+import { createBackoffTracker } from '../back-off.ts';
 
-export interface Job {
+export interface ScheduledJob {
   /** Identifies the job within its kind. A job never runs twice at the same time. */
   key: string;
   /**
@@ -36,19 +36,19 @@ export interface Job {
   retry: BackoffRange;
 }
 
-export interface Kind {
+export interface JobKind {
   /** The log message for a failed job. The cause is appended. */
   failure: string;
   concurrency: number;
   /** Lists all current jobs. Called after each change and whenever a job finishes. */
-  jobs(view: View): Promise<readonly Job[]> | readonly Job[];
+  jobs(view: ClusterView): Promise<readonly ScheduledJob[]> | readonly ScheduledJob[];
   /** Yields when another input of `jobs` changes, so that the jobs are listed again. */
   changes?: (signal: AbortSignal) => AsyncIterable<unknown>;
 }
 
-export interface ScheduleDeps {
-  kinds: readonly Kind[];
-  view: Pick<Watched<View | undefined>, 'get' | 'changes'>;
+export interface SchedulerDeps {
+  kinds: readonly JobKind[];
+  view: Pick<Watched<ClusterView | undefined>, 'get' | 'changes'>;
   /** Set when a volume appears or disappears. Failed jobs are then retried immediately. */
   volumes: Pick<Watched<void>, 'changes'>;
   kv: Pick<Kv, 'watch'>;
@@ -66,11 +66,14 @@ const LIST_RETRY_MS = 5_000;
  * aborted, unless it sets `isWhole`. A job that missed runs while the peer was down runs once.
  * Returns after the signal has aborted and all jobs have finished.
  */
-export async function runSchedule(deps: ScheduleDeps, signal: AbortSignal): Promise<void> {
+export async function runScheduler(deps: SchedulerDeps, signal: AbortSignal): Promise<void> {
   const { kinds, view, volumes, kv, logger } = deps;
-  const running = new Map<string, { kind: Kind; job: Job; stop: AbortController; done: Promise<void> }>();
-  const jobsByKind = new Map<Kind, readonly Job[]>();
-  const backOff = createBackOff();
+  const running = new Map<
+    string,
+    { kind: JobKind; job: ScheduledJob; stop: AbortController; done: Promise<void> }
+  >();
+  const jobsByKind = new Map<JobKind, readonly ScheduledJob[]>();
+  const backOff = createBackoffTracker();
   const logFilter = createLogFilter();
   /** Increases when a volume appears or disappears. */
   let revision = 0;
@@ -79,16 +82,16 @@ export async function runSchedule(deps: ScheduleDeps, signal: AbortSignal): Prom
   /** Set when a job may have become due. */
   const woken = createWatched<void>(undefined);
 
-  const keyOf = (kind: Kind, { key }: Job) => `${kinds.indexOf(kind)} ${key}`;
-  const versionOf = ({ version = 0 }: Job) => version + revision;
-  const isUnblocked = ({ subject: { app }, givesWay = true }: Job) =>
+  const keyOf = (kind: JobKind, { key }: ScheduledJob) => `${kinds.indexOf(kind)} ${key}`;
+  const versionOf = ({ version = 0 }: ScheduledJob) => version + revision;
+  const isUnblocked = ({ subject: { app }, givesWay = true }: ScheduledJob) =>
     app === undefined || !givesWay || locks?.has(lockKey(app)) === false;
 
-  function warnOnce(key: string, fields: Job['subject'], text: string): void {
+  function warnOnce(key: string, fields: ScheduledJob['subject'], text: string): void {
     if (logFilter.isNew(text, key)) logger.warn(fields, text);
   }
 
-  function startJob(kind: Kind, job: Job): void {
+  function startJob(kind: JobKind, job: ScheduledJob): void {
     const key = keyOf(kind, job);
     const stop = new AbortController();
     const version = versionOf(job);
@@ -113,7 +116,7 @@ export async function runSchedule(deps: ScheduleDeps, signal: AbortSignal): Prom
   }
 
   /** Starts the due jobs. Returns the milliseconds until the next one is due. */
-  function startDueJobs(kind: Kind, jobs: readonly Job[]): number {
+  function startDueJobs(kind: JobKind, jobs: readonly ScheduledJob[]): number {
     const freeSlots = kind.concurrency - [...running.values()].filter((entry) => entry.kind === kind).length;
     if (freeSlots <= 0) return MAX_WAIT_MS;
     const now = Date.now();
@@ -131,7 +134,7 @@ export async function runSchedule(deps: ScheduleDeps, signal: AbortSignal): Prom
   }
 
   /** Lists and starts the jobs of all kinds. Returns the milliseconds until the next pass. */
-  async function runPass(current: View): Promise<number> {
+  async function runPass(current: ClusterView): Promise<number> {
     let next = MAX_WAIT_MS;
     for (const kind of kinds) {
       try {
@@ -175,7 +178,7 @@ export async function runSchedule(deps: ScheduleDeps, signal: AbortSignal): Prom
   }
 
   async function watchKinds(until: AbortSignal): Promise<void> {
-    const wake = async ({ changes }: Kind) => {
+    const wake = async ({ changes }: JobKind) => {
       for await (const _ of changes?.(until) ?? []) woken.set();
     };
     await Promise.all(kinds.map(wake));

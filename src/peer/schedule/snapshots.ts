@@ -1,9 +1,9 @@
-import { snapshotEvery, writtenOn } from '../../app/definition/schedules.ts';
-import { recordedIn, type View } from '../../cluster/view.ts';
+import { snapshotIntervalMs, volumesWrittenOn } from '../../app/definition/schedules.ts';
+import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { newestOf } from '../../volumes/snapshot-name.ts';
-import type { Store } from '../../volumes/store.ts';
-import type { Kind } from './schedule.ts';
+import { newestSnapshotOf } from '../../volumes/snapshot-name.ts';
+import type { VolumeStore } from '../../volumes/store.ts';
+import type { JobKind } from './schedule.ts';
 
 /** A volume that this node snapshots periodically. */
 interface VolumeToSnapshot {
@@ -14,9 +14,9 @@ interface VolumeToSnapshot {
   every: number;
 }
 
-export interface SnapshotDeps {
+export interface SnapshotJobDeps {
   node: string;
-  store: Pick<Store, 'snapshots'>;
+  store: Pick<VolumeStore, 'snapshots'>;
   /** Returns the new snapshot's name, or null if the volume is unchanged since the newest one. */
   snapshot: (volume: string, signal: AbortSignal) => Promise<string | null>;
   logger: Logger;
@@ -31,7 +31,7 @@ const FIRST_RUN_SPREAD_MS = 10_000;
  * Snapshots the volumes that apps write to on this node, each at its own interval and only if it
  * has changed.
  */
-export function snapshots({ node, store, snapshot, logger }: SnapshotDeps): Kind {
+export function snapshotJobs({ node, store, snapshot, logger }: SnapshotJobDeps): JobKind {
   /** For each job's key, the start of the current interval. */
   let intervalStarts = new Map<string, number>();
 
@@ -40,10 +40,10 @@ export function snapshots({ node, store, snapshot, logger }: SnapshotDeps): Kind
    */
   function firstIntervalStart(
     { volume, every }: VolumeToSnapshot,
-    all: Awaited<ReturnType<Store['snapshots']>>,
+    all: Awaited<ReturnType<VolumeStore['snapshots']>>,
   ): number {
     const complete = all.filter((each) => each.volume === volume && each.subvolume.readonly);
-    const at = newestOf(complete)?.at;
+    const at = newestSnapshotOf(complete)?.at;
     return at == null
       ? Date.now() - every + Math.random() * Math.min(FIRST_RUN_SPREAD_MS, every / 10)
       : at / 1000;
@@ -55,7 +55,7 @@ export function snapshots({ node, store, snapshot, logger }: SnapshotDeps): Kind
     concurrency: 2,
     jobs: async (view) => {
       const keyOf = ({ app, volume }: VolumeToSnapshot) => JSON.stringify([app, volume]);
-      const jobs = snapshotJobs(node, view).map((job) => ({ job, key: keyOf(job) }));
+      const jobs = volumesToSnapshot(node, view).map((job) => ({ job, key: keyOf(job) }));
       const all = jobs.some(({ key }) => !intervalStarts.has(key)) ? await store.snapshots() : [];
       // A clock that was set back must not postpone the snapshot. The capped time is stored,
       // because a time that is recomputed from now would never be reached.
@@ -81,10 +81,10 @@ export function snapshots({ node, store, snapshot, logger }: SnapshotDeps): Kind
   };
 }
 
-export function snapshotJobs(node: string, view: View): VolumeToSnapshot[] {
-  return recordedIn(view).flatMap(({ name, index, record }) =>
-    writtenOn(node, record)
-      .map((volume) => ({ app: name, index, volume, every: snapshotEvery(record, volume) }))
+export function volumesToSnapshot(node: string, view: ClusterView): VolumeToSnapshot[] {
+  return recordedAppsIn(view).flatMap(({ name, index, record }) =>
+    volumesWrittenOn(node, record)
+      .map((volume) => ({ app: name, index, volume, every: snapshotIntervalMs(record, volume) }))
       .filter(({ every }) => every > 0),
   );
 }

@@ -1,24 +1,24 @@
 import { randomUUID } from 'node:crypto';
 import { normaliseRepo } from '../../app/identity.ts';
-import { isDone } from '../../app/merge-requests.ts';
+import { isPreviewObsolete } from '../../app/merge-requests.ts';
 import type { AppRecord } from '../../app/record.ts';
-import { recordedIn } from '../../cluster/view.ts';
+import { recordedAppsIn } from '../../cluster/view.ts';
 import type { Git } from '../../git/git.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import type { Handlers } from '../../rpc/handler.ts';
-import type { Snapshot, Store } from '../../volumes/store.ts';
-import type { Follows } from '../follow/follows.ts';
-import type { Job, Kind } from './schedule.ts';
+import type { RpcHandlers } from '../../rpc/handler.ts';
+import type { VolumeSnapshot, VolumeStore } from '../../volumes/store.ts';
+import type { FollowWatcher } from '../follow/follows.ts';
+import type { JobKind, ScheduledJob } from './schedule.ts';
 
-export interface TrialDeps {
+export interface PreviewRemovalDeps {
   node: string;
   git: Pick<Git, 'resolve'>;
-  follows: Pick<Follows, 'get' | 'changes'>;
-  destroy: Handlers['Cluster']['Destroy'];
-  store: Pick<Store, 'snapshots' | 'removeSnapshot'>;
+  follows: Pick<FollowWatcher, 'get' | 'changes'>;
+  destroy: RpcHandlers['Cluster']['Destroy'];
+  store: Pick<VolumeStore, 'snapshots' | 'removeSnapshot'>;
   /** Returns the reason why this node's clock is suspect, or null if nothing contradicts it. */
-  doubt(volume: string, snapshots: readonly Snapshot[]): string | null;
+  doubt(volume: string, snapshots: readonly VolumeSnapshot[]): string | null;
   logger: Logger;
   times?: typeof TIMES_MS;
 }
@@ -30,7 +30,7 @@ const TIMES_MS = { every: 30 * 60_000, retry: { first: 10_000, longest: 10 * 60_
  * Removes previews that have expired, whose merge request is closed or whose branch was deleted.
  * The master of a preview destroys it and deletes its snapshots.
  */
-export function trials(deps: TrialDeps): Kind {
+export function previewRemovalJobs(deps: PreviewRemovalDeps): JobKind {
   const { node, git, follows, destroy, store, doubt: findClockProblem, logger, times = TIMES_MS } = deps;
   /** For each preview, the time of the next branch check, in Unix milliseconds. */
   const nextBranchChecks = new Map<string, number>();
@@ -69,22 +69,25 @@ export function trials(deps: TrialDeps): Kind {
   }
 
   const isClosed = ({ branch, trial: preview }: AppRecord): boolean =>
-    isDone(follows.get().get(preview?.of ?? '')?.requests ?? [], { branch, until: preview?.until ?? 0 });
+    isPreviewObsolete(follows.get().get(preview?.of ?? '')?.requests ?? [], {
+      branch,
+      until: preview?.until ?? 0,
+    });
 
   return {
     failure: 'Cannot remove the preview',
     concurrency: 1,
     changes: follows.changes,
     jobs: (view) => {
-      const recorded = recordedIn(view);
+      const recorded = recordedAppsIn(view);
       const all = new Map(recorded.map(({ name, record }) => [name, record]));
-      return recorded.flatMap(({ name: app, record }): Job[] => {
+      return recorded.flatMap(({ name: app, record }): ScheduledJob[] => {
         const { trial: preview, master } = record;
         if (!preview || master !== node) return [];
         const until = preview.until || Number.POSITIVE_INFINITY;
         const branchCheckAt = nextBranchChecks.get(app) ?? Date.now() + Math.random() * times.every;
         nextBranchChecks.set(app, branchCheckAt);
-        const run: Job['run'] = async (signal) => {
+        const run: ScheduledJob['run'] = async (signal) => {
           const isMerged = isClosed(record);
           const isOver = isMerged || Date.now() >= until;
           for (const volume of isOver && !isMerged ? record.volumes : [])

@@ -2,19 +2,19 @@ import { randomUUID } from 'node:crypto';
 import { chmod, chown, mkdir, readdir, rename, rm, statfs, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { z } from 'zod';
-import { servicesOn } from '../../app/definition/balanced.ts';
+import { balancedServicesOn } from '../../app/definition/balanced.ts';
 import { projectOf } from '../../app/identity.ts';
-import { recordOf, type View } from '../../cluster/view.ts';
+import { type ClusterView, recordOf } from '../../cluster/view.ts';
 import type { SecretFile, SecretFiles } from '../../docker/compose/secret-files.ts';
-import { variableLine } from '../../docker/compose/secret-variables.ts';
-import { type Check, type Finding, ok, warning } from '../../doctor/check.ts';
-import type { Host } from '../../engine/actions/host-ready.ts';
+import { formatEnvFileLine } from '../../docker/compose/secret-variables.ts';
+import { type Check, type Finding, okFinding, warningFinding } from '../../doctor/check.ts';
+import type { HostProbe } from '../../engine/actions/host-ready.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { hasCode, writeIfChanged } from '../../lib/files.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { loadState, mayBeLost } from '../../lib/state-file.ts';
-import type { Holder } from '../../secrets/cipher.ts';
-import type { Kept } from '../../secrets/kept.ts';
+import { loadState, logStateLoss } from '../../lib/state-file.ts';
+import type { SecretHolder } from '../../secrets/cipher.ts';
+import type { StoredSecret } from '../../secrets/kept.ts';
 import type { Vault } from '../../secrets/vault.ts';
 
 /** The kernel's magic numbers of `tmpfs` and `ramfs`. */
@@ -49,7 +49,7 @@ interface SecretFilesDeps {
    */
   state: string;
   vault: Pick<Vault, 'find' | 'open' | 'list' | 'holders'>;
-  view: () => View | undefined;
+  view: () => ClusterView | undefined;
   /** Queries Docker for whether a project has containers on this node, running or not. */
   hasContainers: (project: string) => Promise<boolean>;
   logger: Pick<Logger, 'warn' | 'error' | 'info'>;
@@ -62,12 +62,15 @@ export interface NodeSecretFiles extends SecretFiles {
    * Returns the names of the secrets that are not set. Throws if the others could not be provided
    * on this node.
    */
-  missing: Host['missingSecrets'];
+  missing: HostProbe['missingSecrets'];
   /**
    * Runs `work` with a temporary in-memory directory for the secrets of an app's copy, named after
    * the copy's project. `put` writes a file there in the form that the app would receive.
    */
-  withTempDirectory<T>(project: string, work: (directory: string, put: WriteSecret) => Promise<T>): Promise<T>;
+  withTempDirectory<T>(
+    project: string,
+    work: (directory: string, put: WriteSecret) => Promise<T>,
+  ): Promise<T>;
   /** Removes the secrets of the apps that are no longer on this node. */
   sweep(): Promise<void>;
   /** The doctor check of whether this node could start an app with secrets. */
@@ -105,23 +108,23 @@ export function createSecretFiles(deps: SecretFilesDeps): NodeSecretFiles {
     const exists = (await readdir(dirname(directory))).includes(basename(directory));
     try {
       await assertInMemory(exists ? directory : dirname(directory));
-      return ok('decrypted secrets are stored in memory');
+      return okFinding('decrypted secrets are stored in memory');
     } catch (thrown) {
       const { message, hint = '' } = asCoveyError(thrown);
-      return warning(`apps with secrets cannot start on this node: ${message}`, hint);
+      return warningFinding(`apps with secrets cannot start on this node: ${message}`, hint);
     }
   }
 
   /** Reads the encrypted secrets from Consul, or from the cache if Consul does not respond. */
   async function find(
-    holder: Holder,
+    holder: SecretHolder,
     files: readonly SecretFile[],
     signal: AbortSignal,
-  ): Promise<Map<string, Kept>> {
+  ): Promise<Map<string, StoredSecret>> {
     const { app } = holder;
     const project = projectOf(app);
     const timeout = AbortSignal.any([signal, AbortSignal.timeout(CONSUL_TIMEOUT_MS)]);
-    const found = new Map<string, Kept>();
+    const found = new Map<string, StoredSecret>();
     try {
       for (const name of new Set(files.map((file) => file.name))) {
         const stored = await vault.find({ ...holder, name }, timeout);
@@ -133,7 +136,7 @@ export function createSecretFiles(deps: SecretFilesDeps): NodeSecretFiles {
       const { code, message } = asCoveyError(thrown);
       // Without a leader, Consul blocks the request for longer than the timeout.
       if (!timeout.aborted && code !== 'unavailable' && code !== 'timeout') throw thrown;
-      const loss = mayBeLost(logger, 'the app cannot start until Consul responds');
+      const loss = logStateLoss(logger, 'the app cannot start until Consul responds');
       const cached = (await loadState(cacheFileOf(project), { schema: cacheSchema, loss })) ?? {};
       if (!files.every(({ name, optional }) => optional || name in cached)) throw thrown;
       logger.warn(
@@ -145,7 +148,7 @@ export function createSecretFiles(deps: SecretFilesDeps): NodeSecretFiles {
   }
 
   async function writeSecrets(
-    holder: Holder,
+    holder: SecretHolder,
     files: readonly SecretFile[],
     signal: AbortSignal,
   ): Promise<void> {
@@ -173,7 +176,7 @@ export function createSecretFiles(deps: SecretFilesDeps): NodeSecretFiles {
     if (current === undefined) return;
     const localProjects = current.apps.flatMap((app) => {
       const isLocal =
-        !('record' in app) || app.record.master === node || servicesOn(node, app.record).length > 0;
+        !('record' in app) || app.record.master === node || balancedServicesOn(node, app.record).length > 0;
       return isLocal ? [projectOf(app.name)] : [];
     });
     const cachedProjects = (await readdir(cacheDir).catch(emptyIfMissing)).map((name) =>
@@ -267,7 +270,8 @@ export function createSecretFiles(deps: SecretFilesDeps): NodeSecretFiles {
  */
 function envFileLineOf(name: string, value: Buffer): Buffer {
   const text = value.toString();
-  if (Buffer.from(text).equals(value) && !text.includes('\0')) return Buffer.from(variableLine(name, text));
+  if (Buffer.from(text).equals(value) && !text.includes('\0'))
+    return Buffer.from(formatEnvFileLine(name, text));
   throw new CoveyError(
     'invalid',
     `The secret ${name} cannot be used as an environment variable because its value is not text.`,

@@ -6,32 +6,36 @@ import { joinSentences } from '../../lib/output-block.ts';
 import { poll } from '../../lib/retry.ts';
 import { connectionTo, type PeerDirectory } from '../../rpc/peer-client.ts';
 import { peerMethods } from '../../rpc/proto.ts';
-import { keyOf, newKey, type SecretKey } from '../../secrets/cipher.ts';
-import { parseAgreed } from '../../secrets/kept.ts';
+import { generateSecretKey, type SecretKey, secretKeyFromBytes } from '../../secrets/cipher.ts';
+import { parseActiveSecretKey } from '../../secrets/kept.ts';
 import type { Keyring } from '../../secrets/keyring.ts';
-import type { Keys } from '../../secrets/vault.ts';
-import { type Asking, askOthers, LOOKS, liveOthers } from '../others.ts';
+import type { SecretKeys } from '../../secrets/vault.ts';
+import { fetchFromAnyNode, listOtherLiveNodes, type OtherNodesDeps, PEER_POLL_TIMES_MS } from '../others.ts';
 
 /** The deadlines for reading a key from a node, and for making a node fetch one from here. */
 const DEADLINE_MS = { give: 5_000, take: 10_000 };
 
 /** Exchanges encryption keys with other nodes. Errors: those of a gRPC call. */
-export interface KeyGivers {
+export interface SecretKeyClient {
   /**
    * Fetches a key. Errors: also `not-found` if the node does not have it, and `invalid` if the node
    * sends another key.
    */
   fetch(node: string, fingerprint: string, signal: AbortSignal): Promise<SecretKey>;
   /** Resolves once the node has the key, which it fetches from the node `from` if necessary. */
-  requestFetch(node: string, request: { fingerprint: string; from: string }, signal: AbortSignal): Promise<void>;
+  requestFetch(
+    node: string,
+    request: { fingerprint: string; from: string },
+    signal: AbortSignal,
+  ): Promise<void>;
 }
 
-export function createKeyGivers(peers: PeerDirectory): KeyGivers {
+export function createSecretKeyClient(peers: PeerDirectory): SecretKeyClient {
   return {
     fetch: async (node, fingerprint, signal) => {
       const peer = await connectionTo(peers, node);
       const options = { signal, deadline: DEADLINE_MS.give };
-      const key = keyOf((await peer.call(peerMethods.SecretKey, { fingerprint }, options)).key);
+      const key = secretKeyFromBytes((await peer.call(peerMethods.SecretKey, { fingerprint }, options)).key);
       if (key.fingerprint === fingerprint) return key;
       throw new CoveyError(
         'invalid',
@@ -45,24 +49,24 @@ export function createKeyGivers(peers: PeerDirectory): KeyGivers {
   };
 }
 
-interface NodeSecretKeysDeps extends Asking {
+interface NodeSecretKeysDeps extends OtherNodesDeps {
   ring: Keyring;
-  client: KeyGivers;
+  client: SecretKeyClient;
   kv: Pick<Kv, 'get'>;
   logger: Pick<Logger, 'warn' | 'info'>;
-  times?: typeof LOOKS;
+  times?: typeof PEER_POLL_TIMES_MS;
 }
 
 /** Manages the encryption keys for secrets on this node, and distributes them between nodes. */
-export interface NodeKeys extends Keys {
+export interface NodeSecretKeys extends SecretKeys {
   /** Fetches a key from the node `from`, unless this node has it. */
   take(fingerprint: string, from: string, signal: AbortSignal): Promise<void>;
   /** Keeps fetching the keys that the cluster uses, until the signal aborts. */
   run(signal: AbortSignal): Promise<void>;
 }
 
-export function createNodeKeys(deps: NodeSecretKeysDeps): NodeKeys {
-  const { node, ring, client, kv, logger, times = LOOKS } = deps;
+export function createNodeSecretKeys(deps: NodeSecretKeysDeps): NodeSecretKeys {
+  const { node, ring, client, kv, logger, times = PEER_POLL_TIMES_MS } = deps;
 
   async function store(key: SecretKey): Promise<SecretKey> {
     await ring.add(key);
@@ -74,7 +78,7 @@ export function createNodeKeys(deps: NodeSecretKeysDeps): NodeKeys {
     const own = await ring.find(fingerprint);
     if (own) return own;
     const fetchFrom = (name: string) => client.fetch(name, fingerprint, signal);
-    const result = await askOthers(deps, first, fetchFrom, signal);
+    const result = await fetchFromAnyNode(deps, first, fetchFrom, signal);
     if ('given' in result) return store(result.given);
     throw new CoveyError(
       'unavailable',
@@ -91,7 +95,7 @@ export function createNodeKeys(deps: NodeSecretKeysDeps): NodeKeys {
   async function fetchActiveKeys(signal: AbortSignal): Promise<boolean> {
     const entry = await kv.get(SECRET_KEY, { signal });
     if (entry === undefined) return true;
-    const { fingerprint, next, node: first } = parseAgreed(entry.value);
+    const { fingerprint, next, node: first } = parseActiveSecretKey(entry.value);
     for (const each of next === undefined ? [fingerprint] : [fingerprint, next])
       await getKey(each, signal, first);
     return true;
@@ -99,13 +103,13 @@ export function createNodeKeys(deps: NodeSecretKeysDeps): NodeKeys {
 
   return {
     of: (fingerprint, signal) => getKey(fingerprint, signal),
-    make: () => store(newKey()),
+    make: () => store(generateSecretKey()),
     take: async (fingerprint, from, signal) => {
       if ((await ring.find(fingerprint)) === undefined)
         await store(await client.fetch(from, fingerprint, signal));
     },
     spread: async (fingerprint, signal) => {
-      const attempts = (await liveOthers(deps)).map(async (name) => {
+      const attempts = (await listOtherLiveNodes(deps)).map(async (name) => {
         try {
           await client.requestFetch(name, { fingerprint, from: node }, signal);
           return [];

@@ -1,7 +1,7 @@
-import type { View } from '../../cluster/view.ts';
+import type { ClusterView } from '../../cluster/view.ts';
 import type { Config } from '../../config/schema.ts';
 import type { Kv } from '../../consul/kv.ts';
-import type { Members } from '../../consul/members.ts';
+import type { ConsulMembers } from '../../consul/members.ts';
 import type { Engine } from '../../docker/engine.ts';
 import type { SecretKeyDeps } from '../../handlers/secrets/key.ts';
 import { asCoveyError } from '../../lib/errors.ts';
@@ -11,34 +11,34 @@ import type { PeerDirectory } from '../../rpc/peer-client.ts';
 import { openKeyring } from '../../secrets/keyring.ts';
 import { createVault, type Vault } from '../../secrets/vault.ts';
 import { createSecretFiles, type NodeSecretFiles } from './files.ts';
-import { createKeyGivers, createNodeKeys } from './keys.ts';
+import { createNodeSecretKeys, createSecretKeyClient } from './keys.ts';
 
 /** The components that store the secrets of apps and provide them on this node. */
-export interface Secrets {
+export interface NodeSecrets {
   vault: Vault;
   files: NodeSecretFiles;
   here: SecretKeyDeps;
   run(signal: AbortSignal): Promise<void>;
 }
 
-export function createSecrets(
+export function createNodeSecrets(
   deps: PeerDirectory & {
     config: Pick<Config, 'node' | 'run' | 'state'>;
     encrypted: boolean;
     kv: Kv;
-    members: Pick<Members, 'list'>;
-    view: () => View | undefined;
+    members: Pick<ConsulMembers, 'list'>;
+    view: () => ClusterView | undefined;
     engine: Pick<Engine, 'containers'>;
     /** Fires when the records or the containers change. */
     changes: Pick<Watched<void>, 'changes'>;
     logger: Logger;
   },
-): Secrets {
+): NodeSecrets {
   const { config, encrypted, kv, members, view, engine, changes, logger } = deps;
   const { node, run, state } = config;
   const ring = openKeyring(state);
-  const client = createKeyGivers(deps);
-  const keys = createNodeKeys({ node, members: () => members.list(), ring, client, kv, logger });
+  const client = createSecretKeyClient(deps);
+  const keys = createNodeSecretKeys({ node, members: () => members.list(), ring, client, kv, logger });
   const vault = createVault({ node, kv, keys });
   const hasContainers = async (project: string) => (await engine.containers({ project })).length > 0;
   const files = createSecretFiles({ node, run, state, vault, view, hasContainers, logger });

@@ -1,20 +1,20 @@
-import { type RecordedApp, recordedIn, type View } from '../../cluster/view.ts';
+import { type ClusterView, type RecordedApp, recordedAppsIn } from '../../cluster/view.ts';
 import type { Config } from '../../config/schema.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Engine } from '../../docker/engine.ts';
-import { createKeeper, type Keeper, openLeaseFile, type StartAgain } from '../../lease/keeper.ts';
-import { createSigns, type Signs } from '../../lease/signs.ts';
-import { stoppingBy } from '../../lease/stopping.ts';
-import { bootId, type Clock, sinceBoot, whileAwake } from '../../lib/clock.ts';
+import { createLeaseKeeper, type LeaseKeeper, openLeaseFile, type RestartApp } from '../../lease/keeper.ts';
+import { createLeaseObserver, type LeaseObserver } from '../../lease/signs.ts';
+import { createAppStopper } from '../../lease/stopping.ts';
+import { bootId, type Clock, sinceBootClock, whileAwakeClock } from '../../lib/clock.ts';
 import type { Logger } from '../../lib/logger.ts';
 
 export interface NodeLease {
-  keeper: Keeper;
+  keeper: LeaseKeeper;
   /** Observes the leases of the other nodes, using the clock `time`. */
-  signs: Signs;
+  signs: LeaseObserver;
   time: Clock;
   /** Call once the records are available. `start` starts an app as after a boot. */
-  follow(view: () => View | undefined, start: StartAgain): void;
+  follow(view: () => ClusterView | undefined, start: RestartApp): void;
   /** Call when the peer stops, before the connection to Consul is closed. */
   close(): Promise<void>;
 }
@@ -30,11 +30,11 @@ export async function startLease(deps: {
 }): Promise<NodeLease> {
   const { config, kv, engine, logger } = deps;
   const { node } = config;
-  const keeper = createKeeper({
+  const keeper = createLeaseKeeper({
     node,
     kv,
-    stop: stoppingBy(engine, logger),
-    time: sinceBoot,
+    stop: createAppStopper(engine, logger),
+    time: sinceBootClock,
     logger,
     file: await openLeaseFile(config.state, logger),
     boot: await bootId(),
@@ -42,14 +42,17 @@ export async function startLease(deps: {
   const running = keeper.run();
   return {
     keeper,
-    signs: createSigns(whileAwake.now),
-    time: whileAwake,
+    signs: createLeaseObserver(whileAwakeClock.now),
+    time: whileAwakeClock,
     follow: (view, start) => {
-      let last: { view: View | undefined; own: string[] | undefined } = { view: undefined, own: undefined };
+      let last: { view: ClusterView | undefined; own: string[] | undefined } = {
+        view: undefined,
+        own: undefined,
+      };
       // Cached by view, because the keeper calls this for each of possibly thousands of apps.
       const own = () => {
         const current = view();
-        if (current !== last.view) last = { view: current, own: ownApps(node, current) };
+        if (current !== last.view) last = { view: current, own: leasedAppsOf(node, current) };
         return last.own;
       };
       keeper.trackApps(own, start);
@@ -62,12 +65,12 @@ export async function startLease(deps: {
 }
 
 /** Returns this master's apps that have automatic failover and a slave to fail over to. */
-export function ownApps(node: string, view: View | undefined): string[] | undefined {
+export function leasedAppsOf(node: string, view: ClusterView | undefined): string[] | undefined {
   const isCovered = ({ record: { master, slave, takeover } }: RecordedApp) =>
     master === node && slave !== null && takeover;
   return (
     view &&
-    recordedIn(view)
+    recordedAppsIn(view)
       .filter(isCovered)
       .map(({ name }) => name)
   );

@@ -1,15 +1,19 @@
 import { randomUUID } from 'node:crypto';
 import { LEASE_PREFIX } from '../../app/keys.ts';
-import type { Existing } from '../../cluster/records.ts';
-import { recordedIn } from '../../cluster/view.ts';
+import type { ExistingRecord } from '../../cluster/records.ts';
+import { recordedAppsIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { FenceAction } from '../../engine/actions/coordinator.ts';
-import { begunOf, readJournal } from '../../engine/journal.ts';
+import { readJournal, startedStepsOf } from '../../engine/journal.ts';
 import type { Memory } from '../../handlers/status/memory.ts';
-import { reachersOf, situationOf } from '../../handlers/status/takeover-readiness.ts';
-import { CONSUL_LAG, GOSSIP_LAG, SILENT_AFTER } from '../../lease/bounds.ts';
-import { decide } from '../../lease/decision.ts';
-import type { Signs } from '../../lease/signs.ts';
+import { failoverSituationOf, nodesThatReach } from '../../handlers/status/takeover-readiness.ts';
+import {
+  CONSUL_DETECTION_LAG_MS,
+  GOSSIP_DETECTION_LAG_MS,
+  LEASE_OVERDUE_AFTER_MS,
+} from '../../lease/bounds.ts';
+import { decideFailover } from '../../lease/decision.ts';
+import type { LeaseObserver } from '../../lease/signs.ts';
 import { type Lease, leaseKey, parseLease } from '../../lease/value.ts';
 import { type Clock, startDeadline } from '../../lib/clock.ts';
 import { asCoveyError } from '../../lib/errors.ts';
@@ -32,11 +36,11 @@ const LEASE_READ_TIMEOUT_MS = 2_000;
 /** Starting an app puts a heavy load on the machine and its disks. */
 const MAX_CONCURRENT_FAILOVERS = 4;
 
-export interface TakeoverDeps {
+export interface FailoverDeps {
   node: string;
   kv: Pick<Kv, 'get' | 'watch'>;
   memory: Memory;
-  signs: Signs;
+  signs: LeaseObserver;
   /** The clock that `signs` uses. */
   time: Clock;
   /** Returns true if the machine at that address responds in any way. Never throws. */
@@ -48,15 +52,15 @@ export interface TakeoverDeps {
   logger: Pick<Logger, 'warn' | 'error'>;
 }
 
-export async function followLeases(
-  { kv, signs }: Pick<TakeoverDeps, 'kv' | 'signs'>,
+export async function watchLeases(
+  { kv, signs }: Pick<FailoverDeps, 'kv' | 'signs'>,
   signal: AbortSignal,
 ): Promise<void> {
   for await (const { entries } of kv.watch(LEASE_PREFIX, signal)) signs.updateLeases(entries);
 }
 
 /** Fails over this slave's apps when their master is lost. Runs until the signal aborts. */
-export async function takeOverWhenLost(deps: TakeoverDeps, signal: AbortSignal): Promise<void> {
+export async function runAutomaticFailovers(deps: FailoverDeps, signal: AbortSignal): Promise<void> {
   const { memory, node, logger } = deps;
   const running = new Map<string, Promise<void>>();
   /** Suppresses repeated log messages for an app. */
@@ -64,15 +68,15 @@ export async function takeOverWhenLost(deps: TakeoverDeps, signal: AbortSignal):
   const probing = new Set<string>();
 
   function checkMasters(): void {
-    const apps = recordedIn(memory.view()).filter(({ record }) => record.takeover);
+    const apps = recordedAppsIn(memory.view()).filter(({ record }) => record.takeover);
     for (const master of new Set(apps.map(({ record }) => record.master))) {
       recordSignsOfLife(deps, master);
       void probeMaster(master);
     }
     for (const app of apps.filter(({ record }) => record.slave === node)) {
-      const situation = running.has(app.name) ? undefined : situationOf(memory, app, Date.now());
+      const situation = running.has(app.name) ? undefined : failoverSituationOf(memory, app, Date.now());
       if (situation === undefined) continue;
-      const decision = decide(situation);
+      const decision = decideFailover(situation);
       if (decision.verdict !== 'take over')
         warnOnce(app.name, decision.verdict === 'refuse' ? decision.why : '');
       else if (running.size < MAX_CONCURRENT_FAILOVERS)
@@ -88,7 +92,7 @@ export async function takeOverWhenLost(deps: TakeoverDeps, signal: AbortSignal):
     const { signs, time } = deps;
     const address = memory.members().find(({ name }) => name === master)?.address;
     const silentFor = signs.leaseOf(master)?.silentFor ?? 0;
-    if (address === undefined || silentFor < SILENT_AFTER || probing.has(master)) return;
+    if (address === undefined || silentFor < LEASE_OVERDUE_AFTER_MS || probing.has(master)) return;
     probing.add(master);
     const now = time.now();
     if (await deps.answers(address)) signs.markAlive(master, now);
@@ -103,12 +107,12 @@ export async function takeOverWhenLost(deps: TakeoverDeps, signal: AbortSignal):
   }
 
   /** Attempts the failover, and waits before it returns if that fails. Never throws. */
-  async function failOver(app: Existing): Promise<void> {
+  async function failOver(app: ExistingRecord): Promise<void> {
     const { name, record } = app;
     try {
       const unfinishedOn = await unfinishedNode(deps, app, signal);
-      const situation = situationOf(memory, app, Date.now());
-      const decision = situation && decide({ ...situation, unfinishedOn });
+      const situation = failoverSituationOf(memory, app, Date.now());
+      const decision = situation && decideFailover({ ...situation, unfinishedOn });
       const observed = memory.lease(record.master);
       if (situation === undefined || decision?.verdict !== 'take over' || observed === undefined) {
         warnOnce(name, decision?.verdict === 'refuse' ? decision.why : '');
@@ -143,15 +147,16 @@ export async function takeOverWhenLost(deps: TakeoverDeps, signal: AbortSignal):
 }
 
 /** Records signs of life from Consul and gossip. Both lag, so the signs are backdated. */
-function recordSignsOfLife({ memory, signs, time }: TakeoverDeps, master: string): void {
+function recordSignsOfLife({ memory, signs, time }: FailoverDeps, master: string): void {
   const isAlive = memory.members().some(({ name, state }) => name === master && state === 'alive');
-  if (isAlive && memory.consulAnswers()) signs.markAlive(master, time.now() - CONSUL_LAG);
-  if (reachersOf(memory, master).length > 0) signs.markAlive(master, time.now() - GOSSIP_LAG);
+  if (isAlive && memory.consulAnswers()) signs.markAlive(master, time.now() - CONSUL_DETECTION_LAG_MS);
+  if (nodesThatReach(memory, master).length > 0)
+    signs.markAlive(master, time.now() - GOSSIP_DETECTION_LAG_MS);
 }
 
 /** Returns true if Consul's leader has the same lease as the one that was last observed. */
 async function isLeaseUnchanged(
-  { kv, time }: TakeoverDeps,
+  { kv, time }: FailoverDeps,
   master: string,
   { incarnation, counter }: Lease,
   signal: AbortSignal,
@@ -166,13 +171,13 @@ async function isLeaseUnchanged(
 
 /** Returns the master or a dead node, if an uncommitted operation has started a step there. */
 async function unfinishedNode(
-  { kv, memory }: TakeoverDeps,
-  { name, record }: Existing,
+  { kv, memory }: FailoverDeps,
+  { name, record }: ExistingRecord,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const entry = (await readJournal(kv, name, signal))?.entry;
   if (entry === undefined || entry.committed) return undefined;
   const live = memory.members().flatMap((member) => (member.state === 'alive' ? [member.name] : []));
-  const nodes = begunOf(entry).map(({ step }) => step.node);
+  const nodes = startedStepsOf(entry).map(({ step }) => step.node);
   return nodes.find((node) => node === record.master || !live.includes(node));
 }

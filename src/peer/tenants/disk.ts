@@ -1,8 +1,16 @@
-import type { Limits } from '../../access/people.ts';
+import type { TenantLimits } from '../../access/people.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
-import { keptRepository } from '../../docker/images/image-name.ts';
-import { type Check, checks, error, type Finding, ok, together, warning } from '../../doctor/check.ts';
-import { run } from '../../lib/command.ts';
+import { retainedImageRepository } from '../../docker/images/image-name.ts';
+import {
+  type Check,
+  combineFindings,
+  defineChecks,
+  errorFinding,
+  type Finding,
+  okFinding,
+  warningFinding,
+} from '../../doctor/check.ts';
+import { runCommand } from '../../lib/command.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sleep.ts';
@@ -27,7 +35,7 @@ interface Usage {
 
 interface Measurement {
   use: Usage;
-  limits: Limits;
+  limits: TenantLimits;
 }
 
 export interface TenantDisks {
@@ -44,7 +52,7 @@ export interface TenantDisks {
 export function createTenantDisks(deps: {
   /** Returns the compose projects of each tenant's apps, according to the records. */
   projects(): ReadonlyMap<string, readonly string[]>;
-  limits(tenant: string, signal: AbortSignal): Promise<Limits>;
+  limits(tenant: string, signal: AbortSignal): Promise<TenantLimits>;
   containers(): readonly Pick<Container, 'project' | 'mounts'>[];
   engine: Pick<Engine, 'imageSizes' | 'writtenBytes'>;
   logger: Pick<Logger, 'warn'>;
@@ -61,7 +69,7 @@ export function createTenantDisks(deps: {
     );
     const sizes = new Map<string, number>();
     for (const project of tenantProjects)
-      for (const [id, size] of await engine.imageSizes(keptRepository(project), { signal }))
+      for (const [id, size] of await engine.imageSizes(retainedImageRepository(project), { signal }))
         sizes.set(id, size);
     let written = 0;
     if (quotas.disk !== undefined)
@@ -76,25 +84,25 @@ export function createTenantDisks(deps: {
 
   return {
     async assertRoom(tenant, signal) {
-      const isOverQuota = (measurement: Measurement) => judge(tenant, measurement).state === 'error';
+      const isOverQuota = (measurement: Measurement) => checkDiskQuota(tenant, measurement).state === 'error';
       const last = measurements.get(tenant);
       if (last && !isOverQuota(last)) return;
       // The tenant may have freed space since the last measurement, or may be new on this node.
       const measurement = await measure(tenant, signal);
       measurements.set(tenant, measurement);
       if (!isOverQuota(measurement)) return;
-      const { found, hint } = judge(tenant, measurement);
+      const { found, hint } = checkDiskQuota(tenant, measurement);
       throw new CoveyError('refused', `Cannot deploy an app of a tenant who is over quota: ${found}.`, {
         hint,
       });
     },
 
-    checks: checks('Run `docker logs covey-peer` to see the cause.', {
+    checks: defineChecks('Run `docker logs covey-peer` to see the cause.', {
       'disk of tenants': async () =>
-        together(
+        combineFindings(
           [...measurements]
-            .map(([tenant, each]) => judge(tenant, each))
-            .concat(ok('all tenants are within their quotas')),
+            .map(([tenant, each]) => checkDiskQuota(tenant, each))
+            .concat(okFinding('all tenants are within their quotas')),
         ),
     }),
 
@@ -124,17 +132,17 @@ export function createTenantDisks(deps: {
 }
 
 /** Compares a tenant's usage with the quotas. Exported for its test. */
-export function judge(tenant: string, { use, limits }: Measurement): Finding {
+export function checkDiskQuota(tenant: string, { use, limits }: Measurement): Finding {
   const findings = (['disk', 'images'] as const).flatMap((kind) => {
     const limit = limits[kind];
     if (limit === undefined) return [];
     const subject = kind === 'disk' ? 'volumes and containers' : 'images';
     const found = `the ${subject} of ${tenant} use ${formatGib(use[kind])} of ${formatGib(limit)} GiB on this node`;
-    if (use[kind] < limit * WARNING_FRACTION) return ok(found);
+    if (use[kind] < limit * WARNING_FRACTION) return okFinding(found);
     const hint = `Free up space in the apps of ${tenant}, or raise the quota with \`covey user set\`.`;
-    return use[kind] > limit ? error(found, hint) : warning(found, hint);
+    return use[kind] > limit ? errorFinding(found, hint) : warningFinding(found, hint);
   });
-  return together(findings);
+  return combineFindings(findings);
 }
 
 const formatGib = (bytes: number): string => (bytes / GIB).toFixed(1);
@@ -146,7 +154,7 @@ const formatGib = (bytes: number): string => (bytes / GIB).toFixed(1);
 async function diskUsageOf(directories: readonly string[], signal: AbortSignal): Promise<number> {
   if (directories.length === 0) return 0;
   const du = ['du', '--summarize', '--total', '--block-size=1', '--', ...directories];
-  const { stdout } = await run('nice', ['-n', '19', ...du], {
+  const { stdout } = await runCommand('nice', ['-n', '19', ...du], {
     signal,
     accept: [0, 1],
     timeoutMs: MEASURE_TIMEOUT_MS,

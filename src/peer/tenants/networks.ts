@@ -1,13 +1,13 @@
-import { isTenantNetwork, networkOf } from '../../access/people.ts';
-import { bridgeOf } from '../../docker/compose/tenancy.ts';
+import { isTenantNetwork, tenantNetworkOf } from '../../access/people.ts';
+import { tenantBridgeName } from '../../docker/compose/tenancy.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
 import { isPreviewNetwork } from '../../docker/preview/network.ts';
-import { type Check, checks, type Finding, ok, warning } from '../../doctor/check.ts';
+import { type Check, defineChecks, type Finding, okFinding, warningFinding } from '../../doctor/check.ts';
 import { asCoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sleep.ts';
 import type { Watched } from '../../lib/watched.ts';
-import { keyedLock } from '../../volumes/keyed-lock.ts';
+import { createKeyedLock } from '../../volumes/keyed-lock.ts';
 
 /**
  * How long a requested network may stay empty before it is removed. Its containers start in a later
@@ -75,7 +75,7 @@ export function createTenantNetworks({
 }): TenantNetworks {
   /** When each network was last requested. It may not have a container yet. */
   const requestedAt = new Map<string, number>();
-  const withLock = keyedLock();
+  const withLock = createKeyedLock();
   /** Serializes the changes, so that a network that a step has just created is not removed. */
   const serialized = (work: () => Promise<void>, signal: AbortSignal | undefined) =>
     withLock('networks', work, signal);
@@ -115,7 +115,7 @@ export function createTenantNetworks({
         { exists: existing.includes(network), attached: joined.get(network) ?? [] },
         signal,
       );
-    for (const { container, network, aliases } of mistaken(containers)) {
+    for (const { container, network, aliases } of findConflictingAliases(containers)) {
       const { id, links } = container;
       await engine.disconnect(network, id, { signal });
       await engine.connect(network, id, { aliases, links, signal });
@@ -131,16 +131,16 @@ export function createTenantNetworks({
       (each) => isTenantNetwork(each) && !isPreviewNetwork(each),
     );
     const gateway = network && (await engine.gateway(network, { signal }));
-    if (!gateway) return ok('no tenant has an app on this node');
+    if (!gateway) return okFinding('no tenant has an app on this node');
     const argv = ['nc', '-z', '-w', '2', gateway, `${port}`];
     const { exitCode, stderr } = await engine.exec(caddy, argv, { signal });
     if (exitCode === 0)
-      return warning(
+      return warningFinding(
         "tenant containers can reach the node's own ports and the ports that other apps publish",
         FIREWALL_HINT,
       );
     const isConclusive = exitCode === 1 && !/usage/i.test(stderr);
-    return ok(
+    return okFinding(
       isConclusive
         ? "tenant containers cannot reach the node's own ports"
         : `not checked: \`nc -z\` is not available in ${caddy}`,
@@ -148,14 +148,14 @@ export function createTenantNetworks({
   }
 
   return {
-    checks: checks(FIREWALL_HINT, { 'ports for tenants': checkPorts }),
+    checks: defineChecks(FIREWALL_HINT, { 'ports for tenants': checkPorts }),
 
     join: (tenant, signal) => {
-      const network = networkOf(tenant);
+      const network = tenantNetworkOf(tenant);
       const work = async () => {
         requestedAt.set(network, Date.now());
         if (!(await engine.networks({ signal })).includes(network))
-          await engine.createNetwork(network, { bridge: bridgeOf(network), signal });
+          await engine.createNetwork(network, { bridge: tenantBridgeName(network), signal });
         await connectCaddy(network, signal);
       };
       return serialized(work, signal);
@@ -190,7 +190,7 @@ export function createTenantNetworks({
  * alias, each with the aliases that it may keep. While the other container is down, Caddy would
  * send its requests to the one with the alias.
  */
-export function mistaken(
+export function findConflictingAliases(
   containers: readonly Pick<Container, 'id' | 'name' | 'project' | 'aliases' | 'links'>[],
 ): { container: Pick<Container, 'id' | 'links'>; network: string; aliases: string[] }[] {
   const owners = new Map(containers.map(({ name, project }) => [name.toLowerCase(), project]));

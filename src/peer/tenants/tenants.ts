@@ -1,37 +1,37 @@
-import { type Limits, NO_LIMITS, parseUser } from '../../access/people.ts';
+import { NO_LIMITS, parseUser, type TenantLimits } from '../../access/people.ts';
 import { projectOf } from '../../app/identity.ts';
 import { USER_PREFIX } from '../../app/keys.ts';
-import { recordedIn, type View } from '../../cluster/view.ts';
+import { type ClusterView, recordedAppsIn } from '../../cluster/view.ts';
 import type { Kv } from '../../consul/kv.ts';
 import { limitCgroup } from '../../docker/cgroup.ts';
 import type { Container, Engine } from '../../docker/engine.ts';
-import type { Tenants } from '../../engine/actions/admit.ts';
+import type { NodeTenants } from '../../engine/actions/admit.ts';
 import type { Logger } from '../../lib/logger.ts';
 import type { Watched } from '../../lib/watched.ts';
 import { createTenantDisks, type TenantDisks } from './disk.ts';
 import type { TenantNetworks } from './networks.ts';
 
 /** Creates the isolation and the quotas for tenants' apps on this node. */
-export function createTenants(deps: {
+export function createNodeTenants(deps: {
   kv: Pick<Kv, 'get'>;
-  view(): View | undefined;
+  view(): ClusterView | undefined;
   containers: Pick<Watched<readonly Container[]>, 'get'>;
   engine: Pick<Engine, 'imageSizes' | 'writtenBytes'>;
   networks: Pick<TenantNetworks, 'join'>;
   logger: Logger;
   /** The mount point of the host's cgroups. The peer's container has its own cgroup namespace. */
   cgroups?: string;
-}): Tenants & { disks: TenantDisks } {
+}): NodeTenants & { disks: TenantDisks } {
   const { kv, view, containers, engine, networks, logger, cgroups = '/run/cgroup' } = deps;
 
   /** A removed tenant has no limits, and their apps keep running. */
-  async function limits(tenant: string, signal: AbortSignal): Promise<Limits> {
+  async function limits(tenant: string, signal: AbortSignal): Promise<TenantLimits> {
     const found = await kv.get(`${USER_PREFIX}${tenant}`, { signal });
     return (found && parseUser(tenant, found.value).limits) ?? NO_LIMITS;
   }
 
   const ownedProjects = () =>
-    recordedIn(view() ?? { apps: [] }).flatMap(({ name, record: { owner } }) =>
+    recordedAppsIn(view() ?? { apps: [] }).flatMap(({ name, record: { owner } }) =>
       owner ? [{ owner, project: projectOf(name) }] : [],
     );
 

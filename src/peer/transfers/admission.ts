@@ -3,7 +3,7 @@ import { parseRecord } from '../../app/record.ts';
 import type { Kv } from '../../consul/kv.ts';
 import type { Fences } from '../../engine/guards/fences.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { ReceiverDeps } from '../../volumes/transfer/receive.ts';
+import type { VolumeReceiverDeps } from '../../volumes/transfer/receive.ts';
 
 /**
  * Returns the check that admits a sender of snapshots. It admits an operation that holds the app's
@@ -11,11 +11,11 @@ import type { ReceiverDeps } from '../../volumes/transfer/receive.ts';
  * decides. It is read from Consul's leader, because a master that was partitioned and replaced has
  * an outdated view. Without Consul, no replica is accepted.
  */
-export function admission(deps: {
+export function createSnapshotAdmission(deps: {
   node: string;
   kv: Pick<Kv, 'get'>;
   fences: Fences;
-}): ReceiverDeps['admit'] {
+}): VolumeReceiverDeps['admit'] {
   const { node, kv, fences } = deps;
   return async ({ app, fence, volume, from }) => {
     if (fence !== null) return fences.pass(app, fence);

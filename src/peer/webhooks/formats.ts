@@ -2,7 +2,7 @@ import { createHmac } from 'node:crypto';
 import type { WebhookFormat } from '../../config/kinds.ts';
 
 /** A webhook message. Its `id` stays the same when it is retried. */
-export interface Message {
+export interface WebhookMessage {
   id: string;
   kind: string;
   /**
@@ -28,7 +28,7 @@ interface WebhookTarget {
 }
 
 /** Builds the HTTP request for a message in the receiver's format. */
-export const requestFor = (receiver: WebhookTarget, message: Message): WebhookRequest =>
+export const buildWebhookRequest = (receiver: WebhookTarget, message: WebhookMessage): WebhookRequest =>
   formats[receiver.format](receiver, message);
 
 const JSON_TYPE = { 'Content-Type': 'application/json' };
@@ -42,7 +42,7 @@ const truncate = (text: string): string =>
 const bearer = (secret: string | undefined): Record<string, string> =>
   secret === undefined ? {} : { Authorization: `Bearer ${secret}` };
 
-const formats: Record<WebhookFormat, (receiver: WebhookTarget, message: Message) => WebhookRequest> = {
+const formats: Record<WebhookFormat, (receiver: WebhookTarget, message: WebhookMessage) => WebhookRequest> = {
   json: ({ url, secret }, { id, kind, body }) => ({
     method: 'POST',
     url,
@@ -51,7 +51,7 @@ const formats: Record<WebhookFormat, (receiver: WebhookTarget, message: Message)
       ...JSON_TYPE,
       'X-Covey-Kind': kind,
       'X-Covey-Delivery': id,
-      ...(secret !== undefined && { 'X-Covey-Signature': signature(secret, body) }),
+      ...(secret !== undefined && { 'X-Covey-Signature': signWebhookBody(secret, body) }),
     },
   }),
 
@@ -91,6 +91,6 @@ const formats: Record<WebhookFormat, (receiver: WebhookTarget, message: Message)
  * Signs a body the way GitHub does. The receiver computes the same HMAC over the raw body and
  * compares the two.
  */
-export function signature(secret: string, body: string): string {
+export function signWebhookBody(secret: string, body: string): string {
   return `sha256=${createHmac('sha256', secret).update(body).digest('hex')}`;
 }

@@ -8,10 +8,10 @@ import { backoffDelay } from '../../lib/retry.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { version } from '../../lib/version.ts';
 import { createWatched } from '../../lib/watched.ts';
-import { type Message, requestFor } from './formats.ts';
+import { buildWebhookRequest, type WebhookMessage } from './formats.ts';
 
 /** The limits for delivering messages. Times are in milliseconds. */
-export interface Patience {
+export interface WebhookDeliveryLimits {
   timeout: number;
   tries: number;
   /** The delay before the first retry. It doubles with each further failure. */
@@ -21,17 +21,27 @@ export interface Patience {
   maxQueued: number;
 }
 
-export const PATIENCE: Patience = { timeout: 5_000, tries: 8, retryDelay: 1_000, maxAge: 600_000, maxQueued: 1_000 };
+export const WEBHOOK_DELIVERY_LIMITS: WebhookDeliveryLimits = {
+  timeout: 5_000,
+  tries: 8,
+  retryDelay: 1_000,
+  maxAge: 600_000,
+  maxQueued: 1_000,
+};
 
 /** Delivers the messages for one receiver in order, one at a time. */
-export interface Queue {
+export interface WebhookQueue {
   /** Never blocks and never throws. If the queue is full, it drops the oldest message. */
-  push(message: Message): void;
+  push(message: WebhookMessage): void;
   run(signal: AbortSignal): Promise<void>;
 }
 
-export function createQueue(receiver: Receiver, logger: Logger, limits: Patience = PATIENCE): Queue {
-  const waiting: { message: Message; since: number }[] = [];
+export function createWebhookQueue(
+  receiver: WebhookReceiver,
+  logger: Logger,
+  limits: WebhookDeliveryLimits = WEBHOOK_DELIVERY_LIMITS,
+): WebhookQueue {
+  const waiting: { message: WebhookMessage; since: number }[] = [];
   const pushed = createWatched<void>(undefined);
   /** The number of messages dropped since the last successful delivery. */
   let lost = 0;
@@ -55,7 +65,7 @@ export function createQueue(receiver: Receiver, logger: Logger, limits: Patience
   }
 
   async function deliver(
-    { message, since }: { message: Message; since: number },
+    { message, since }: { message: WebhookMessage; since: number },
     signal: AbortSignal,
   ): Promise<void> {
     const deadline = since + limits.maxAge;
@@ -66,7 +76,10 @@ export function createQueue(receiver: Receiver, logger: Logger, limits: Patience
       } catch (thrown) {
         if (signal.aborted) return;
         recordFailure(thrown);
-        const delayMs = backoffDelay(attempt, { first: limits.retryDelay, longest: Number.POSITIVE_INFINITY });
+        const delayMs = backoffDelay(attempt, {
+          first: limits.retryDelay,
+          longest: Number.POSITIVE_INFINITY,
+        });
         const isExhausted = attempt >= limits.tries || Date.now() + delayMs > deadline;
         if (isExhausted || asCoveyError(thrown).code === 'refused') {
           lost += 1;
@@ -104,7 +117,7 @@ export function createQueue(receiver: Receiver, logger: Logger, limits: Patience
   };
 }
 
-export interface Receiver {
+export interface WebhookReceiver {
   url: URL;
   format: WebhookFormat;
   secret: string | undefined;
@@ -116,7 +129,7 @@ export interface Receiver {
  * Returns the name for logs and errors. It is only the origin, because the rest of the URL may be a
  * secret.
  */
-const nameOf = ({ url }: Receiver): string => url.origin;
+const nameOf = ({ url }: WebhookReceiver): string => url.origin;
 
 /** The 4xx statuses for which a retry may succeed. */
 const RETRYABLE_STATUSES = [408, 425, 429];
@@ -125,7 +138,7 @@ const RETRYABLE_STATUSES = [408, 425, 429];
  * Sends a message once, without following redirects. Errors: `unavailable` or `timeout` if a retry
  * may succeed, and `refused` if it will not.
  */
-async function post(receiver: Receiver, message: Message, signal: AbortSignal): Promise<void> {
+async function post(receiver: WebhookReceiver, message: WebhookMessage, signal: AbortSignal): Promise<void> {
   const { statusCode = 0, headers } = await sendRequest(receiver, message, signal);
   const name = nameOf(receiver);
   if (statusCode >= 200 && statusCode < 300) return;
@@ -149,12 +162,12 @@ async function post(receiver: Receiver, message: Message, signal: AbortSignal): 
 }
 
 async function sendRequest(
-  receiver: Receiver,
-  message: Message,
+  receiver: WebhookReceiver,
+  message: WebhookMessage,
   signal: AbortSignal,
 ): Promise<http.IncomingMessage> {
   const { ca } = receiver;
-  const { method, url, headers, body } = requestFor(receiver, message);
+  const { method, url, headers, body } = buildWebhookRequest(receiver, message);
   const options = {
     method,
     agent: false,
@@ -184,7 +197,7 @@ async function sendRequest(
   }
 }
 
-function originOf(location: string | undefined, { url }: Receiver): string {
+function originOf(location: string | undefined, { url }: WebhookReceiver): string {
   return location !== undefined && URL.canParse(location, url.href)
     ? new URL(location, url).origin
     : 'the receiver';

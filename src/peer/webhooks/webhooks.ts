@@ -1,14 +1,28 @@
 import { randomUUID } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import type { Config } from '../../config/schema.ts';
-import { happen, type SeeingDeps } from '../../handlers/status/happen.ts';
+import { type ClusterEventDeps, watchClusterEvents } from '../../handlers/status/happen.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import type { Logger } from '../../lib/logger.ts';
-import { isWanted, type Occurrence, readKinds, type Wanted } from '../../occurrences/occurrence.ts';
-import { ended, isTold, started } from '../../occurrences/operations.ts';
-import { isSender } from '../../occurrences/seen.ts';
-import type { Message } from './formats.ts';
-import { createQueue, PATIENCE, type Patience, type Receiver } from './queue.ts';
+import {
+  type ClusterEvent,
+  type ClusterEventFilter,
+  matchesEventFilter,
+  parseEventKinds,
+} from '../../occurrences/occurrence.ts';
+import {
+  isReportedOperation,
+  operationFinishedEvent,
+  operationStartedEvent,
+} from '../../occurrences/operations.ts';
+import { isWebhookSender } from '../../occurrences/seen.ts';
+import type { WebhookMessage } from './formats.ts';
+import {
+  createWebhookQueue,
+  WEBHOOK_DELIVERY_LIMITS,
+  type WebhookDeliveryLimits,
+  type WebhookReceiver,
+} from './queue.ts';
 
 interface OperationPhase {
   app: string;
@@ -29,34 +43,40 @@ export interface Webhooks {
 }
 
 export function createWebhooks(
-  deps: SeeingDeps & { logger: Logger },
-  settings: readonly Hook[],
-  limits: Patience = PATIENCE,
+  deps: ClusterEventDeps & { logger: Logger },
+  settings: readonly Webhook[],
+  limits: WebhookDeliveryLimits = WEBHOOK_DELIVERY_LIMITS,
 ): Webhooks {
   const { node, logger } = deps;
   const hooks = settings.map(({ filter, receiver }) => {
-    return { wanted: filter, queue: createQueue(receiver, logger, limits) };
+    return { wanted: filter, queue: createWebhookQueue(receiver, logger, limits) };
   });
   let sending: Promise<unknown> | undefined;
 
-  function publish(event: Occurrence): void {
+  function publish(event: ClusterEvent): void {
     for (const { wanted: filter, queue } of hooks)
-      if (isWanted(filter, event)) queue.push(messageOf(event, node));
+      if (matchesEventFilter(filter, event)) queue.push(messageOf(event, node));
   }
 
   return {
     operation: ({ app, kind, requestId: id, by, phase, durationMs: elapsedMs = 0, error }) => {
-      if (!isTold(kind)) return;
+      if (!isReportedOperation(kind)) return;
       const operation = { app, operation: kind, id, by, coordinator: node };
-      if (phase === 'started') publish(started(operation, Date.now()));
-      else publish(ended({ ...operation, outcome: phase, elapsedMs, error: error?.message }, Date.now()));
+      if (phase === 'started') publish(operationStartedEvent(operation, Date.now()));
+      else
+        publish(
+          operationFinishedEvent(
+            { ...operation, outcome: phase, elapsedMs, error: error?.message },
+            Date.now(),
+          ),
+        );
     },
     run: async (signal) => {
       if (hooks.length === 0) return;
       // The queues keep running if the loop below fails and `run` is called again.
       sending ??= Promise.all(hooks.map(({ queue }) => queue.run(signal)));
-      for await (const { occurrence: event, seen } of happen(deps, signal))
-        if (isSender(seen, event)) publish(event);
+      for await (const { occurrence: event, seen } of watchClusterEvents(deps, signal))
+        if (isWebhookSender(seen, event)) publish(event);
       await sending;
     },
   };
@@ -66,18 +86,21 @@ export function createWebhooks(
  * Builds a message whose body is that of `covey watch --json`, plus the sending node and a unique
  * ID.
  */
-function messageOf({ kind, at, app = '', node = '', text, details }: Occurrence, from: string): Message {
+function messageOf(
+  { kind, at, app = '', node = '', text, details }: ClusterEvent,
+  from: string,
+): WebhookMessage {
   const id = randomUUID();
   return { id, kind, text, body: JSON.stringify({ id, from, kind, at, app, node, text, details }) };
 }
 
-export interface Hook {
-  receiver: Receiver;
-  filter: Wanted;
+export interface Webhook {
+  receiver: WebhookReceiver;
+  filter: ClusterEventFilter;
 }
 
-export async function readHooks(settings: Config['webhooks']): Promise<Hook[]> {
-  const hooks: Hook[] = [];
+export async function loadWebhooks(settings: Config['webhooks']): Promise<Webhook[]> {
+  const hooks: Webhook[] = [];
   for (const { url, format, kinds, secret, secretFile, ca } of settings) {
     const receiver = {
       url: new URL(url),
@@ -85,7 +108,7 @@ export async function readHooks(settings: Config['webhooks']): Promise<Hook[]> {
       secret: secretFile === undefined ? secret : (await readSettingFile(secretFile)).trim(),
       ca: ca === undefined ? undefined : await readSettingFile(ca),
     };
-    hooks.push({ receiver, filter: { app: '', node: '', kinds: readKinds(kinds) } });
+    hooks.push({ receiver, filter: { app: '', node: '', kinds: parseEventKinds(kinds) } });
   }
   return hooks;
 }
@@ -94,12 +117,12 @@ export async function readHooks(settings: Config['webhooks']): Promise<Hook[]> {
  * Loads the webhooks. One that cannot be loaded is logged and skipped, so that it does not prevent
  * the peer from starting.
  */
-export async function usableHooks(
+export async function loadUsableWebhooks(
   settings: Config['webhooks'],
   logger: Pick<Logger, 'error'>,
-): Promise<Hook[]> {
+): Promise<Webhook[]> {
   const results = settings.map((setting) =>
-    readHooks([setting]).catch((thrown) => {
+    loadWebhooks([setting]).catch((thrown) => {
       const { message, hint } = asCoveyError(thrown);
       logger.error({ hint }, `Disabled the webhook ${new URL(setting.url).origin}: ${message}`);
       return [];

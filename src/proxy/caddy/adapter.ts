@@ -1,13 +1,13 @@
 import type { CaddyConfig } from './config.ts';
-import { sitesIn, withoutSites, withSites } from './sites.ts';
+import { addCaddySites, extractCaddySites, removeCaddySites } from './sites.ts';
 
 /**
  * A Caddyfile as its common section and one section per app. Joining them with newlines gives the
  * full file.
  */
-export type Pieces = readonly [common: string, ...apps: string[]];
+export type CaddyfileSections = readonly [common: string, ...apps: string[]];
 
-export const wholeOf = (caddyfile: string | Pieces): string =>
+export const joinCaddyfile = (caddyfile: string | CaddyfileSections): string =>
   typeof caddyfile === 'string' ? caddyfile : caddyfile.join('\n');
 
 /**
@@ -16,9 +16,9 @@ export const wholeOf = (caddyfile: string | Pieces): string =>
 const MAX_INCREMENTAL_CHANGES = 8;
 
 /** Converts a Caddyfile to Caddy's JSON configuration. */
-export interface Adapter {
+export interface CaddyfileAdapter {
   /** Throws the errors of `read`. */
-  adapt(sections: Pieces): Promise<CaddyConfig>;
+  adapt(sections: CaddyfileSections): Promise<CaddyConfig>;
   /** Makes the next call adapt the full file. Call it after Caddy has rejected a result. */
   forget(): void;
 }
@@ -30,11 +30,11 @@ export interface Adapter {
  * sites.
  * @param read has Caddy adapt a Caddyfile
  */
-export function createAdapter(read: (caddyfile: string) => Promise<CaddyConfig>): Adapter {
+export function createCaddyfileAdapter(read: (caddyfile: string) => Promise<CaddyConfig>): CaddyfileAdapter {
   let last: { apps: ReadonlySet<string>; config: CaddyConfig } | undefined;
   let base: { common: string; config: CaddyConfig } | undefined;
 
-  const adaptChanges = async ([common, ...apps]: Pieces): Promise<CaddyConfig | undefined> => {
+  const adaptChanges = async ([common, ...apps]: CaddyfileSections): Promise<CaddyConfig | undefined> => {
     if (last === undefined || base?.common !== common) return undefined;
     const now = new Set(apps);
     const before = last.apps;
@@ -47,22 +47,22 @@ export function createAdapter(read: (caddyfile: string) => Promise<CaddyConfig>)
     const { config: commonConfig } = base;
     const sites = (app: string) =>
       read(`${common}\n${app}`)
-        .then((config) => sitesIn(config, commonConfig))
+        .then((config) => extractCaddySites(config, commonConfig))
         .catch(() => undefined); // adapting the full file then reports the error
     const [oldSites, newSites] = await Promise.all([
       Promise.all(removed.map(sites)),
       Promise.all(added.map(sites)),
     ]);
     let config: CaddyConfig | undefined = last.config;
-    for (const each of oldSites) config = config && each && withoutSites(config, each);
-    for (const each of newSites) config = config && each && withSites(config, each);
+    for (const each of oldSites) config = config && each && removeCaddySites(config, each);
+    for (const each of newSites) config = config && each && addCaddySites(config, each);
     return config;
   };
 
   return {
     adapt: async (sections) => {
       const [common, ...apps] = sections;
-      const config = (await adaptChanges(sections)) ?? (await read(wholeOf(sections)));
+      const config = (await adaptChanges(sections)) ?? (await read(joinCaddyfile(sections)));
       if (base?.common !== common) base = { common, config: await read(common) };
       last = { apps: new Set(apps), config };
       return config;

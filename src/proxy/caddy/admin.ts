@@ -4,7 +4,7 @@ import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 
 /** A response of Caddy's admin API. */
-export interface Answer {
+export interface CaddyAdminResponse {
   status: number;
   body: string;
 }
@@ -13,12 +13,12 @@ export interface Answer {
  * Sends a request to Caddy's admin API through its unix socket.
  * @throws CoveyError `unavailable` if Caddy does not respond
  */
-export function askCaddy(
+export function callCaddyAdmin(
   socketPath: string,
   path: string,
   signal: AbortSignal,
   payload?: { type: string; text: string },
-): Promise<Answer> {
+): Promise<CaddyAdminResponse> {
   return new Promise((resolve, reject) => {
     const fail = (cause: unknown) =>
       reject(
@@ -55,7 +55,7 @@ export function askCaddy(
 }
 
 /** @throws CoveyError `invalid` with Caddy's error message if Caddy rejected the request */
-export function assertTaken({ status, body }: Answer): void {
+export function assertCaddyAccepted({ status, body }: CaddyAdminResponse): void {
   if (status >= 300) throw rejectedByCaddy(reason(body));
 }
 
@@ -79,7 +79,7 @@ function reason(body: string): string {
  * Extracts the error from the output of the `caddy` command. Older versions print `Error: …`, and
  * newer ones log a JSON line. If there is neither, returns all lines that are not log entries.
  */
-export function refusalIn(output: string): string {
+export function parseCaddyError(output: string): string {
   const lines = output.split('\n').filter((line) => line.trim() !== '');
   const entries = lines.map((line) => ({ line, logged: logged(line) }));
   const errors = entries.flatMap(({ line, logged }) => {

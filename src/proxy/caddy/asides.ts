@@ -1,9 +1,9 @@
-import { ASIDE_MARK } from '../../render/caddy.ts';
-import { GOES_ON, holdSocket, passSocket } from '../../render/haproxy/hold.ts';
-import { asideName, stayName } from '../cutover/asides.ts';
+import { HOLD_MARKER_VARIABLE } from '../../render/caddy.ts';
+import { forwardSocket, HOLD_RELEASED_STATUS, holdSocket } from '../../render/haproxy/hold.ts';
+import { divertMarkerName, stayMarkerName } from '../cutover/asides.ts';
 
 /** The directories that the routes for request holding use. */
-export interface AsidePaths {
+export interface HoldRoutePaths {
   /** The socket directory, as Caddy sees it. */
   run: string;
   /** The directory of the maintenance page. */
@@ -30,7 +30,7 @@ const FORWARDED_TOO_OFTEN = '1111*';
  * The subrequest is the same for every request. It has no body, and an empty query replaces the
  * original one.
  */
-const SUBREQUEST = { method: 'HEAD', uri: `/{http.vars.${ASIDE_MARK}}?` };
+const SUBREQUEST = { method: 'HEAD', uri: `/{http.vars.${HOLD_MARKER_VARIABLE}}?` };
 
 /**
  * HAProxy listens before requests are diverted to it, but on a reload the old process may release
@@ -60,15 +60,15 @@ const UNAVAILABLE = { handler: 'invoke', name: 'covey-unavailable' };
  * file exists (`proxy/cutover/diversions.ts`). Caddy checks the file on each request, so starting
  * or ending a hold needs no reload and closes no connections.
  */
-export function withWayOut(route: object): object {
+export function withDiversion(route: object): object {
   if (!isObject(route) || !Array.isArray(route.handle)) return route;
   return { ...route, handle: listOf(route.handle).map(withDiversionFirst) };
 }
 
 /** Returns the named routes that a server needs to divert, hold and forward requests. */
-export const asideRoutes = (
+export const namedHoldRoutes = (
   scheme: 'http' | 'https',
-  paths: AsidePaths,
+  paths: HoldRoutePaths,
 ): Readonly<Record<string, unknown>> => ({
   [DIVERT.name]: divertRoute(paths),
   [WAIT.name]: {
@@ -86,7 +86,7 @@ export const asideRoutes = (
  */
 function withDiversionFirst(site: Json): Json {
   const inner = listOf(site.routes);
-  const mark = inner.flatMap(({ handle }) => listOf(handle)).find(isMark);
+  const mark = inner.flatMap(({ handle }) => listOf(handle)).find(isAppMarkerHandler);
   if (mark === undefined) return site;
   const others = inner.map((route) => ({
     ...route,
@@ -97,28 +97,29 @@ function withDiversionFirst(site: Json): Json {
 }
 
 /** Whether the handler sets the variable that identifies a site's app. */
-export const isMark = (handler: Json): boolean => handler.handler === 'vars' && ASIDE_MARK in handler;
+export const isAppMarkerHandler = (handler: Json): boolean =>
+  handler.handler === 'vars' && HOLD_MARKER_VARIABLE in handler;
 
 /** Whether the handler invokes the diversion route. */
-export const isAside = ({ handler, name }: Json): boolean =>
+export const isDivertHandler = ({ handler, name }: Json): boolean =>
   handler === DIVERT.handler && name === DIVERT.name;
 
 /**
  * Returns the route that runs before every site. It restores the headers of a forwarded request,
  * and holds the request if the marker file exists.
  */
-function divertRoute({ run }: AsidePaths): Json {
+function divertRoute({ run }: HoldRoutePaths): Json {
   const wasForwarded = { header: { [FORWARDED_HEADER]: ['1*'] } };
   const routes = [
     { match: [wasForwarded], handle: [{ handler: 'subroute', routes: stripForwardingHeaders }] },
-    { match: [fileExists(run, asideName(HOLD_ID))], handle: [WAIT] },
+    { match: [fileExists(run, divertMarkerName(HOLD_ID))], handle: [WAIT] },
     { match: [wasForwarded], handle: [{ handler: 'headers', request: { delete: [FORWARDED_HEADER] } }] },
   ];
   return { handle: [{ handler: 'subroute', routes }] };
 }
 
 /** The placeholder for the hold ID of the site's app. */
-const HOLD_ID = `{http.vars.${ASIDE_MARK}}`;
+const HOLD_ID = `{http.vars.${HOLD_MARKER_VARIABLE}}`;
 
 const fileExists = (run: string, name: string) => ({ file: { root: run, try_files: [`/${name}`] } });
 
@@ -127,7 +128,7 @@ const fileExists = (run: string, name: string) => ({ file: { root: run, try_file
  * request waits for the peer's response to a subrequest. It then continues to its site unmodified,
  * with its connection, client certificate and unread body.
  */
-function holdHandler(scheme: 'http' | 'https', paths: AsidePaths): Json {
+function holdHandler(scheme: 'http' | 'https', paths: HoldRoutePaths): Json {
   const { run } = paths;
   const hasReachedLimit = { vars: { [`{http.vars.${ATTEMPTS_VARIABLE}}`]: [MAX_ATTEMPTS] } };
   return {
@@ -139,10 +140,10 @@ function holdHandler(scheme: 'http' | 'https', paths: AsidePaths): Json {
     transport: { protocol: 'http', keep_alive: { enabled: false }, versions: ['1.1'], compression: false },
     handle_response: [
       {
-        match: { status_code: [GOES_ON] },
+        match: { status_code: [HOLD_RELEASED_STATUS] },
         routes: [
           {
-            match: [{ not: [fileExists(run, stayName(HOLD_ID))] }],
+            match: [{ not: [fileExists(run, stayMarkerName(HOLD_ID))] }],
             handle: [forwardHandler(scheme, paths)],
             terminal: true,
           },
@@ -187,10 +188,10 @@ const stripForwardingHeaders: Json[] = [
  * Returns the handler that forwards a request to the node that serves the app, or to the current
  * configuration of this node's Caddy.
  */
-function forwardHandler(scheme: 'http' | 'https', { run }: AsidePaths): Json {
+function forwardHandler(scheme: 'http' | 'https', { run }: HoldRoutePaths): Json {
   const proxy = {
     handler: 'reverse_proxy',
-    upstreams: [{ dial: `unix/${passSocket(run, HOLD_ID, scheme)}` }],
+    upstreams: [{ dial: `unix/${forwardSocket(run, HOLD_ID, scheme)}` }],
     load_balancing: RETRY_UNTIL_HAPROXY_LISTENS,
     // The receiving site sees the same address and decides whether to trust it.
     trusted_proxies: ['0.0.0.0/0', '::/0'],

@@ -1,25 +1,25 @@
 import { dirname } from 'node:path';
 import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
-import { caddyPaths } from '../../render/caddy.ts';
-import { withBraces } from '../../render/caddyfile/braces.ts';
-import type { Exec } from '../exec.ts';
+import { defaultCaddyPaths } from '../../render/caddy.ts';
+import { restoreBraces } from '../../render/caddyfile/braces.ts';
+import type { ProxyExec } from '../exec.ts';
 import { createReloadThrottle, type ReloadThrottle } from '../reload-throttle.ts';
-import { together } from '../together.ts';
-import { createAdapter, type Pieces } from './adapter.ts';
-import { askCaddy, assertTaken, refusalIn, rejectedByCaddy } from './admin.ts';
+import { awaitBoth } from '../together.ts';
+import { type CaddyfileSections, createCaddyfileAdapter } from './adapter.ts';
+import { assertCaddyAccepted, callCaddyAdmin, parseCaddyError, rejectedByCaddy } from './admin.ts';
 import {
-  addressesOf,
-  atSlot,
+  CADDY_LISTEN_PATHS,
   type CaddyConfig,
-  configOf,
-  FIRST_LISTEN,
-  IDLE_LIMITS,
-  slotIn,
+  caddyListenAddresses,
+  IDLE_LIMITS_PROBE,
+  parseAdaptResponse,
+  parseListenSlot,
+  prepareCaddyConfig,
 } from './config.ts';
-import { sharedJson } from './json.ts';
-import { withManaged } from './managed.ts';
-import { type Requests, requestsIn, UPSTREAMS } from './requests.ts';
-import { type CaddySocketPaths, caddySockets, newSlot, notOpen } from './sockets.ts';
+import { serializeCaddyConfig } from './json.ts';
+import { withManagedCertificates } from './managed.ts';
+import { CADDY_UPSTREAMS_PATH, parseUpstreamRequests, type UpstreamRequests } from './requests.ts';
+import { type CaddySocketPaths, caddyNotListening, createCaddySockets, newSocketSlot } from './sockets.ts';
 
 /** For comparison, Caddy loads a configuration with 2,000 sites in half a second. */
 const LOAD_TIMEOUT_MS = 30_000;
@@ -46,7 +46,7 @@ export interface CaddyControl {
    * @throws CoveyError `invalid` with Caddy's error message if Caddy rejects the file,
    * `unavailable` if it does not respond, `cancelled` if the load became outdated
    */
-  load(caddyfile: string | Pieces, signal: AbortSignal, outdated?: AbortSignal): Promise<void>;
+  load(caddyfile: string | CaddyfileSections, signal: AbortSignal, outdated?: AbortSignal): Promise<void>;
   /**
    * Validates the Caddyfile with all its modules, without changing the live configuration.
    * @throws CoveyError the same errors as `load`
@@ -77,7 +77,7 @@ export interface CaddyRequests {
    * Returns the in-flight requests, including those of previous configurations.
    * @throws CoveyError `unavailable` if Caddy does not respond
    */
-  requests(signal: AbortSignal): Promise<Requests[]>;
+  requests(signal: AbortSignal): Promise<UpstreamRequests[]>;
 }
 
 export interface CaddyDeps {
@@ -86,7 +86,7 @@ export interface CaddyDeps {
    * page as Caddy sees it.
    */
   paths: { admin: string; pages?: string } & CaddySocketPaths;
-  exec: Exec;
+  exec: ProxyExec;
   pace?: ReloadThrottle;
   /** The addresses and networks whose `X-Forwarded-…` headers are trusted. Default: none. */
   trusted?: readonly string[];
@@ -107,8 +107,8 @@ export function createCaddy({
   leaving: shutdownDelayMs = SHUTDOWN_DELAY_MS,
   onLost = () => undefined,
 }: CaddyDeps): CaddyControl & CaddyDetour & CaddyRequests {
-  const sockets = caddySockets(paths);
-  const { https, seen: containerDirectory = dirname(https), pages = caddyPaths.pages } = paths;
+  const sockets = createCaddySockets(paths);
+  const { https, seen: containerDirectory = dirname(https), pages = defaultCaddyPaths.pages } = paths;
   /** Resolves once the servers that the last load replaced have shut down. */
   let oldServersClosed: Promise<void> = Promise.resolve();
   let live: CaddyConfig | undefined;
@@ -122,21 +122,21 @@ export function createCaddy({
 
   const callAdapt = async (caddyfile: string) => {
     const text = { type: 'text/caddyfile', text: caddyfile };
-    const response = await askCaddy(paths.admin, '/adapt', AbortSignal.timeout(LOAD_TIMEOUT_MS), text);
-    return { ...response, body: withBraces(response.body) };
+    const response = await callCaddyAdmin(paths.admin, '/adapt', AbortSignal.timeout(LOAD_TIMEOUT_MS), text);
+    return { ...response, body: restoreBraces(response.body) };
   };
 
-  const adapter = createAdapter(async (caddyfile) => {
+  const adapter = createCaddyfileAdapter(async (caddyfile) => {
     // If a Caddyfile causes a warning, as our indentation does, `/load` returns 200 even if it
     // cannot start it. `/load` reports failures correctly for JSON, so adapt the file first.
     const adapted = await callAdapt(caddyfile);
-    assertTaken(adapted);
-    return configOf(adapted);
+    assertCaddyAccepted(adapted);
+    return parseAdaptResponse(adapted);
   });
 
   const runningSlot = async (signal: AbortSignal) => {
-    for (const path of FIRST_LISTEN) {
-      const slot = slotIn(await askCaddy(paths.admin, path, signal));
+    for (const path of CADDY_LISTEN_PATHS) {
+      const slot = parseListenSlot(await callCaddyAdmin(paths.admin, path, signal));
       if (slot !== undefined) return slot;
     }
     return undefined;
@@ -153,19 +153,26 @@ export function createCaddy({
   /** Runs the steps before a load that do not depend on the new configuration. */
   const prepare = async (): Promise<{ hasIdleLimits: boolean }> => {
     // Detect the idle limits each time, because the container may now run another Caddy version.
-    const [, { status }] = await together(removeStaleSockets(), callAdapt(IDLE_LIMITS));
+    const [, { status }] = await awaitBoth(removeStaleSockets(), callAdapt(IDLE_LIMITS_PROBE));
     return { hasIdleLimits: status === 200 };
   };
 
   const send = async (desired: CaddyConfig, prepared: ReturnType<typeof prepare>) => {
     const { hasIdleLimits } = await prepared;
     const signal = AbortSignal.timeout(LOAD_TIMEOUT_MS);
-    const slot = newSlot();
+    const slot = newSocketSlot();
     const asides = { run: containerDirectory, pages };
-    const config = atSlot(desired, { slot, delay: shutdownDelayMs, https, asides, hasIdleLimits, trusted });
-    const addresses = addressesOf(config);
-    const payload = { type: 'application/json', text: sharedJson(withManaged(config)) };
-    const loadResponse = askCaddy(paths.admin, '/load', signal, payload).then(assertTaken);
+    const config = prepareCaddyConfig(desired, {
+      slot,
+      delay: shutdownDelayMs,
+      https,
+      asides,
+      hasIdleLimits,
+      trusted,
+    });
+    const addresses = caddyListenAddresses(config);
+    const payload = { type: 'application/json', text: serializeCaddyConfig(withManagedCertificates(config)) };
+    const loadResponse = callCaddyAdmin(paths.admin, '/load', signal, payload).then(assertCaddyAccepted);
     const polling = new AbortController();
     let isSwitched = false;
     // Caddy responds only after the old servers have shut down. The new ones serve much earlier.
@@ -179,7 +186,7 @@ export function createCaddy({
       polling.abort();
     }
     if (!isSwitched) {
-      if (!(await sockets.areOpen(addresses))) throw notOpen();
+      if (!(await sockets.areOpen(addresses))) throw caddyNotListening();
       sockets.switchTo(slot);
     }
     oldServersClosed = loadResponse.catch((thrown) => onLost(asCoveyError(thrown)));
@@ -193,7 +200,7 @@ export function createCaddy({
         caddyfile,
       );
       if (exitCode === 0) return;
-      throw rejectedByCaddy(withBraces(refusalIn(`${stdout}\n${stderr}`)));
+      throw rejectedByCaddy(restoreBraces(parseCaddyError(`${stdout}\n${stderr}`)));
     },
     load: (caddyfile, signal, outdated = signal) =>
       serialize(async () => {
@@ -201,10 +208,10 @@ export function createCaddy({
         await pace.waitForTurn(outdated);
         signal.throwIfAborted();
         const startedAt = performance.now();
-        const sections: Pieces = typeof caddyfile === 'string' ? [caddyfile] : caddyfile;
+        const sections: CaddyfileSections = typeof caddyfile === 'string' ? [caddyfile] : caddyfile;
         const prepared = prepare();
         const preparationDone = prepared.catch(() => undefined); // `send` throws the error
-        const [desired] = await together(adapter.adapt(sections), preparationDone);
+        const [desired] = await awaitBoth(adapter.adapt(sections), preparationDone);
         await send(desired, prepared).catch((thrown) => {
           adapter.forget();
           throw thrown;
@@ -235,6 +242,7 @@ export function createCaddy({
         return true;
       }),
     idle: () => oldServersClosed,
-    requests: async (signal) => requestsIn(await askCaddy(paths.admin, UPSTREAMS, signal)),
+    requests: async (signal) =>
+      parseUpstreamRequests(await callCaddyAdmin(paths.admin, CADDY_UPSTREAMS_PATH, signal)),
   };
 }

@@ -2,12 +2,12 @@ import { basename } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
-import { STREAM_DOT } from '../../render/caddyfile/streams.ts';
+import { STREAM_DOT_VARIABLE } from '../../render/caddyfile/streams.ts';
 import { memo } from '../memo.ts';
-import type { Answer } from './admin.ts';
-import { type AsidePaths, asideRoutes, withWayOut } from './asides.ts';
-import { withMisdirected } from './misdirected.ts';
-import { type Slot, slotOf, socketOf } from './sockets.ts';
+import type { CaddyAdminResponse } from './admin.ts';
+import { type HoldRoutePaths, namedHoldRoutes, withDiversion } from './asides.ts';
+import { withMisdirectedRoutes } from './misdirected.ts';
+import { type SocketSlot, socketInSlot, socketSlotOf } from './sockets.ts';
 
 /**
  * The fields of a Caddy configuration that covey uses. A route, usually a site, is immutable and
@@ -24,7 +24,7 @@ const config = z.looseObject({
               z.string(),
               z.looseObject({
                 listen: z.array(z.string()).default([]),
-                routes: z.array(z.custom<object>(isObject).transform(withWayOut)).default([]),
+                routes: z.array(z.custom<object>(isObject).transform(withDiversion)).default([]),
                 named_routes: z.record(z.string(), z.unknown()).optional(),
               }),
             )
@@ -45,7 +45,7 @@ const adaptation = z.object({ result: config });
  * Parses the response of `/adapt`.
  * @throws CoveyError `unavailable` if it contains no valid configuration
  */
-export function configOf({ body }: Answer): CaddyConfig {
+export function parseAdaptResponse({ body }: CaddyAdminResponse): CaddyConfig {
   try {
     return adaptation.parse(completeProxies(JSON.parse(body))).result;
   } catch (cause) {
@@ -132,7 +132,7 @@ function withSafeRetry(proxy: Proxy & Required<Pick<Proxy, 'transport'>>): objec
  * names them. The redirect server always exists, and only the loopback server for ACME challenges
  * (`render/caddy.ts`) can precede it.
  */
-export const FIRST_LISTEN = ['srv0', 'srv1'].map((name) => `/config/apps/http/servers/${name}/listen`);
+export const CADDY_LISTEN_PATHS = ['srv0', 'srv1'].map((name) => `/config/apps/http/servers/${name}/listen`);
 
 const listenAddresses = z
   .array(z.string())
@@ -140,13 +140,13 @@ const listenAddresses = z
   .transform((value) => value ?? []);
 
 /** Returns the slot in a response to one of `CADDY_LISTEN_PATHS`, or undefined if it has none. */
-export function slotIn({ status, body }: Answer): Slot | undefined {
+export function parseListenSlot({ status, body }: CaddyAdminResponse): SocketSlot | undefined {
   if (status >= 300) return undefined; // the server does not exist
-  return listenAddresses.parse(JSON.parse(body)).flatMap((address) => slotOf(address) ?? [])[0];
+  return listenAddresses.parse(JSON.parse(body)).flatMap((address) => socketSlotOf(address) ?? [])[0];
 }
 
 /** Returns the listen addresses of all servers. */
-export function addressesOf({ apps }: CaddyConfig): string[] {
+export function caddyListenAddresses({ apps }: CaddyConfig): string[] {
   return Object.values(apps?.http?.servers ?? {}).flatMap(({ listen }) => listen);
 }
 
@@ -174,7 +174,7 @@ const markStreams = {
     { header: { Upgrade: ['websocket', 'WebSocket'] } },
     { method: ['GET'], header: { Accept: ['text/event-stream'] } },
   ],
-  handle: [{ handler: 'vars', [STREAM_DOT]: '.' }],
+  handle: [{ handler: 'vars', [STREAM_DOT_VARIABLE]: '.' }],
 };
 
 /**
@@ -198,21 +198,25 @@ const traitsOf = memo((route: object) => {
 });
 
 /** Redirects proxies that dial one of the configuration's own listen addresses to the same slot. */
-function withSelfDialsInSlot(routes: readonly object[], listen: readonly string[], slot: Slot): object[] {
+function withSelfDialsInSlot(
+  routes: readonly object[],
+  listen: readonly string[],
+  slot: SocketSlot,
+): object[] {
   const own = new Set(listen.map((address) => address.replace(/\|\d+$/, '')));
   const moved = (key: string, value: unknown) =>
-    key === 'dial' && typeof value === 'string' && own.has(value) ? socketOf(value, slot) : value;
+    key === 'dial' && typeof value === 'string' && own.has(value) ? socketInSlot(value, slot) : value;
   return routes.map((each) => (traitsOf(each).namesSocket ? JSON.parse(JSON.stringify(each), moved) : each));
 }
 
 /** The options for `prepareCaddyConfig`. */
-export interface Whereabouts {
-  slot: Slot;
+export interface CaddyLoadOptions {
+  slot: SocketSlot;
   /** How long replaced servers stay up, in milliseconds. */
   delay: number;
   /** The TLS socket, as the Caddyfile names it. */
   https: string;
-  asides: AsidePaths;
+  asides: HoldRoutePaths;
   /**
    * True if this Caddy version aborts transfers that pause for a minute, unless that is disabled
    * (`IDLE_LIMITS_PROBE`).
@@ -226,7 +230,7 @@ export interface Whereabouts {
  * A Caddyfile that detects whether Caddy aborts a paused upload or download (2.11.9 does, 2.11.4
  * does not). Versions that do not abort them reject these options.
  */
-export const IDLE_LIMITS = `{
+export const IDLE_LIMITS_PROBE = `{
 	servers {
 		timeouts {
 			read_body_idle 1m
@@ -245,20 +249,20 @@ const noIdleLimits = { read_idle_timeout: -1, write_idle_timeout: -1 };
  * Returns the configuration as it is loaded: on the sockets of a slot, with a shutdown delay for
  * replaced servers, and with the routes for request holding.
  */
-export function atSlot(
+export function prepareCaddyConfig(
   adapted: CaddyConfig,
-  { slot, delay, https, asides: holdPaths, hasIdleLimits = false, trusted = [] }: Whereabouts,
+  { slot, delay, https, asides: holdPaths, hasIdleLimits = false, trusted = [] }: CaddyLoadOptions,
 ): CaddyConfig {
   const http = adapted.apps?.http;
   if (http === undefined) return adapted;
-  const own = addressesOf(adapted);
+  const own = caddyListenAddresses(adapted);
   const trust = trustSettings(trusted);
   const servers = Object.entries(http.servers).map(([name, server]) => {
     const scheme = server.listen.some((address) => address.includes(basename(https))) ? 'https' : 'http';
     const routes = withSelfDialsInSlot(server.routes, own, slot);
-    const named_routes = { ...server.named_routes, ...asideRoutes(scheme, holdPaths) };
-    const routing = scheme === 'https' ? withMisdirected({ ...server, routes }) : { routes };
-    const listen = server.listen.map((address) => socketOf(address, slot));
+    const named_routes = { ...server.named_routes, ...namedHoldRoutes(scheme, holdPaths) };
+    const routing = scheme === 'https' ? withMisdirectedRoutes({ ...server, routes }) : { routes };
+    const listen = server.listen.map((address) => socketInSlot(address, slot));
     const limits = hasIdleLimits ? noIdleLimits : {};
     const all = [
       closeOnShutdown,

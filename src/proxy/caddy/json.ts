@@ -1,6 +1,6 @@
 import { memo } from '../memo.ts';
 import type { CaddyConfig } from './config.ts';
-import { sharing } from './shared.ts';
+import { extractSharedRoutes } from './shared.ts';
 
 /**
  * Serializes a configuration, with the handlers that sites have in common defined once. Caddy
@@ -10,7 +10,7 @@ import { sharing } from './shared.ts';
  * Routes are most of the text, so each one is serialized once. Only its text is cached, because
  * retained memory costs several times its size until garbage is collected.
  */
-export function sharedJson(config: CaddyConfig): string {
+export function serializeCaddyConfig(config: CaddyConfig): string {
   const { apps } = config;
   if (apps?.http === undefined) return JSON.stringify(config);
   const servers = Object.entries(apps.http.servers).map(([name, server]): [string, string] => {
@@ -18,7 +18,8 @@ export function sharedJson(config: CaddyConfig): string {
     const texts = server.routes.map((route) => {
       const { text, names } = serializeRoute(route);
       // There are few distinct named routes, so rebuild them for the first route that uses them.
-      if (names.some((each) => !Object.hasOwn(named, each))) Object.assign(named, sharing(route).named);
+      if (names.some((each) => !Object.hasOwn(named, each)))
+        Object.assign(named, extractSharedRoutes(route).named);
       return text;
     });
     return [name, serializeObject({ ...server, named_routes: named }, { routes: `[${texts.join()}]` })];
@@ -30,7 +31,7 @@ export function sharedJson(config: CaddyConfig): string {
 }
 
 const serializeRoute = memo((original: object): { text: string; names: readonly string[] } => {
-  const { route, named } = sharing(original);
+  const { route, named } = extractSharedRoutes(original);
   return { text: JSON.stringify(route), names: Object.keys(named) };
 });
 

@@ -31,7 +31,7 @@ const serverWithCertificates = z.looseObject({
  * certificate covers, so one app's certificate for `*.example.com`, possibly self-signed, would be
  * served for all other apps in that domain. Within one app, Caddy's behavior is unchanged.
  */
-export function withManaged(config: CaddyConfig): CaddyConfig {
+export function withManagedCertificates(config: CaddyConfig): CaddyConfig {
   const { data: tls } = tlsApp.safeParse(config.apps?.tls);
   if (tls === undefined) return config;
   const others = Object.values(config.apps?.http?.servers ?? {}).flatMap((server) => {

@@ -36,7 +36,7 @@ const misdirected = { handle: [{ handler: 'static_response', status_code: 421 }]
  * Caddy would restrict all sites as soon as one requires them, which breaks a proxy in front of
  * another app that uses one SNI name for several hosts.
  */
-export function withMisdirected(server: Server): { routes: object[]; strict_sni_host?: false } {
+export function withMisdirectedRoutes(server: Server): { routes: object[]; strict_sni_host?: false } {
   const served = server.routes.map(hostsOf).filter(({ hosts }) => hosts.length > 0);
   // This route comes last. A request that its host's site does not handle gets an empty page, as
   // Caddy does by default. List only those hosts, because every load would have to parse a list of

@@ -1,14 +1,14 @@
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
-import { STREAM_DOT } from '../../render/caddyfile/streams.ts';
-import type { Answer } from './admin.ts';
+import { STREAM_DOT_VARIABLE } from '../../render/caddyfile/streams.ts';
+import type { CaddyAdminResponse } from './admin.ts';
 import { SHARED_DIAL } from './shared.ts';
 
 /** The admin API path that reports in-flight requests. */
-export const UPSTREAMS = '/reverse_proxy/upstreams';
+export const CADDY_UPSTREAMS_PATH = '/reverse_proxy/upstreams';
 
 /** The requests that Caddy has sent to a host and not finished responding to. */
-export interface Requests {
+export interface UpstreamRequests {
   /** The host in lower case, or undefined if Caddy does not report it. */
   host: string | undefined;
   /**
@@ -22,14 +22,14 @@ export interface Requests {
 const upstreams = z.array(z.object({ address: z.string(), num_requests: z.number() }));
 
 /** The suffix of a host as it is configured, before the stream variable is resolved. */
-const STREAM_PLACEHOLDER = `{http.vars.${STREAM_DOT}}`;
+const STREAM_PLACEHOLDER = `{http.vars.${STREAM_DOT_VARIABLE}}`;
 
 /**
  * Parses the response to `CADDY_UPSTREAMS_PATH`. Caddy reports the upstreams of previous
  * configurations, and streams separately, only since 2.11.2.
  * @throws CoveyError `unavailable` if the response is invalid
  */
-export function requestsIn({ body }: Answer): Requests[] {
+export function parseUpstreamRequests({ body }: CaddyAdminResponse): UpstreamRequests[] {
   try {
     const reported = upstreams.parse(JSON.parse(body));
     const hosts = reported.filter(({ address }) => address !== SHARED_DIAL).map(requestsOf);
@@ -48,7 +48,7 @@ export function requestsIn({ body }: Answer): Requests[] {
   }
 }
 
-function requestsOf({ address, num_requests: count }: z.output<typeof upstreams>[number]): Requests {
+function requestsOf({ address, num_requests: count }: z.output<typeof upstreams>[number]): UpstreamRequests {
   const host = address.slice(0, address.lastIndexOf(':')).toLowerCase();
   if (host.endsWith(STREAM_PLACEHOLDER))
     return { host: host.slice(0, -STREAM_PLACEHOLDER.length), kind: 'both', count };

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import { STREAM_DOT } from '../../render/caddyfile/streams.ts';
-import { isAside, isMark } from './asides.ts';
+import { STREAM_DOT_VARIABLE } from '../../render/caddyfile/streams.ts';
+import { isAppMarkerHandler, isDivertHandler } from './asides.ts';
 
 /** The Caddy variable with the upstream address of a shared proxy. */
 const UPSTREAM_VARIABLE = 'covey_upstream';
@@ -37,18 +37,21 @@ const SHAREABLE_TRANSPORT_KEYS: ReadonlySet<string> = new Set([
 ]);
 
 /** Matches `host:port`, with an optional stream placeholder after the host. */
-const ADDRESS = new RegExp(`^[\\w.-]+(\\{http\\.vars\\.${STREAM_DOT}\\})?:\\d+$`);
+const ADDRESS = new RegExp(`^[\\w.-]+(\\{http\\.vars\\.${STREAM_DOT_VARIABLE}\\})?:\\d+$`);
 
 /**
  * Returns the route, and the named routes that it shares with other sites. Caddy provisions every
  * handler on each load and parses nested configuration once per level, so the result has as few
  * handlers and levels as possible.
  */
-export function sharing(original: object): { route: object; named: Readonly<Record<string, Json>> } {
+export function extractSharedRoutes(original: object): {
+  route: object;
+  named: Readonly<Record<string, Json>>;
+} {
   const named: Record<string, Json> = {};
   const toNamedRoute = (run: readonly Json[]): Json => {
     const [only, ...more] = run;
-    if (only !== undefined && isAside(only) && more.length === 0) return only;
+    if (only !== undefined && isDivertHandler(only) && more.length === 0) return only;
     const text = JSON.stringify(run);
     const name = `covey-${createHash('sha256').update(text).digest('hex').slice(0, 12)}`;
     named[name] = { handle: run };
@@ -73,7 +76,7 @@ export function sharing(original: object): { route: object; named: Readonly<Reco
         run.push({ ...handler, upstreams: [{ dial: SHARED_DIAL }] });
         upstream = dial;
       } else if (isObject(handler) && handler.handler === 'encode') run.push(unlessEventStream(handler));
-      else if (isObject(handler) && isAside(handler)) run.push(handler);
+      else if (isObject(handler) && isDivertHandler(handler)) run.push(handler);
       else {
         flushRun();
         const inner = isObject(handler) && handler.handler === 'subroute' ? handler.routes : undefined;
@@ -125,7 +128,7 @@ function withOneCall(
 ): readonly unknown[] {
   const [mark, ...others] = handle;
   const at = others.findIndex((each) => !setsNoVariables(each));
-  if (firstSetter === undefined || others[at] !== firstSetter || !isObject(mark) || !isMark(mark))
+  if (firstSetter === undefined || others[at] !== firstSetter || !isObject(mark) || !isAppMarkerHandler(mark))
     return handle;
   const rest = others.toSpliced(at, 1);
   const set: Record<string, unknown> = { ...mark, ...firstSetter };

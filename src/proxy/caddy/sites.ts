@@ -11,7 +11,7 @@ type Json = Readonly<Record<string, unknown>>;
 /**
  * Everything that a configuration contains for some hosts. Each server is reduced to those hosts.
  */
-export interface Sites {
+export interface CaddySites {
   readonly hosts: ReadonlySet<string>;
   readonly servers: readonly Server[];
   /** The hosts' TLS automation policies, if they differ from the default one. */
@@ -24,7 +24,7 @@ export interface Sites {
  * or global settings. Only Caddy can merge such a section with others.
  * @param common the result of adapting the common section alone
  */
-export function sitesIn(config: CaddyConfig, common: CaddyConfig): Sites | undefined {
+export function extractCaddySites(config: CaddyConfig, common: CaddyConfig): CaddySites | undefined {
   const hosts = new Set(
     serversOf(config).flatMap(({ routes }) => routes.flatMap((one) => hostsOf(one) ?? [])),
   );
@@ -37,9 +37,9 @@ export function sitesIn(config: CaddyConfig, common: CaddyConfig): Sites | undef
 /**
  * Removes the sites from the configuration. Returns undefined if other sites involve their hosts.
  */
-export function withoutSites(
+export function removeCaddySites(
   config: CaddyConfig,
-  { hosts, servers: removedServers }: Sites,
+  { hosts, servers: removedServers }: CaddySites,
 ): CaddyConfig | undefined {
   const { rest } = split(config, hosts);
   if (!hasOneSocketPerServer(config) || !isFreeOf(rest, hosts)) return undefined;
@@ -55,7 +55,7 @@ export function withoutSites(
  * Prepends the sites to the configuration. Returns undefined if other sites involve their hosts, in
  * which case Caddy has to validate the combination.
  */
-export function withSites(config: CaddyConfig, sites: Sites): CaddyConfig | undefined {
+export function addCaddySites(config: CaddyConfig, sites: CaddySites): CaddyConfig | undefined {
   const http = config.apps?.http;
   if (http === undefined || !hasOneSocketPerServer(config) || !isFreeOf(config, sites.hosts))
     return undefined;
@@ -131,7 +131,10 @@ function withPolicy(policies: readonly Json[], { subjects, ...added }: Json): Js
 }
 
 /** Splits a configuration into the sites of these hosts and the rest. */
-function split(config: CaddyConfig, hosts: ReadonlySet<string>): { sites: () => Sites; rest: CaddyConfig } {
+function split(
+  config: CaddyConfig,
+  hosts: ReadonlySet<string>,
+): { sites: () => CaddySites; rest: CaddyConfig } {
   const isOurs = (host: string) => hosts.has(host.toLowerCase());
   const ours = (route: object) => hostsOf(route)?.every(isOurs) ?? false;
   const of = (server: Server, selectOurs: boolean): Server => {

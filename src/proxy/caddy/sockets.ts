@@ -11,14 +11,14 @@ import { sleepOrThrow } from '../../lib/sleep.ts';
  * because a socket that Caddy has released accepts connections without responding until Go collects
  * its garbage.
  */
-export type Slot = string;
+export type SocketSlot = string;
 
 /**
  * The two symlinks that HAProxy connects to for HTTP and TLS. Each points to a socket of one slot.
  */
 export interface CaddySockets {
   /** Removes the sockets of all slots except these. */
-  clear(keep: readonly Slot[]): Promise<void>;
+  clear(keep: readonly SocketSlot[]): Promise<void>;
   /**
    * Resolves once Caddy listens on all of these addresses.
    * @throws CoveyError `unavailable` if the signal aborts
@@ -30,7 +30,7 @@ export interface CaddySockets {
    * Routes new connections to this slot. The call is synchronous because the previous servers have
    * only a short time left, and on a busy machine each turn of the event loop uses some of it.
    */
-  switchTo(slot: Slot): void;
+  switchTo(slot: SocketSlot): void;
 }
 
 const POLL_INTERVAL_MS = 3;
@@ -39,10 +39,10 @@ const POLL_INTERVAL_MS = 3;
  * Returns an unused slot. A counter would not do, because Caddy may restart with an older
  * configuration than its last one.
  */
-export const newSlot = (): Slot => String(Date.now());
+export const newSocketSlot = (): SocketSlot => String(Date.now());
 
 /** Returns the slot of a Caddy address, or undefined if it has none. */
-export function slotOf(address: string): Slot | undefined {
+export function socketSlotOf(address: string): SocketSlot | undefined {
   return /\.(\d+)\.sock(\|\d+)?$/.exec(address)?.[1];
 }
 
@@ -50,7 +50,7 @@ export function slotOf(address: string): Slot | undefined {
  * Moves a socket address such as `unix//run/covey/caddy-http.sock|0600` to a slot. Returns other
  * addresses unchanged.
  */
-export function socketOf(address: string, slot: Slot): string {
+export function socketInSlot(address: string, slot: SocketSlot): string {
   return address.replace(/^((?:unix)?\/.*)\.sock(\|\d+)?$/, `$1.${slot}.sock$2`);
 }
 
@@ -70,7 +70,7 @@ export interface CaddySocketPaths {
   seen?: string;
 }
 
-export function caddySockets({
+export function createCaddySockets({
   http,
   https,
   links,
@@ -81,9 +81,9 @@ export function caddySockets({
     const results = await Promise.all([...names].map((name) => accepts(join(dirname(http), name))));
     return results.every((each) => each);
   };
-  const switchTo = (slot: Slot) => {
-    replaceSymlink(join(containerDirectory, basename(socketOf(http, slot))), links.http);
-    replaceSymlink(join(containerDirectory, basename(socketOf(https, slot))), links.https);
+  const switchTo = (slot: SocketSlot) => {
+    replaceSymlink(join(containerDirectory, basename(socketInSlot(http, slot))), links.http);
+    replaceSymlink(join(containerDirectory, basename(socketInSlot(https, slot))), links.https);
   };
   return {
     switchTo,
@@ -91,8 +91,8 @@ export function caddySockets({
     clear: async (keep) => {
       const directory = dirname(http);
       for (const name of await readdir(directory)) {
-        const slot = slotOf(name);
-        const isOurs = [http, https].some((path) => slot && name === basename(socketOf(path, slot)));
+        const slot = socketSlotOf(name);
+        const isOurs = [http, https].some((path) => slot && name === basename(socketInSlot(path, slot)));
         if (slot && isOurs && !keep.includes(slot)) await rm(join(directory, name), { force: true });
       }
     },
@@ -122,11 +122,11 @@ async function waitForNextPoll(signal: AbortSignal): Promise<void> {
   try {
     await sleepOrThrow(POLL_INTERVAL_MS, signal);
   } catch (cause) {
-    throw notOpen(cause);
+    throw caddyNotListening(cause);
   }
 }
 
-export function notOpen(cause?: unknown): CoveyError {
+export function caddyNotListening(cause?: unknown): CoveyError {
   return new CoveyError('unavailable', 'Caddy is not listening on its sockets.', {
     cause,
     hint: 'Run `docker logs covey-caddy` on the node to find the cause.',

@@ -1,7 +1,7 @@
 import { chown, mkdir, mkdtemp, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { CoveyError } from '../../lib/errors.ts';
-import { hasCode, ifThere } from '../../lib/files.ts';
+import { hasCode, ifExists } from '../../lib/files.ts';
 
 /** New directories are prepared here, on the same file system but where Caddy does not read. */
 const STAGING = '.covey';
@@ -22,7 +22,7 @@ const MAX_RETRIES = 5;
  * Directory operations on Caddy's storage. All errors are CoveyErrors that name the path and
  * contain no file content.
  */
-export interface Folders {
+export interface CaddyDirectories {
   /**
    * Whether the root directory exists or can be created. Caddy creates it when it first stores
    * something.
@@ -43,7 +43,7 @@ export interface Folders {
 }
 
 /** @param move replaces `rename` in tests */
-export function createFolders(root: string, move = rename): Folders {
+export function createCaddyDirectories(root: string, move = rename): CaddyDirectories {
   const at = (path: readonly string[]) => join(root, ...path);
 
   async function withPathInError<T>(
@@ -176,4 +176,4 @@ export function createFolders(root: string, move = rename): Folders {
   };
 }
 
-const exists = async (path: string): Promise<boolean> => (await ifThere(stat(path))) !== undefined;
+const exists = async (path: string): Promise<boolean> => (await ifExists(stat(path))) !== undefined;

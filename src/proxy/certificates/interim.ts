@@ -28,7 +28,7 @@ const tlsApp = z.looseObject({
 });
 
 /** A certificate that a site serves while Caddy obtains a new one. */
-export interface Interim extends KeyPair {
+export interface InterimCertificate extends KeyPair {
   /** The name that Caddy manages the certificate under: a host or a wildcard. */
   name: string;
 }
@@ -36,7 +36,7 @@ export interface Interim extends KeyPair {
 /**
  * Returns a function that checks whether Caddy's internal CA `local` is the only issuer for a name.
  */
-export function internalIn(config: CaddyConfig): (name: string) => boolean {
+export function internalIssuerMatcher(config: CaddyConfig): (name: string) => boolean {
   const policies = (tlsOf(config).automation?.policies ?? []).map(({ subjects, issuers }) => ({
     covers: coverage(subjects),
     isInternal:
@@ -53,7 +53,11 @@ export function internalIn(config: CaddyConfig): (name: string) => boolean {
  * @param extra a harmless certificate to append to each chain. Caddy would mistake an identical
  * chain for its managed one.
  */
-export function withInterim(config: CaddyConfig, interim: readonly Interim[], extra: string): CaddyConfig {
+export function withInterimCertificates(
+  config: CaddyConfig,
+  interim: readonly InterimCertificate[],
+  extra: string,
+): CaddyConfig {
   const names = new Set(interim.map(({ name }) => name));
   const pairs = interim.map(({ certificate, key }) => ({
     certificate: `${certificate.trim()}\n${extra}`,
@@ -63,9 +67,16 @@ export function withInterim(config: CaddyConfig, interim: readonly Interim[], ex
 }
 
 /** Like `withInterimCertificates`, but Caddy also obtains its own certificates for the names. */
-export function withBoth(config: CaddyConfig, interim: readonly Interim[], extra: string): CaddyConfig {
+export function withInterimAndManaged(
+  config: CaddyConfig,
+  interim: readonly InterimCertificate[],
+  extra: string,
+): CaddyConfig {
   const names = interim.map(({ name }) => name);
-  return withCertificates(withInterim(config, interim, extra), [], (automate) => [...automate, ...names]);
+  return withCertificates(withInterimCertificates(config, interim, extra), [], (automate) => [
+    ...automate,
+    ...names,
+  ]);
 }
 
 function withCertificates(

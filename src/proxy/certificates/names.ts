@@ -14,16 +14,16 @@ export interface SiteCertificate {
   metadata: string;
 }
 
-export const KINDS = { certificate: '.crt', key: '.key', metadata: '.json' } as const;
+export const CERTIFICATE_EXTENSIONS = { certificate: '.crt', key: '.key', metadata: '.json' } as const;
 
 /** The maximum length of one file. Chains with the largest keys need a tenth of it. */
-export const LONGEST = 64 * 1024;
+export const MAX_CERTIFICATE_FILE_LENGTH = 64 * 1024;
 
 /**
  * Returns a host's directory name by Caddy's rule (certmagic's `KeyBuilder.Safe`), for the hosts
  * that a record can have. `[::1]` becomes `--1`.
  */
-export function folderOf(host: string): string {
+export function certificateDirectoryOf(host: string): string {
   return host
     .toLowerCase()
     .replaceAll(':', '-')
@@ -38,7 +38,7 @@ const metadataSchema = z.object({ sans: z.tuple([z.string()]) });
  * Returns the single name that Caddy manages a certificate for, or undefined if the metadata has no
  * such name.
  */
-export function nameOf({ metadata }: Pick<SiteCertificate, 'metadata'>): string | undefined {
+export function managedNameOf({ metadata }: Pick<SiteCertificate, 'metadata'>): string | undefined {
   try {
     return metadataSchema.parse(JSON.parse(metadata)).sans[0];
   } catch {
@@ -50,7 +50,7 @@ export function nameOf({ metadata }: Pick<SiteCertificate, 'metadata'>): string 
  * Whether the name is valid for a directory of Caddy's storage: it is not hidden and cannot escape
  * its parent.
  */
-export function isFolderName(name: string): boolean {
+export function isSafeDirectoryName(name: string): boolean {
   return /^[\w@-][\w@.-]*$/.test(name) && !name.includes('..') && name.length <= 253;
 }
 
@@ -59,13 +59,17 @@ export function isFolderName(name: string): boolean {
  * directory names and files of a plausible size.
  * @throws CoveyError `invalid`, without any file content in the message
  */
-export function checkedNames(received: SiteCertificate, hosts: readonly string[]): SiteCertificate {
+export function validateReceivedCertificate(
+  received: SiteCertificate,
+  hosts: readonly string[],
+): SiteCertificate {
   const { issuer, host } = received;
-  const isRequested = hosts.map(folderOf).includes(host);
+  const isRequested = hosts.map(certificateDirectoryOf).includes(host);
   const hasValidSize = [received.certificate, received.key, received.metadata].every(
-    ({ length }) => length > 0 && length <= LONGEST,
+    ({ length }) => length > 0 && length <= MAX_CERTIFICATE_FILE_LENGTH,
   );
-  if (isFolderName(issuer) && isFolderName(host) && isRequested && hasValidSize) return received;
+  if (isSafeDirectoryName(issuer) && isSafeDirectoryName(host) && isRequested && hasValidSize)
+    return received;
   const where = JSON.stringify(`${issuer}/${host}`.slice(0, 100));
   throw new CoveyError(
     'invalid',

@@ -1,7 +1,20 @@
 import { sleep } from '../../lib/sleep.ts';
-import { createFolders } from './folders.ts';
-import { folderOf, isFolderName, KINDS, LONGEST, nameOf, type SiteCertificate } from './names.ts';
-import { endsIn, type KeyPair, leafOf, type Root, rootOf } from './x509.ts';
+import { createCaddyDirectories } from './folders.ts';
+import {
+  CERTIFICATE_EXTENSIONS,
+  certificateDirectoryOf,
+  isSafeDirectoryName,
+  MAX_CERTIFICATE_FILE_LENGTH,
+  managedNameOf,
+  type SiteCertificate,
+} from './names.ts';
+import {
+  isSignedByRoot,
+  type KeyPair,
+  parseLeafCertificate,
+  parseRootKeyPair,
+  type RootKeyPair,
+} from './x509.ts';
 
 /** The name of Caddy's internal CA, both for its directory and as an issuer. */
 const LOCAL = 'local';
@@ -29,7 +42,7 @@ export interface CaddyStorage {
    * Returns the root of the internal CA, or undefined if Caddy has not created it or it is
    * incomplete.
    */
-  root(): Promise<Root | undefined>;
+  root(): Promise<RootKeyPair | undefined>;
   /**
    * Whether the root signed Caddy's intermediate certificate. True if either is missing, because
    * Caddy then creates a new one.
@@ -60,18 +73,19 @@ export interface CaddyStorage {
 
 /** @param path the `caddy` directory in Caddy's data directory */
 export function openCaddyStorage(path: string): CaddyStorage {
-  const directories = createFolders(path);
+  const directories = createCaddyDirectories(path);
 
   async function read(issuer: string, host: string): Promise<SiteCertificate | undefined> {
-    const text = (kind: keyof typeof KINDS) =>
-      directories.read('certificates', issuer, host, `${host}${KINDS[kind]}`);
+    const text = (kind: keyof typeof CERTIFICATE_EXTENSIONS) =>
+      directories.read('certificates', issuer, host, `${host}${CERTIFICATE_EXTENSIONS[kind]}`);
     const [certificate, key, metadata] = [
       await text('certificate'),
       await text('key'),
       await text('metadata'),
     ];
     if (certificate === undefined || key === undefined || metadata === undefined) return undefined;
-    if ([certificate, key, metadata].some(({ length }) => length > LONGEST)) return undefined;
+    if ([certificate, key, metadata].some(({ length }) => length > MAX_CERTIFICATE_FILE_LENGTH))
+      return undefined;
     return { issuer, host, certificate, key, metadata };
   }
 
@@ -79,7 +93,7 @@ export function openCaddyStorage(path: string): CaddyStorage {
   async function readConsistent(issuer: string, host: string): Promise<SiteCertificate | undefined> {
     for (let attempt = 1; ; attempt++) {
       const found = await read(issuer, host);
-      if (found === undefined || leafOf(found) !== undefined) return found;
+      if (found === undefined || parseLeafCertificate(found) !== undefined) return found;
       if (attempt === READ_RETRY.attempts) return undefined;
       await sleep(READ_RETRY.intervalMs);
     }
@@ -93,11 +107,16 @@ export function openCaddyStorage(path: string): CaddyStorage {
     const others: string[] = [];
     // Hundreds of chains end in the same certificate, so cache the result.
     const results = new Map<string, boolean>();
-    for (const host of (await directories.list('certificates', LOCAL)).filter(isFolderName)) {
+    for (const host of (await directories.list('certificates', LOCAL)).filter(isSafeDirectoryName)) {
       const chain =
-        (await directories.read('certificates', LOCAL, host, `${host}${KINDS.certificate}`)) ?? '';
+        (await directories.read(
+          'certificates',
+          LOCAL,
+          host,
+          `${host}${CERTIFICATE_EXTENSIONS.certificate}`,
+        )) ?? '';
       const lastCertificate = chain.slice(chain.lastIndexOf('-----BEGIN CERTIFICATE-----'));
-      const chainsToRoot = results.get(lastCertificate) ?? endsIn(lastCertificate, root);
+      const chainsToRoot = results.get(lastCertificate) ?? isSignedByRoot(lastCertificate, root);
       results.set(lastCertificate, chainsToRoot);
       if (!chainsToRoot) others.push(host);
     }
@@ -106,18 +125,18 @@ export function openCaddyStorage(path: string): CaddyStorage {
 
   const readCaFile = (name: string) => directories.read(...CA_PATH, name);
 
-  async function root(): Promise<Root | undefined> {
+  async function root(): Promise<RootKeyPair | undefined> {
     const [certificate, key] = [await readCaFile('root.crt'), await readCaFile('root.key')];
     if (certificate === undefined || key === undefined) return undefined;
-    return rootOf({ certificate, key });
+    return parseRootKeyPair({ certificate, key });
   }
 
   return {
     isAccessible: directories.isAccessible,
     certificates: async (hosts) => {
       const found: SiteCertificate[] = [];
-      const names = [...new Set(hosts.map(folderOf))].filter(isFolderName);
-      for (const issuer of (await directories.list('certificates')).filter(isFolderName).toSorted()) {
+      const names = [...new Set(hosts.map(certificateDirectoryOf))].filter(isSafeDirectoryName);
+      for (const issuer of (await directories.list('certificates')).filter(isSafeDirectoryName).toSorted()) {
         for (const host of names) {
           const certificate = await readConsistent(issuer, host);
           if (certificate !== undefined) found.push(certificate);
@@ -127,22 +146,22 @@ export function openCaddyStorage(path: string): CaddyStorage {
     },
     store: async (received) => {
       const { issuer, host, certificate, key, metadata } = received;
-      const until = leafOf(received)?.validToDate.getTime() ?? 0;
+      const until = parseLeafCertificate(received)?.validToDate.getTime() ?? 0;
       if (until <= Date.now()) return 'is of no use';
       const present = await readConsistent(issuer, host);
-      const presentUntil = (present && leafOf(present)?.validToDate.getTime()) ?? 0;
+      const presentUntil = (present && parseLeafCertificate(present)?.validToDate.getTime()) ?? 0;
       if (presentUntil >= until) return 'is here';
       await directories.put(['certificates', issuer, host], {
-        [`${host}${KINDS.certificate}`]: certificate,
-        [`${host}${KINDS.key}`]: key,
-        [`${host}${KINDS.metadata}`]: metadata,
+        [`${host}${CERTIFICATE_EXTENSIONS.certificate}`]: certificate,
+        [`${host}${CERTIFICATE_EXTENSIONS.key}`]: key,
+        [`${host}${CERTIFICATE_EXTENSIONS.metadata}`]: metadata,
       });
       return 'kept';
     },
     root,
     isConsistent: async () => {
       const [found, chain] = [await root(), await readCaFile('intermediate.crt')];
-      return found === undefined || chain === undefined || endsIn(chain, found.certificate);
+      return found === undefined || chain === undefined || isSignedByRoot(chain, found.certificate);
     },
     // Replace the entire directory, or Caddy would keep signing with the old root's intermediate.
     installRoot: ({ certificate, key }) =>
@@ -150,7 +169,7 @@ export function openCaddyStorage(path: string): CaddyStorage {
     removeFromOtherRoots: async ({ certificate: root }, served) => {
       // A host that is only a substring of a served one also keeps its certificate, which is
       // harmless.
-      const servedNames = folderOf(served);
+      const servedNames = certificateDirectoryOf(served);
       for (const host of await hostsWithOtherRoot(root))
         if (!servedNames.includes(host.replace(/^wildcard_/, '')))
           await directories.remove('certificates', LOCAL, host);
@@ -159,8 +178,8 @@ export function openCaddyStorage(path: string): CaddyStorage {
       const found: (SiteCertificate & { name: string })[] = [];
       for (const host of await hostsWithOtherRoot(root)) {
         const certificate = await readConsistent(LOCAL, host);
-        if (certificate === undefined || endsIn(certificate.certificate, root)) continue;
-        const name = nameOf(certificate);
+        if (certificate === undefined || isSignedByRoot(certificate.certificate, root)) continue;
+        const name = managedNameOf(certificate);
         if (name !== undefined) found.push({ ...certificate, name });
       }
       return found;

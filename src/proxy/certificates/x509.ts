@@ -8,7 +8,7 @@ export interface KeyPair {
 }
 
 /** A root CA certificate with its key. */
-export interface Root extends KeyPair {
+export interface RootKeyPair extends KeyPair {
   /** The SHA-256 fingerprint, in the format of `openssl x509 -fingerprint -sha256`. */
   fingerprint: string;
 }
@@ -17,7 +17,7 @@ export interface Root extends KeyPair {
  * Returns the first certificate of a chain, or undefined if it is invalid or the key does not
  * match.
  */
-export function leafOf({ certificate, key }: KeyPair): X509Certificate | undefined {
+export function parseLeafCertificate({ certificate, key }: KeyPair): X509Certificate | undefined {
   try {
     const leaf = new X509Certificate(certificate);
     return leaf.checkPrivateKey(createPrivateKey(key)) ? leaf : undefined;
@@ -27,8 +27,8 @@ export function leafOf({ certificate, key }: KeyPair): X509Certificate | undefin
 }
 
 /** Returns the pair as a root, or undefined if it is not a CA certificate with its key. */
-export function rootOf({ certificate, key }: KeyPair): Root | undefined {
-  const found = leafOf({ certificate, key });
+export function parseRootKeyPair({ certificate, key }: KeyPair): RootKeyPair | undefined {
+  const found = parseLeafCertificate({ certificate, key });
   return found?.ca ? { certificate, key, fingerprint: found.fingerprint256 } : undefined;
 }
 
@@ -36,8 +36,8 @@ export function rootOf({ certificate, key }: KeyPair): Root | undefined {
  * Validates that a pair from another node is the root with that fingerprint.
  * @throws CoveyError `invalid`, without the certificate or key in the message
  */
-export function checkedRoot(pair: KeyPair, fingerprint: string): Root {
-  const found = rootOf(pair);
+export function validateReceivedRoot(pair: KeyPair, fingerprint: string): RootKeyPair {
+  const found = parseRootKeyPair(pair);
   if (found?.fingerprint === fingerprint) return found;
   throw new CoveyError(
     'invalid',
@@ -46,7 +46,7 @@ export function checkedRoot(pair: KeyPair, fingerprint: string): Root {
 }
 
 /** Whether the root signed the last certificate of the chain. False if either cannot be parsed. */
-export function endsIn(chain: string, root: string): boolean {
+export function isSignedByRoot(chain: string, root: string): boolean {
   const last = chain.match(/-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----/gs)?.at(-1);
   try {
     return last !== undefined && new X509Certificate(last).verify(new X509Certificate(root).publicKey);

@@ -4,27 +4,27 @@ import { isDeepStrictEqual } from 'node:util';
 import { CoveyError } from '../../lib/errors.ts';
 import type { CaddyApp } from '../../render/caddy.ts';
 import type { HaproxyApp } from '../../render/haproxy/config.ts';
-import { holdId, holdSocket, passSocket, type Waits } from '../../render/haproxy/hold.ts';
+import { forwardSocket, type HoldGateState, holdId, holdSocket } from '../../render/haproxy/hold.ts';
 import type { AppParts } from '../app-parts.ts';
 import type { GoodParts } from '../good-parts.ts';
-import { orLast, type Part } from '../settle.ts';
-import { type HaproxyPart, isSwarm, splitParts } from '../swarm.ts';
+import { type PartOrError, partsOrLastGood } from '../settle.ts';
+import { type HaproxyConfigPart, isSwarmPart, splitHaproxyParts } from '../swarm.ts';
 
 /**
  * Returns the name of the marker file. While it exists, Caddy diverts the requests for the app's
  * sites.
  * @param id the app's `holdId`
  */
-export const asideName = (id: string): string => `aside-${id}`;
+export const divertMarkerName = (id: string): string => `aside-${id}`;
 
 /**
  * Returns the name of the file that lets released requests continue in the site that they arrived
  * at. Without it, they are forwarded as new requests.
  */
-export const stayName = (id: string): string => `stay-${id}`;
+export const stayMarkerName = (id: string): string => `stay-${id}`;
 
 /** An app whose requests are diverted. */
-export interface Aside {
+export interface Diversion {
   name: string;
   /** True while its requests are held. */
   waits: boolean;
@@ -39,12 +39,12 @@ export interface Aside {
  * app has a marker file in the socket directory. Errors: `failed` if the directory cannot be read
  * or written.
  */
-export interface Asides {
+export interface Diversions {
   /**
    * Diverts the requests of these apps, and lets those of all other apps continue to their sites.
    * @param changed the apps whose sites have changed since their held requests arrived
    */
-  set(apps: readonly Aside[], changed?: readonly string[]): Promise<void>;
+  set(apps: readonly Diversion[], changed?: readonly string[]): Promise<void>;
   /**
    * Returns the `holdId` of each diverted app, including those that a previous peer process
    * diverted.
@@ -59,7 +59,7 @@ export interface Asides {
 }
 
 /** Receives the subrequests of held requests. */
-export interface Questions {
+export interface HeldRequests {
   /**
    * Registers a diverted request that waits to continue.
    * @param id the app's `holdId`
@@ -92,7 +92,10 @@ export interface HeldRequestLimits {
 }
 
 /** @param run the socket directory, as the peer sees it */
-export function asidesIn(run: string, { inFlight, holdMs }: HeldRequestLimits): Asides & Questions {
+export function createDiversions(
+  run: string,
+  { inFlight, holdMs }: HeldRequestLimits,
+): Diversions & HeldRequests {
   /**
    * The IDs of the apps whose requests are held. Undefined until the first `set` after the peer has
    * started.
@@ -138,10 +141,10 @@ export function asidesIn(run: string, { inFlight, holdMs }: HeldRequestLimits): 
     set: (apps, changed = []) =>
       withDirectoryInError(run, async () => {
         const files = await readdir(run);
-        const stays = changed.map((name) => stayName(holdId(name)));
+        const stays = changed.map((name) => stayMarkerName(holdId(name)));
         for (const stay of stays) if (files.includes(stay)) await rm(join(run, stay), { force: true });
         for (const { name, passes } of apps) {
-          const [marker, stay] = [asideName(holdId(name)), join(run, stayName(holdId(name)))];
+          const [marker, stay] = [divertMarkerName(holdId(name)), join(run, stayMarkerName(holdId(name)))];
           // Create `stay-` only when the diversion starts. A site that changes later stays changed
           // for the held requests.
           if (passes) await rm(stay, { force: true });
@@ -151,7 +154,7 @@ export function asidesIn(run: string, { inFlight, holdMs }: HeldRequestLimits): 
         await remove(
           files,
           /^aside-[0-9a-f]+$/,
-          apps.map(({ name }) => asideName(holdId(name))),
+          apps.map(({ name }) => divertMarkerName(holdId(name))),
         );
         setHeld(new Set(apps.flatMap(({ name, waits }) => (waits ? [holdId(name)] : []))));
       }),
@@ -173,8 +176,8 @@ export function asidesIn(run: string, { inFlight, holdMs }: HeldRequestLimits): 
 }
 
 /** Returns the apps whose requests are diverted. */
-export const asideIn = (parts: ReadonlyMap<string, HaproxyPart>): Aside[] =>
-  splitParts(parts)
+export const divertedApps = (parts: ReadonlyMap<string, HaproxyConfigPart>): Diversion[] =>
+  splitHaproxyParts(parts)
     .apps.filter(({ isAside }) => isAside)
     .map(({ name, passesTo }) => ({ name, waits: passesTo === undefined, passes: passesTo !== undefined }));
 
@@ -183,13 +186,13 @@ export const asideIn = (parts: ReadonlyMap<string, HaproxyPart>): Aside[] =>
  * have stored that state yet, and this must not release any request. The next apply corrects any
  * difference in HAProxy.
  */
-export function withLed(
-  stored: ReadonlyMap<string, HaproxyPart>,
+export function withHeldState(
+  stored: ReadonlyMap<string, HaproxyConfigPart>,
   divertedIds: ReadonlySet<string>,
-): ReadonlyMap<string, HaproxyPart> {
-  const waits: Waits = 'closed';
-  const markHeld = (part: HaproxyPart): HaproxyPart =>
-    isSwarm(part) || part.isAside || !divertedIds.has(holdId(part.name))
+): ReadonlyMap<string, HaproxyConfigPart> {
+  const waits: HoldGateState = 'closed';
+  const markHeld = (part: HaproxyConfigPart): HaproxyConfigPart =>
+    isSwarmPart(part) || part.isAside || !divertedIds.has(holdId(part.name))
       ? part
       : { ...part, isAside: true, waits };
   return new Map([...stored].map(([name, part]) => [name, markHeld(part)]));
@@ -201,7 +204,7 @@ export const changedSites = (
   now: ReadonlyMap<string, CaddyApp>,
 ): string[] => [...before.keys()].filter((name) => !isSameSite(before.get(name), now.get(name)));
 
-/** Ignores `isAside`, which only disables the site's health checks and does not affect clients. */
+/** Ignores `isDivertHandler`, which only disables the site's health checks and does not affect clients. */
 function isSameSite(one: CaddyApp | undefined, other: CaddyApp | undefined): boolean {
   const comparable = (app: CaddyApp | undefined) => app && { ...app, isAside: undefined };
   return one === other || isDeepStrictEqual(comparable(one), comparable(other));
@@ -212,8 +215,11 @@ function isSameSite(one: CaddyApp | undefined, other: CaddyApp | undefined): boo
  * node with the site that Caddy already has is released, so that its requests do not wait for other
  * apps' sites to load.
  */
-export function stillAside(live: Pick<GoodParts, 'caddy' | 'haproxy'>, desired: AppParts): Aside[] {
-  return asideIn(live.haproxy).filter(({ name }) => {
+export function remainingDiversions(
+  live: Pick<GoodParts, 'caddy' | 'haproxy'>,
+  desired: AppParts,
+): Diversion[] {
+  return divertedApps(live.haproxy).filter(({ name }) => {
     const [site, route] = [desired.caddy.get(name), desired.haproxy.get(name)];
     if (site === undefined || !('value' in site) || route === undefined || !('value' in route)) return true;
     const isServedHere = route.value.waits === 'open' && !route.value.isAside;
@@ -227,18 +233,18 @@ export function stillAside(live: Pick<GoodParts, 'caddy' | 'haproxy'>, desired: 
  * between holding and forwarding, its requests are held until HAProxy is updated, and continue in
  * no site.
  */
-export function asideBefore(
+export function interimDiversions(
   node: string,
-  live: ReadonlyMap<string, HaproxyPart>,
-  desired: ReadonlyMap<string, Part<HaproxyPart>>,
-): Aside[] {
-  const already = new Map(asideIn(live).map((app) => [app.name, app]));
+  live: ReadonlyMap<string, HaproxyConfigPart>,
+  desired: ReadonlyMap<string, PartOrError<HaproxyConfigPart>>,
+): Diversion[] {
+  const already = new Map(divertedApps(live).map((app) => [app.name, app]));
   const routedHere = new Set(
-    splitParts(live)
+    splitHaproxyParts(live)
       .apps.filter(({ leadsTo, master }) => (leadsTo ?? master) === node)
       .map(({ name }) => name),
   );
-  return asideIn(orLast(desired, live)).flatMap((app) => {
+  return divertedApps(partsOrLastGood(desired, live)).flatMap((app) => {
     const before = already.get(app.name);
     if (before) return { ...app, waits: before.waits || app.waits };
     return routedHere.has(app.name) ? [] : app;
@@ -249,9 +255,9 @@ function filesOf({ name }: HaproxyApp): string[] {
   const id = holdId(name);
   const sockets = (['http', 'https'] as const).flatMap((scheme) => [
     holdSocket('', id, scheme),
-    passSocket('', id, scheme),
+    forwardSocket('', id, scheme),
   ]);
-  return [...sockets.map((path) => basename(path)), stayName(id)];
+  return [...sockets.map((path) => basename(path)), stayMarkerName(id)];
 }
 
 async function withDirectoryInError<T>(run: string, work: () => Promise<T>): Promise<T> {

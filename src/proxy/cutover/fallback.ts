@@ -1,8 +1,8 @@
-import type { View } from '../../cluster/view.ts';
+import type { ClusterView } from '../../cluster/view.ts';
 import type { HaproxyApp } from '../../render/haproxy/config.ts';
-import type { Waits } from '../../render/haproxy/hold.ts';
-import type { Part } from '../settle.ts';
-import { type HaproxyPart, isSwarm } from '../swarm.ts';
+import type { HoldGateState } from '../../render/haproxy/hold.ts';
+import type { PartOrError } from '../settle.ts';
+import { type HaproxyConfigPart, isSwarmPart } from '../swarm.ts';
 
 /**
  * Returns the parts that HAProxy falls back to if it rejects the newest part of an app during or
@@ -12,13 +12,13 @@ import { type HaproxyPart, isSwarm } from '../swarm.ts';
  * eventually time out.
  */
 export function fallbackRoutes(
-  desired: ReadonlyMap<string, Part<HaproxyApp>>,
-  live: ReadonlyMap<string, HaproxyPart>,
-  holds: View['holds'],
-): ReadonlyMap<string, HaproxyPart> {
+  desired: ReadonlyMap<string, PartOrError<HaproxyApp>>,
+  live: ReadonlyMap<string, HaproxyConfigPart>,
+  holds: ClusterView['holds'],
+): ReadonlyMap<string, HaproxyConfigPart> {
   const found = new Map(live);
   for (const [app, last] of live) {
-    if (isSwarm(last)) continue;
+    if (isSwarmPart(last)) continue;
     const { leadsTo: before, waits: lastWaits, ports: lastPorts } = last;
     const isHeld = holds?.has(app) ?? false;
     if (!isHeld && before === undefined && lastWaits === undefined && lastPorts === undefined) continue;
@@ -57,15 +57,15 @@ function routeTo(own: HaproxyApp, leadsTo: string): HaproxyApp {
  * nodes. This must be applied before Caddy changes. Returns undefined if there are no such apps.
  * @param losesSite whether the app's site leaves this node and HAProxy already knows the node `to`
  */
-export function turning(
-  desired: ReadonlyMap<string, Part<HaproxyApp>>,
-  live: ReadonlyMap<string, HaproxyPart>,
+export function rerouteLeavingApps(
+  desired: ReadonlyMap<string, PartOrError<HaproxyApp>>,
+  live: ReadonlyMap<string, HaproxyConfigPart>,
   losesSite: (app: string, to: string) => boolean,
-): ReadonlyMap<string, Part<HaproxyPart>> | undefined {
-  const rerouted = new Map<string, Part<HaproxyPart>>();
+): ReadonlyMap<string, PartOrError<HaproxyConfigPart>> | undefined {
+  const rerouted = new Map<string, PartOrError<HaproxyConfigPart>>();
   for (const [app, part] of desired) {
     const last = live.get(app);
-    if (!('value' in part) || last === undefined || isSwarm(last)) continue;
+    if (!('value' in part) || last === undefined || isSwarmPart(last)) continue;
     const leadsTo = part.value.leadsTo ?? part.value.master;
     if (leadsTo === (last.leadsTo ?? last.master) || !losesSite(app, leadsTo)) continue;
     const { sendsTo: _, ...own } = last;
@@ -79,12 +79,14 @@ export function turning(
  * Returns HAProxy's live parts with all holds open, or undefined if nothing is held. That is the
  * most likely next configuration, so it can be validated during the hold.
  */
-export function opened(live: ReadonlyMap<string, HaproxyPart>): ReadonlyMap<string, HaproxyPart> | undefined {
-  const waits: Waits = 'open';
+export function withHoldsOpen(
+  live: ReadonlyMap<string, HaproxyConfigPart>,
+): ReadonlyMap<string, HaproxyConfigPart> | undefined {
+  const waits: HoldGateState = 'open';
   const parts = new Map(live);
   let hasChanged = false;
   for (const [app, part] of live) {
-    if (isSwarm(part) || part.waits !== 'closed') continue;
+    if (isSwarmPart(part) || part.waits !== 'closed') continue;
     parts.set(app, { ...part, waits, ...(part.ports && { ports: waits }) });
     hasChanged = true;
   }

@@ -1,8 +1,8 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { CoveyError } from '../../lib/errors.ts';
-import { GOES_ON } from '../../render/haproxy/hold.ts';
-import type { Questions } from './asides.ts';
+import { HOLD_RELEASED_STATUS } from '../../render/haproxy/hold.ts';
+import type { HeldRequests } from './asides.ts';
 
 /**
  * Serves the subrequests of diverted requests, which arrive through HAProxy as `HEAD /ID` with the
@@ -10,13 +10,13 @@ import type { Questions } from './asides.ts';
  * when the server closes are retried.
  * @throws CoveyError `unavailable` if the port is in use
  */
-export async function serveQuestions(
-  { register }: Questions,
+export async function serveHoldSubrequests(
+  { register }: HeldRequests,
   { host, port }: { host: string; port: number },
 ): Promise<{ port: number; close(): Promise<void> }> {
   const server = createServer((request, response) => {
     const [id = ''] = (request.url ?? '').slice(1).split('?');
-    const cancel = register(id, () => response.writeHead(GOES_ON).end());
+    const cancel = register(id, () => response.writeHead(HOLD_RELEASED_STATUS).end());
     response.on('close', cancel);
   });
   await new Promise<void>((resolve, reject) => {

@@ -1,9 +1,14 @@
-import { isEarly, type View, type ViewedApp, type ViewedHold } from '../../cluster/view.ts';
+import {
+  type ClusterView,
+  isHoldAheadOfRecord,
+  type ViewedApp,
+  type ViewedHold,
+} from '../../cluster/view.ts';
 import { CoveyError } from '../../lib/errors.ts';
-import type { Waits } from '../../render/haproxy/hold.ts';
+import type { HoldGateState } from '../../render/haproxy/hold.ts';
 
 /** How a node routes an app's traffic, according to the app's record and hold. */
-export interface Standing {
+export interface RoutingRole {
   /** The node that this node routes the app's domains to. */
   leadsTo: string;
   /** Whether this node's Caddy has the app's sites. */
@@ -11,7 +16,7 @@ export interface Standing {
   /** Set if requests for those sites are held or forwarded instead of reaching the app. */
   isAside?: true;
   /** Whether the requests held on this node may continue. Absent if this node holds none. */
-  waits?: Waits;
+  waits?: HoldGateState;
   /** The node that requests are forwarded to, now or in the next state. */
   passesTo?: string;
   /**
@@ -19,7 +24,7 @@ export interface Standing {
    * because all other nodes keep sending them to the record's master. No node forwards to a node
    * that could send them back, so a connection cannot loop.
    */
-  ports?: Waits;
+  ports?: HoldGateState;
 }
 
 /**
@@ -27,18 +32,18 @@ export interface Standing {
  * forwarding node routes the app's domains to itself, because HAProxy would otherwise reject
  * requests from nodes that have not switched yet.
  */
-export function standingOf(
+export function routingRoleOf(
   node: string,
   { master, index }: { master: string; index: number },
   hold: ViewedHold | undefined,
-): Standing {
-  const plain: Standing = { leadsTo: master, hasSite: master === node };
+): RoutingRole {
+  const plain: RoutingRole = { leadsTo: master, hasSite: master === node };
   if (hold === undefined) return plain;
   const isTarget = node === hold.node;
   const isSource = node === hold.from;
-  const state = isEarly(hold, index) ? 'held' : hold.state;
+  const state = isHoldAheadOfRecord(hold, index) ? 'held' : hold.state;
   if (state === 'open' || state === 'returned') {
-    const waits: Pick<Standing, 'waits' | 'ports'> = {
+    const waits: Pick<RoutingRole, 'waits' | 'ports'> = {
       ...(isTarget && { waits: 'open' }),
       ...((isTarget || isSource) && { ports: 'open' }),
     };
@@ -57,8 +62,8 @@ export function standingOf(
 const diverting = (node: string) => ({ leadsTo: node, hasSite: true, isAside: true }) as const;
 
 /** A node's state in an app's cutover. */
-export interface Place {
-  standing: Standing;
+export interface CutoverState {
+  standing: RoutingRole;
   /** The seconds by which requests may be held longer than usual. */
   longer?: number;
   /** The address of the node that this node forwards to. */
@@ -68,15 +73,15 @@ export interface Place {
 /**
  * Returns undefined if the app has no cutover, or if the cutover does not change the node's role.
  */
-export function placeOf(
-  { holds, members }: View,
+export function cutoverStateOf(
+  { holds, members }: ClusterView,
   app: Extract<ViewedApp, { record: unknown }>,
   node: string,
-): Place | undefined {
+): CutoverState | undefined {
   const hold = holds?.get(app.name);
   if (hold === undefined) return undefined;
   const { master } = app.record;
-  const role = standingOf(node, { master, index: app.index }, hold);
+  const role = routingRoleOf(node, { master, index: app.index }, hold);
   const { leadsTo, waits, ports, passesTo } = role;
   const longer = hold.longer && { longer: hold.longer };
   if (passesTo === undefined)

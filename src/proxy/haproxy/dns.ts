@@ -2,7 +2,7 @@ import { createSocket } from 'node:dgram';
 import { isIPv4 } from 'node:net';
 import { type DecodedPacket, decode, encode, RECURSION_DESIRED, type StringAnswer } from 'dns-packet';
 import { upstreamName } from '../../app/stand-ins.ts';
-import type { View } from '../../cluster/view.ts';
+import type { ClusterView } from '../../cluster/view.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { memo } from '../memo.ts';
 
@@ -16,7 +16,7 @@ const NXDOMAIN = 3;
  * Returns the addresses for a name, `none` if no container has it, or `unknown` until the
  * containers are listed.
  */
-export type Lookup = (name: string) => readonly string[] | 'none' | 'unknown';
+export type DnsLookup = (name: string) => readonly string[] | 'none' | 'unknown';
 
 /**
  * Serves DNS for container names to HAProxy, over UDP on the loopback interface. HAProxy runs in
@@ -24,9 +24,9 @@ export type Lookup = (name: string) => readonly string[] | 'none' | 'unknown';
  * HAProxy keep its previous addresses.
  * @throws CoveyError `unavailable` if the port is in use
  */
-export async function serveNames(
+export async function serveContainerDns(
   listen: { host: string; port: number },
-  lookup: Lookup,
+  lookup: DnsLookup,
 ): Promise<{ port: number; close(): Promise<void> }> {
   const socket = createSocket('udp4');
   socket.on('message', (message, from) => {
@@ -57,7 +57,7 @@ export async function serveNames(
 }
 
 /** Returns the reply to a datagram, or undefined if it is not a query. */
-function buildReply(message: Buffer, lookup: Lookup): Buffer | undefined {
+function buildReply(message: Buffer, lookup: DnsLookup): Buffer | undefined {
   const query = parse(message);
   const question = query?.questions?.[0];
   if (query?.type !== 'query' || !question) return undefined;
@@ -100,7 +100,7 @@ interface NamedContainer {
 }
 
 /** Returns the hosts that replace containers of this node, by container name in lower case. */
-const replacementHosts = memo(({ apps, standIns }: View): ReadonlyMap<string, readonly string[]> => {
+const replacementHosts = memo(({ apps, standIns }: ClusterView): ReadonlyMap<string, readonly string[]> => {
   const hosts = new Map<string, readonly string[]>();
   for (const { name, index } of standIns ? apps : []) {
     const found = standIns?.get(name);
@@ -116,11 +116,11 @@ const replacementHosts = memo(({ apps, standIns }: View): ReadonlyMap<string, re
  * this one, returns the addresses of all containers that the sites use for that name.
  * @param addresses the result of `containerAddresses`, or undefined until the containers are listed
  */
-export function lookUp(
+export function resolveContainerName(
   name: string,
   addresses: ReadonlyMap<string, string> | undefined,
-  view: View | undefined,
-): ReturnType<Lookup> {
+  view: ClusterView | undefined,
+): ReturnType<DnsLookup> {
   if (addresses === undefined) return 'unknown';
   const hosts = (view && replacementHosts(view).get(name)) ?? [name];
   const found = new Set(hosts.flatMap((host) => addresses.get(host.toLowerCase()) ?? []));
@@ -134,7 +134,7 @@ export function lookUp(
  * @param isFallback selects the networks to use for a container that is not on `network`. Aliases
  * on those are ignored, because a tenant chooses them and could capture other apps' traffic.
  */
-export function addressesOf(
+export function containerAddresses(
   containers: readonly NamedContainer[],
   network: string,
   isFallback: (network: string) => boolean = () => false,

@@ -1,37 +1,41 @@
 import { CoveyError } from '../../lib/errors.ts';
 import { writeIfChanged } from '../../lib/files.ts';
 import { joinSentences } from '../../lib/output-block.ts';
-import { AWAY } from '../../render/haproxy/domains.ts';
-import { together } from '../together.ts';
-import type { Command } from './runtime.ts';
+import { AWAY_BACKEND_PREFIX } from '../../render/haproxy/domains.ts';
+import { awaitBoth } from '../together.ts';
+import type { HaproxyCommand } from './runtime.ts';
 
 /** Maps each host to the prefix of a backend name, as `renderDomainMap` returns it. */
-export type Entries = ReadonlyMap<string, string>;
+export type DomainMapEntries = ReadonlyMap<string, string>;
 
 /** Controls HAProxy's domain map, both the file that HAProxy starts with and its copy in memory. */
 export interface DomainMapControl {
   /** Writes only the file, for the next start or reload. */
-  write(entries: Entries): Promise<void>;
+  write(entries: DomainMapEntries): Promise<void>;
   /** Updates the file and the live map. Affects no connection. */
-  put(entries: Entries, signal: AbortSignal): Promise<void>;
+  put(entries: DomainMapEntries, signal: AbortSignal): Promise<void>;
   /**
    * Like `put`, but only for the entries whose backends exist in the running configuration. The
    * others need a reload.
    */
-  putReachable(entries: Entries, signal: AbortSignal): Promise<void>;
+  putReachable(entries: DomainMapEntries, signal: AbortSignal): Promise<void>;
 }
 
 /** Keeps each line well below HAProxy's buffer size of 16 KiB. */
 const COMMANDS_PER_LINE = 50;
 
-export function createDomainMap(path: string, runtime: Command): DomainMapControl {
-  const write = async (entries: Entries): Promise<void> => {
+export function createDomainMap(path: string, runtime: HaproxyCommand): DomainMapControl {
+  const write = async (entries: DomainMapEntries): Promise<void> => {
     await writeIfChanged(path, [...entries].map(([key, value]) => `${key} ${value}\n`).join(''));
   };
-  const show = async (signal: AbortSignal) => parseMap(await runtime(`show map ${path}`, signal));
-  const change = async (live: Entries, entries: Entries, signal: AbortSignal): Promise<void> => {
+  const show = async (signal: AbortSignal) => parseDomainMap(await runtime(`show map ${path}`, signal));
+  const change = async (
+    live: DomainMapEntries,
+    entries: DomainMapEntries,
+    signal: AbortSignal,
+  ): Promise<void> => {
     const sendCommands = async () => {
-      for (const line of lines(mapCommands(path, live, entries))) {
+      for (const line of lines(domainMapCommands(path, live, entries))) {
         const response = await runtime(line, signal);
         if (response !== '')
           throw new CoveyError(
@@ -42,7 +46,7 @@ export function createDomainMap(path: string, runtime: Command): DomainMapContro
     };
     // Run both at once, so that routing does not wait for the disk. The file is written even if
     // HAProxy stops responding midway, so that it restarts with the complete map.
-    await together(write(entries), sendCommands());
+    await awaitBoth(write(entries), sendCommands());
   };
   return {
     write,
@@ -59,10 +63,14 @@ export function createDomainMap(path: string, runtime: Command): DomainMapContro
  * Limits the desired map to these backends. HAProxy responds with 503 if a host's backend is
  * missing, so such an entry keeps its live value, or is omitted if it is new.
  */
-function reachable(desired: Entries, live: Entries, backends: ReadonlySet<string>): Map<string, string> {
+function reachable(
+  desired: DomainMapEntries,
+  live: DomainMapEntries,
+  backends: ReadonlySet<string>,
+): Map<string, string> {
   const entries = new Map<string, string>();
   for (const [host, to] of desired) {
-    const backend = to.startsWith(AWAY) ? to.slice(AWAY.length) : to;
+    const backend = to.startsWith(AWAY_BACKEND_PREFIX) ? to.slice(AWAY_BACKEND_PREFIX.length) : to;
     const hasBackends = ['http', 'https'].every((scheme) => backends.has(`${backend}-${scheme}`));
     const target = hasBackends ? to : live.get(host);
     if (target !== undefined) entries.set(host, target);
@@ -74,7 +82,7 @@ function reachable(desired: Entries, live: Entries, backends: ReadonlySet<string
  * Returns the runtime commands that turn the live map into the desired one. A changed entry uses
  * `set map`, so that it is never missing.
  */
-export function mapCommands(path: string, live: Entries, desired: Entries): string[] {
+export function domainMapCommands(path: string, live: DomainMapEntries, desired: DomainMapEntries): string[] {
   const commands: string[] = [];
   for (const [key, value] of desired) {
     if (!live.has(key)) commands.push(`add map ${path} ${key} ${value}`);
@@ -85,7 +93,7 @@ export function mapCommands(path: string, live: Entries, desired: Entries): stri
 }
 
 /** Parses the output of `show map`, which has one `<pointer> <key> <value>` per line. */
-export function parseMap(response: string): Map<string, string> {
+export function parseDomainMap(response: string): Map<string, string> {
   const entries = new Map<string, string>();
   for (const line of response.split('\n')) {
     const [, key, value] = line.trim().split(/\s+/);

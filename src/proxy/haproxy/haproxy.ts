@@ -2,14 +2,14 @@ import { createHash, randomUUID } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import { readIfThere, writeIfChanged } from '../../lib/files.ts';
+import { readIfExists, writeIfChanged } from '../../lib/files.ts';
 import { joinSentences } from '../../lib/output-block.ts';
 import { sleep } from '../../lib/sleep.ts';
-import { keptServerState } from '../../render/haproxy/state.ts';
-import type { Exec } from '../exec.ts';
+import { retainedServerState } from '../../render/haproxy/state.ts';
+import type { ProxyExec } from '../exec.ts';
 import { createReloadThrottle, type ReloadThrottle } from '../reload-throttle.ts';
-import { createDomainMap, type Entries } from './domain-map.ts';
-import type { Command } from './runtime.ts';
+import { createDomainMap, type DomainMapEntries } from './domain-map.ts';
+import type { HaproxyCommand } from './runtime.ts';
 
 /** Controls the node's HAProxy through its files, its runtime API and its master process. */
 export interface HaproxyControl {
@@ -30,7 +30,7 @@ export interface HaproxyControl {
    * and on disk); `cancelled` if the call became outdated
    */
   apply(
-    desired: { config: string; map: Entries },
+    desired: { config: string; map: DomainMapEntries },
     signal: AbortSignal,
     outdated?: AbortSignal,
   ): Promise<void>;
@@ -57,9 +57,9 @@ const RELOAD_TIMEOUT_MS = 15_000;
 
 export function createHaproxy(options: {
   paths: HaproxyPaths;
-  exec: Exec;
-  runtime: Command;
-  master: Command;
+  exec: ProxyExec;
+  runtime: HaproxyCommand;
+  master: HaproxyCommand;
   /** The rate limit for reloads. */
   pace?: ReloadThrottle;
 }): HaproxyControl {
@@ -70,7 +70,7 @@ export function createHaproxy(options: {
   const validate = async (config: string, signal: AbortSignal): Promise<void> => {
     if (accepted.includes(config)) return;
     // HAProxy reads the map during validation, and a new node has no map yet.
-    if ((await readIfThere(paths.map)) === undefined) await writeIfChanged(paths.map, '');
+    if ((await readIfExists(paths.map)) === undefined) await writeIfChanged(paths.map, '');
     const candidate = join(paths.config, '..', `candidate-${randomUUID()}.cfg`);
     await writeIfChanged(candidate, config);
     try {
@@ -84,14 +84,14 @@ export function createHaproxy(options: {
 
   const reload = async (config: string, desiredDigest: string, signal: AbortSignal): Promise<void> => {
     // Pass the resolved server addresses from the old worker to the new one.
-    const state = keptServerState(await runtime('show servers state', signal), config);
+    const state = retainedServerState(await runtime('show servers state', signal), config);
     await writeIfChanged(paths.serverState, state);
     // Since HAProxy 2.7, the master waits for the reload and reports the result. Older versions
     // print nothing.
     const response = await master('reload', signal, RELOAD_TIMEOUT_MS);
     if (response.startsWith('Success=0')) throw new CoveyError('invalid', alerts(response, paths.config));
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(RELOAD_TIMEOUT_MS)]);
-    while ((await liveConfig(runtime, signal)) !== desiredDigest) {
+    while ((await readLiveHaproxyDigest(runtime, signal)) !== desiredDigest) {
       if (deadline.aborted) {
         throw new CoveyError('unavailable', 'HAProxy did not load the new configuration in time.', {
           hint: 'Run `docker logs covey-haproxy` on the node to find the cause.',
@@ -104,12 +104,12 @@ export function createHaproxy(options: {
   return {
     validate,
     apply: async ({ config, map }, signal, outdated = signal) => {
-      const desiredDigest = digest(config);
+      const desiredDigest = haproxyConfigDigest(config);
       const write = async () => {
         await domains.write(map);
         await writeIfChanged(paths.config, withDigest(config, desiredDigest));
       };
-      const live = await liveConfig(runtime, signal).catch(async (thrown) => {
+      const live = await readLiveHaproxyDigest(runtime, signal).catch(async (thrown) => {
         await write();
         throw thrown;
       });
@@ -121,7 +121,7 @@ export function createHaproxy(options: {
       if (live !== undefined) await domains.putReachable(map, signal);
       await pace.waitForTurn(outdated);
       pace.pause(RELOAD_INTERVAL_MS);
-      const before = { config: await readIfThere(paths.config), map: await readIfThere(paths.map) };
+      const before = { config: await readIfExists(paths.config), map: await readIfExists(paths.map) };
       await write();
       try {
         await reload(config, desiredDigest, signal);
@@ -139,27 +139,31 @@ export function createHaproxy(options: {
 }
 
 /** Whether Docker is about to restart HAProxy because it could not apply its configuration. */
-export const isFailingToStart = (container: { state: string; exitCode: number } | undefined): boolean =>
-  container?.state === 'restarting' && container.exitCode === 1;
+export const isHaproxyFailingToStart = (
+  container: { state: string; exitCode: number } | undefined,
+): boolean => container?.state === 'restarting' && container.exitCode === 1;
 
-export const MARK = 'covey-';
+export const HAPROXY_DIGEST_PREFIX = 'covey-';
 
 /**
  * Embeds the digest as the configuration's description. HAProxy reports the description that it
  * runs, even if the file has changed since.
  */
 function withDigest(config: string, desiredDigest: string): string {
-  return config.replace(/^global$/m, `global\n    description ${MARK}${desiredDigest}`);
+  return config.replace(/^global$/m, `global\n    description ${HAPROXY_DIGEST_PREFIX}${desiredDigest}`);
 }
 
-export function digest(config: string): string {
+export function haproxyConfigDigest(config: string): string {
   return createHash('sha256').update(config).digest('hex').slice(0, 16);
 }
 
 /** Returns the digest of the running configuration, or undefined if covey did not write it. */
-export async function liveConfig(runtime: Command, signal: AbortSignal): Promise<string | undefined> {
+export async function readLiveHaproxyDigest(
+  runtime: HaproxyCommand,
+  signal: AbortSignal,
+): Promise<string | undefined> {
   const info = await runtime('show info', signal);
-  return new RegExp(`^description: ${MARK}(\\w+)$`, 'm').exec(info)?.[1];
+  return new RegExp(`^description: ${HAPROXY_DIGEST_PREFIX}(\\w+)$`, 'm').exec(info)?.[1];
 }
 
 /**

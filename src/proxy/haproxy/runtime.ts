@@ -5,13 +5,13 @@ import { CoveyError } from '../../lib/errors.ts';
  * Sends one line to an HAProxy command socket and returns the response.
  * @param timeoutMs default: 5 s
  */
-export type Command = (line: string, signal: AbortSignal, timeoutMs?: number) => Promise<string>;
+export type HaproxyCommand = (line: string, signal: AbortSignal, timeoutMs?: number) => Promise<string>;
 
 /**
  * Returns a client for HAProxy's runtime API or master CLI on a unix socket.
  * @throws CoveyError `unavailable` if HAProxy does not respond
  */
-export function commandSocket(path: string): Command {
+export function createHaproxyCommand(path: string): HaproxyCommand {
   return (line, signal, timeoutMs = 5_000) =>
     new Promise((resolve, reject) => {
       const deadline = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]);

@@ -1,9 +1,9 @@
 import { domainToASCII } from 'node:url';
-import type { Caddyfile, Site, Word } from './ast.ts';
+import type { Caddyfile, CaddySite, Word } from './ast.ts';
 import { caddyfileError } from './lexer.ts';
 
 /** A site address. `host` is in lower case and in ASCII (punycode). `path` starts with `/`. */
-export interface Address {
+export interface SiteAddress {
   readonly scheme: 'http' | 'https';
   readonly host: string;
   /** Undefined if the port is the scheme's default. */
@@ -21,7 +21,7 @@ const defaultPorts = { http: 80, https: 443 } as const;
  * @throws CoveyError `invalid` for a malformed address, and for one that a site in a shared cluster
  * must not claim: every host, a wildcard or a placeholder
  */
-export function parseAddress({ text, position }: Pick<Word, 'text' | 'position'>): Address {
+export function parseSiteAddress({ text, position }: Pick<Word, 'text' | 'position'>): SiteAddress {
   const fail = (reason: string, hint?: string) =>
     caddyfileError(position, `the site address "${text}" ${reason}`, hint);
   if (text.includes('{')) throw fail('contains a placeholder', 'Use a literal hostname.');
@@ -63,7 +63,7 @@ function readHost(raw: string, fail: (reason: string, hint?: string) => Error): 
  * Returns the canonical form of an address. Two addresses claim the same traffic if and only if
  * these strings are equal.
  */
-export function formatAddress({ scheme, host, port, path }: Address): string {
+export function formatSiteAddress({ scheme, host, port, path }: SiteAddress): string {
   return `${scheme}://${host}${port === undefined ? '' : `:${port}`}${path ?? ''}`;
 }
 
@@ -72,7 +72,7 @@ export function formatAddress({ scheme, host, port, path }: Address): string {
  * the same socket, and Caddy selects the site by host. `https://a` and `https://a:8443` are
  * therefore the same.
  */
-function claimOf({ scheme, host, path }: Address): Address {
+function claimOf({ scheme, host, path }: SiteAddress): SiteAddress {
   return { scheme, host, ...(path === undefined ? {} : { path }) };
 }
 
@@ -81,16 +81,16 @@ function claimOf({ scheme, host, path }: Address): Address {
  * rejects an address that two apps claim. If that makes addresses in the same file identical, the
  * one that had no port is used, or else the first one.
  */
-export function servedAddresses(sites: readonly Site[]): Address[][] {
-  const parsed = sites.map(({ addresses }) => addresses.map(parseAddress));
+export function servedAddresses(sites: readonly CaddySite[]): SiteAddress[][] {
+  const parsed = sites.map(({ addresses }) => addresses.map(parseSiteAddress));
   const all = parsed.flat();
   const byPort = [
     ...all.filter(({ port }) => port === undefined),
     ...all.filter(({ port }) => port !== undefined),
   ];
-  const chosen = new Map<string, Address>();
+  const chosen = new Map<string, SiteAddress>();
   for (const address of byPort) {
-    const claim = formatAddress(claimOf(address));
+    const claim = formatSiteAddress(claimOf(address));
     if (!chosen.has(claim)) chosen.set(claim, address);
   }
   const served = new Set(chosen.values());
@@ -98,22 +98,22 @@ export function servedAddresses(sites: readonly Site[]): Address[][] {
 }
 
 /**
- * Returns all site addresses of a file in order, without duplicates. Throws like `parseAddress`.
+ * Returns all site addresses of a file in order, without duplicates. Throws like `parseSiteAddress`.
  */
-export function siteAddresses(file: Caddyfile): Address[] {
-  const all = file.sites.flatMap((site) => site.addresses.map(parseAddress));
-  return [...new Map(all.map((address) => [formatAddress(address), address])).values()];
+export function siteAddresses(file: Caddyfile): SiteAddress[] {
+  const all = file.sites.flatMap((site) => site.addresses.map(parseSiteAddress));
+  return [...new Map(all.map((address) => [formatSiteAddress(address), address])).values()];
 }
 
 /**
  * Returns the record's `urls` as a list, such as `http://host` and `https://host:8443`.
  * `http://host/path*` becomes `http://host/path`.
  */
-export function urlsOf(addresses: readonly Address[]): string[] {
-  return addresses.map((address) => formatAddress(address).replace(/\*$/, ''));
+export function urlsOfSiteAddresses(addresses: readonly SiteAddress[]): string[] {
+  return addresses.map((address) => formatSiteAddress(address).replace(/\*$/, ''));
 }
 
 /** Returns the record's `domains`: host[:port] in order, without duplicates. */
-export function domainsOf(addresses: readonly Address[]): string[] {
+export function domainsOfSiteAddresses(addresses: readonly SiteAddress[]): string[] {
   return [...new Set(addresses.map(({ host, port }) => (port === undefined ? host : `${host}:${port}`)))];
 }

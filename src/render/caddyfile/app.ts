@@ -2,10 +2,10 @@ import type { Caddyfile } from './ast.ts';
 import { renameLoggers } from './loggers.ts';
 import { parseCaddyfile } from './parser.ts';
 import { printCaddyfile } from './printer.ts';
-import { checkRules } from './rules.ts';
+import { checkCaddyfileRules } from './rules.ts';
 import { renameSnippets } from './snippets.ts';
-import { detectSyntax } from './syntax.ts';
-import { convertV1 } from './v1/convert.ts';
+import { detectCaddyfileSyntax } from './syntax.ts';
+import { convertCaddy1File } from './v1/convert.ts';
 
 /**
  * Parses and validates an app's CADDYFILE in either syntax. Returns a Caddy 2 tree that can be
@@ -15,8 +15,8 @@ import { convertV1 } from './v1/convert.ts';
 export function readCaddyfile(text: string): Caddyfile {
   if (text.trim() === '') return { snippets: [], sites: [] };
   const file = parseCaddyfile(text);
-  checkRules(file);
-  return detectSyntax(file, text) === 'v1' ? convertV1(file) : file;
+  checkCaddyfileRules(file);
+  return detectCaddyfileSyntax(file, text) === 'v1' ? convertCaddy1File(file) : file;
 }
 
 /**

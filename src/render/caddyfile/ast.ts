@@ -1,10 +1,10 @@
-import type { Position, Quote } from './lexer.ts';
+import type { CaddyfilePosition, CaddyQuoteStyle } from './lexer.ts';
 
 /** A word of a Caddyfile. Generated words have no position of their own. */
 export interface Word {
   readonly text: string;
-  readonly quote: Quote;
-  readonly position: Position;
+  readonly quote: CaddyQuoteStyle;
+  readonly position: CaddyfilePosition;
 }
 
 /** A directive or subdirective: a name, the arguments on the same line, and an optional block. */
@@ -18,11 +18,11 @@ export interface Directive {
 export interface Snippet {
   readonly name: string;
   readonly directives: readonly Directive[];
-  readonly position: Position;
+  readonly position: CaddyfilePosition;
 }
 
 /** A site block. The addresses are not parsed yet: see `parseSiteAddress`. */
-export interface Site {
+export interface CaddySite {
   readonly addresses: readonly Word[];
   readonly directives: readonly Directive[];
 }
@@ -35,13 +35,13 @@ export interface Caddyfile {
   /** The global options block, if the file has one. */
   readonly options?: readonly Directive[];
   readonly snippets: readonly Snippet[];
-  readonly sites: readonly Site[];
+  readonly sites: readonly CaddySite[];
 }
 
-const NO_POSITION: Position = { line: 0, column: 0 };
+const NO_POSITION: CaddyfilePosition = { line: 0, column: 0 };
 
 /** Creates a generated word. The printer quotes it if necessary. */
-export function word(text: string, position: Position = NO_POSITION): Word {
+export function word(text: string, position: CaddyfilePosition = NO_POSITION): Word {
   return { text, quote: 'none', position };
 }
 
@@ -49,7 +49,7 @@ export function word(text: string, position: Position = NO_POSITION): Word {
 export function directive(
   line: readonly [string, ...(string | Word)[]],
   block?: readonly Directive[],
-  position: Position = NO_POSITION,
+  position: CaddyfilePosition = NO_POSITION,
 ): Directive {
   const [name, ...args] = line;
   const words = args.map((arg) => (typeof arg === 'string' ? word(arg, position) : arg));
@@ -62,7 +62,7 @@ export function argTexts(item: Directive): string[] {
 }
 
 /** Directives whose blocks can contain site directives, directly or inside `handle_response`. */
-export const containers: ReadonlySet<string> = new Set([
+export const NESTING_DIRECTIVES: ReadonlySet<string> = new Set([
   'handle',
   'handle_path',
   'handle_errors',

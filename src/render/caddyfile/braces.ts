@@ -6,7 +6,7 @@ const BRACE_SUBSTITUTES = { '{': '\uFDD0', '}': '\uFDD1' } as const;
 const ANY_SUBSTITUTE = new RegExp(`[${Object.values(BRACE_SUBSTITUTES).join('')}]`);
 
 /** Returns whether a text contains a substitute, which would turn into a brace after validation. */
-export const hasStandIn = (text: string): boolean => ANY_SUBSTITUTE.test(text);
+export const hasBraceSubstitute = (text: string): boolean => ANY_SUBSTITUTE.test(text);
 
 /**
  * Replaces braces that form a complete word with substitutes. Some Caddy versions treat such a
@@ -39,6 +39,6 @@ export function withoutLoneBraces(file: Caddyfile): Caddyfile {
  * @param json Caddy's adapted configuration, in which a brace inside a string has no special
  * meaning
  */
-export function withBraces(json: string): string {
+export function restoreBraces(json: string): string {
   return json.replaceAll(BRACE_SUBSTITUTES['{'], '{').replaceAll(BRACE_SUBSTITUTES['}'], '}');
 }

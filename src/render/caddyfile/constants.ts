@@ -1,11 +1,11 @@
-import { parseAddress } from './address.ts';
+import { parseSiteAddress } from './address.ts';
 import { type Caddyfile, type Directive, withoutMatcher } from './ast.ts';
 
 /** The limit on the strings that one text can expand to. No real configuration has more. */
 const MAX_EXPANSIONS = 10_000;
 
 /** The facts about a CADDYFILE and its cluster that are needed to validate a single line. */
-export interface Constants {
+export interface CaddyValidationContext {
   /** The hosts of the file's sites. */
   readonly hosts: readonly string[];
   /** The addresses of the cluster's nodes, as far as they are known. */
@@ -26,9 +26,12 @@ export interface Constants {
  * Collects the hosts and the fixed placeholder values of a file whose snippets are already
  * expanded.
  */
-export function constantsOf({ sites }: Pick<Caddyfile, 'sites'>, nodes: readonly string[]): Constants {
+export function createCaddyValidationContext(
+  { sites }: Pick<Caddyfile, 'sites'>,
+  nodes: readonly string[],
+): CaddyValidationContext {
   const hosts = [
-    ...new Set(sites.flatMap(({ addresses }) => addresses.map((address) => parseAddress(address).host))),
+    ...new Set(sites.flatMap(({ addresses }) => addresses.map((address) => parseSiteAddress(address).host))),
   ];
   const assigned = collectAssignedValues(sites.flatMap(({ directives }) => directives));
   const isHostFixed = !sites.some(({ directives }) => changesHost(directives));

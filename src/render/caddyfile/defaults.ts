@@ -1,4 +1,4 @@
-import { argTexts, containers, type Directive, directive } from './ast.ts';
+import { argTexts, type Directive, directive, NESTING_DIRECTIVES } from './ast.ts';
 
 /** The settings that a site gets unless it specifies its own. */
 export interface SiteDefaults {
@@ -14,7 +14,7 @@ export interface SiteDefaults {
  * added, so Caddy's own apply.
  * @param directives with imports already expanded (`withoutSnippets`)
  */
-export function withDefaults(
+export function withSiteDefaults(
   directives: readonly Directive[],
   { logger, internalCa, scheme }: SiteDefaults,
 ): Directive[] {
@@ -50,7 +50,7 @@ function setsAddress({ name, args, block = [] }: Directive): boolean {
 function withProxyDefaults(directives: readonly Directive[], hasAddress: boolean): Directive[] {
   return directives.map((item) => {
     const isProxy = item.name.text === 'reverse_proxy';
-    if (!isProxy && (item.block === undefined || !containers.has(item.name.text))) return item;
+    if (!isProxy && (item.block === undefined || !NESTING_DIRECTIVES.has(item.name.text))) return item;
     const inside = { ...item, block: withProxyDefaults(item.block ?? [], hasAddress) };
     return isProxy ? completeProxy(inside, hasAddress) : inside;
   });

@@ -1,8 +1,8 @@
 import type { Directive } from './ast.ts';
-import type { Constants } from './constants.ts';
+import type { CaddyValidationContext } from './constants.ts';
 import { caddyfileError } from './lexer.ts';
-import { checkWord } from './node.ts';
-import { filesOfNode } from './places.ts';
+import { checkNoNodeAccess } from './node.ts';
+import { checkFileAccess } from './places.ts';
 
 /** The allowed functions: those of CEL, followed by Caddy's matchers. */
 const ALLOWED_FUNCTIONS = new Set(
@@ -41,7 +41,7 @@ function contentOf(literal: string, isRaw: boolean): string {
  * Validates a CEL expression. An expression can build placeholder and file names at run time, so it
  * may call only allowed functions, and no string may contain an incomplete placeholder.
  */
-export function expression({ name, args }: Directive, context: Constants): void {
+export function checkCelExpression({ name, args }: Directive, context: CaddyValidationContext): void {
   const position = (args[0] ?? name).position;
   const invalid = (reason: string) => {
     const hint = 'Use separate matchers instead, such as `file { … }`, `header` or `vars`.';
@@ -61,7 +61,7 @@ export function expression({ name, args }: Directive, context: Constants): void 
       continue;
     }
     const content = contentOf(literal, raw !== undefined);
-    checkWord(content, position);
+    checkNoNodeAccess(content, position);
     if (content.replace(/\{[^{}]*\}/g, '').includes('{'))
       throw invalid('contains a string with an incomplete placeholder');
     tokens.push({ text: content, kind: 'string' });
@@ -70,7 +70,7 @@ export function expression({ name, args }: Directive, context: Constants): void 
   const unknown = calls.find(({ text }) => !ALLOWED_FUNCTIONS.has(text));
   if (unknown) throw invalid(`calls "${unknown.text}", which is not an allowed function`);
   if (!calls.some(({ text }) => text === 'file')) return;
-  filesOfNode({ name: { ...name, text: 'file', position }, args: [] }, context);
+  checkFileAccess({ name: { ...name, text: 'file', position }, args: [] }, context);
   if (!tokens.every(isSafeKey))
     throw invalid('could set the directory or file system that `file()` searches');
 }

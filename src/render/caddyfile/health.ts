@@ -1,5 +1,5 @@
 import type { Caddyfile, Directive } from './ast.ts';
-import { containers as blocks } from './ast.ts';
+import { NESTING_DIRECTIVES } from './ast.ts';
 
 /**
  * Removes the active health checks from all proxies, for use while the app's requests are held. No
@@ -10,7 +10,7 @@ export function withoutHealthChecks(file: Caddyfile): Caddyfile {
   const removeChecks = (directives: readonly Directive[]): Directive[] =>
     directives.map((item) => {
       const isProxy = ['reverse_proxy', 'php_fastcgi'].includes(item.name.text);
-      if (item.block === undefined || !(isProxy || blocks.has(item.name.text))) return item;
+      if (item.block === undefined || !(isProxy || NESTING_DIRECTIVES.has(item.name.text))) return item;
       const block = isProxy ? item.block.filter(({ name }) => !isCheck(name.text)) : item.block;
       return { ...item, block: removeChecks(block) };
     });

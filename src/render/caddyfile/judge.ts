@@ -1,15 +1,15 @@
 import { asCoveyError, type CoveyError } from '../../lib/errors.ts';
 import { type Caddyfile, type Directive, type Word, word } from './ast.ts';
-import { type Constants, constantsOf } from './constants.ts';
-import { known, type Rule, type Table } from './known.ts';
-import { caddyfileError, type Position } from './lexer.ts';
-import { printWord } from './printer.ts';
+import { type CaddyValidationContext, createCaddyValidationContext } from './constants.ts';
+import { type CaddyRule, type CaddyRuleTable, caddyAllowlist } from './known.ts';
+import { type CaddyfilePosition, caddyfileError } from './lexer.ts';
+import { printCaddyWord } from './printer.ts';
 import { withoutSnippets } from './snippets.ts';
-import { checkVariables } from './words.ts';
+import { checkNoEnvPlaceholder } from './words.ts';
 
 /** The state of one validation run. */
 interface Validation {
-  readonly context: Constants;
+  readonly context: CaddyValidationContext;
   /** The errors found so far, in file order. */
   readonly faults: CoveyError[];
 }
@@ -23,14 +23,14 @@ interface Validation {
  * is allowed.
  * @returns an error for each violation, with an alternative as its hint
  */
-export function judge(
+export function validateCaddyfile(
   file: Caddyfile,
   nodes: readonly string[],
-  isAllowedHost?: Constants['isAllowedHost'],
+  isAllowedHost?: CaddyValidationContext['isAllowedHost'],
 ): CoveyError[] {
   const { sites } = withoutSnippets(file);
   const validation: Validation = {
-    context: { ...constantsOf({ sites }, nodes), isAllowedHost },
+    context: { ...createCaddyValidationContext({ sites }, nodes), isAllowedHost },
     faults: [],
   };
   for (const { addresses, directives } of sites) {
@@ -42,7 +42,7 @@ export function judge(
 }
 
 /** Gives generated words, such as those of the Caddy 1 conversion, the position of their source. */
-function withPositions({ name, args, block }: Directive, start: Position): Directive {
+function withPositions({ name, args, block }: Directive, start: CaddyfilePosition): Directive {
   const at = name.position.line === 0 ? start : name.position;
   const locate = (word: Word) => (word.position.line === 0 ? { ...word, position: at } : word);
   return {
@@ -52,10 +52,14 @@ function withPositions({ name, args, block }: Directive, start: Position): Direc
   };
 }
 
-function validateLines(lines: readonly Directive[], table: Table | 'any', validation: Validation): void {
+function validateLines(
+  lines: readonly Directive[],
+  table: CaddyRuleTable | 'any',
+  validation: Validation,
+): void {
   for (const line of lines) {
     try {
-      for (const word of [line.name, ...line.args]) checkVariables(word);
+      for (const word of [line.name, ...line.args]) checkNoEnvPlaceholder(word);
       if (table !== 'any') validateLine(line, table, validation);
     } catch (thrown) {
       const fault = asCoveyError(thrown);
@@ -70,7 +74,7 @@ function validateLines(lines: readonly Directive[], table: Table | 'any', valida
  * Validates one line, and records the errors in its block.
  * @throws CoveyError `invalid` for an error in the line itself
  */
-function validateLine(line: Directive, table: Table, validation: Validation): void {
+function validateLine(line: Directive, table: CaddyRuleTable, validation: Validation): void {
   const { name, block } = line;
   const rule = ruleOf(table, name.text);
   if (rule === undefined) {
@@ -102,26 +106,26 @@ function argumentsAsLine({ args, block }: Directive): Directive | undefined {
  * parse after the expected arguments as if a new line had started, so `max_fails 1 to c:80`
  * contains a `to`.
  */
-function validateTrailing(line: Directive | undefined, table: Table, validation: Validation): void {
+function validateTrailing(line: Directive | undefined, table: CaddyRuleTable, validation: Validation): void {
   if (line === undefined) return;
-  if (Object.hasOwn(known[table], line.name.text)) validateLine(line, table, validation);
+  if (Object.hasOwn(caddyAllowlist[table], line.name.text)) validateLine(line, table, validation);
   else validateTrailing(argumentsAsLine(line), table, validation);
 }
 
-function ruleOf(table: Table, name: string): Rule<Table> | undefined {
-  const rules: Readonly<Record<string, Rule<Table>>> = known[table];
+function ruleOf(table: CaddyRuleTable, name: string): CaddyRule<CaddyRuleTable> | undefined {
+  const rules: Readonly<Record<string, CaddyRule<CaddyRuleTable>>> = caddyAllowlist[table];
   if (Object.hasOwn(rules, name)) return rules[name];
   return rules['*'] ?? (name.startsWith('@') ? MATCHER : undefined);
 }
 
 /** The rule for the matcher definitions `@name MATCHER …` and `@name { … }`. */
-const MATCHER: Rule<Table> = { line: 'matchers', block: 'matchers' };
+const MATCHER: CaddyRule<CaddyRuleTable> = { line: 'matchers', block: 'matchers' };
 
 /**
  * Returns the matcher of a one-line definition. Like Caddy, treats a quoted one as an expression.
  */
 function matcherOf(line: Directive): Directive | undefined {
   const [first] = line.args;
-  if (first === undefined || printWord(first) === first.text) return argumentsAsLine(line);
+  if (first === undefined || printCaddyWord(first) === first.text) return argumentsAsLine(line);
   return { name: word('expression', first.position), args: line.args };
 }

@@ -1,30 +1,36 @@
 import type { Directive } from './ast.ts';
-import type { Constants } from './constants.ts';
-import { expression } from './expression.ts';
+import type { CaddyValidationContext } from './constants.ts';
+import { checkCelExpression } from './expression.ts';
 import {
-  addresses,
-  certificates,
-  fetched,
-  filesOfNode,
-  logFile,
-  logReceiver,
-  ofAllApps,
-  otherResolvers,
-  ownNameOrFiles,
-  resolved,
-  served,
-  trusted,
-  upstreams,
+  checkCaFiles,
+  checkCertificateFiles,
+  checkClientCertificate,
+  checkCustomResolvers,
+  checkDynamicUpstream,
+  checkFetchedUrls,
+  checkFileAccess,
+  checkLogFile,
+  checkLogReceiver,
+  checkMetricsAccess,
+  checkProxyUpstreams,
+  checkSiteRoot,
+  checkUpstreamAddresses,
 } from './places.ts';
-import { copied, noTemplate, suffixes, variable, variableOfBlock } from './words.ts';
+import {
+  checkCopiedHeaders,
+  checkFileExtensions,
+  checkNoBrowseTemplate,
+  checkVarsDirective,
+  checkVarsLine,
+} from './words.ts';
 
 /** Describes what is allowed in one directive or subdirective. */
-export interface Rule<Table extends string> {
+export interface CaddyRule<Table extends string> {
   /**
    * Throws CoveyError `invalid` if the arguments refer to something outside the app. Absent if the
    * arguments are plain text.
    */
-  readonly args?: (line: Directive, constants: Constants) => void;
+  readonly args?: (line: Directive, constants: CaddyValidationContext) => void;
   /** The arguments are themselves a line of this table, as in `transport http`. */
   readonly line?: Table;
   /**
@@ -43,7 +49,7 @@ export interface Rule<Table extends string> {
 
 /** An identity function whose type ensures that rules refer only to existing tables. */
 const tables = <Table extends string>(
-  all: Readonly<Record<Table, Readonly<Record<string, Rule<NoInfer<Table>>>>>>,
+  all: Readonly<Record<Table, Readonly<Record<string, CaddyRule<NoInfer<Table>>>>>>,
 ) => all;
 
 const lines = <R>(names: string, rule: R): Record<string, R> =>
@@ -66,8 +72,8 @@ const proxy = {
   ),
   ...lines('header_up header_down', { takesAll: true }),
   ...blocks('lb_policy health_headers'),
-  to: { args: addresses },
-  health_upstream: { args: addresses },
+  to: { args: checkUpstreamAddresses },
+  health_upstream: { args: checkUpstreamAddresses },
   dynamic: { line: 'sources' },
   lb_retry_match: { block: 'matchers' },
   transport: { line: 'transports' },
@@ -93,25 +99,25 @@ const acme = {
  * Everything that an app may write: the standard modules of Caddy 2.11. Anything that is not in a
  * table is rejected, including the directives of later Caddy versions.
  */
-export const known = tables({
+export const caddyAllowlist = tables({
   site: {
     ...texts('abort copy_response log_name log_skip method redir request_header rewrite skip_log'),
     ...blocks(
       'basic_auth basicauth copy_response_headers encode error header log_append map push request_body ' +
         'respond timeouts tracing uri',
     ),
-    file_server: { args: filesOfNode, block: 'files' },
-    forward_auth: { args: upstreams, block: 'forwardAuth' },
+    file_server: { args: checkFileAccess, block: 'files' },
+    forward_auth: { args: checkProxyUpstreams, block: 'forwardAuth' },
     ...lines('handle handle_errors handle_path route', { block: 'site' } as const),
     intercept: { block: 'interception' },
     log: { block: 'log' },
-    metrics: { args: ofAllApps, block: 'any' },
-    php_fastcgi: { args: upstreams, block: 'php' },
-    reverse_proxy: { args: upstreams, block: 'proxy' },
-    root: { args: served },
-    tls: { args: certificates, block: 'tls' },
-    try_files: { args: filesOfNode, block: 'any' },
-    vars: { args: variable, block: 'variables' },
+    metrics: { args: checkMetricsAccess, block: 'any' },
+    php_fastcgi: { args: checkProxyUpstreams, block: 'php' },
+    reverse_proxy: { args: checkProxyUpstreams, block: 'proxy' },
+    root: { args: checkSiteRoot },
+    tls: { args: checkCertificateFiles, block: 'tls' },
+    try_files: { args: checkFileAccess, block: 'any' },
+    vars: { args: checkVarsDirective, block: 'variables' },
     acme_server: { instead: 'Run the CA in one of the containers of the app.' },
     bind: { instead: 'Remove the line, and specify the hostname in the site address.' },
     fs: noFileSystem,
@@ -124,12 +130,12 @@ export const known = tables({
   },
   limits: { ...texts('jitter log_key sweep_interval'), zone: { block: 'limit' } },
   limit: { ...texts('key window events'), match: { block: 'matchers' } },
-  variables: { '*': { args: variableOfBlock } },
+  variables: { '*': { args: checkVarsLine } },
   files: {
     ...texts('disable_canonical_uris hide index pass_thru precompressed status'),
-    browse: { args: noTemplate, block: 'any' },
-    etag_file_extensions: { args: suffixes },
-    root: { args: served },
+    browse: { args: checkNoBrowseTemplate, block: 'any' },
+    etag_file_extensions: { args: checkFileExtensions },
+    root: { args: checkSiteRoot },
     fs: noFileSystem,
   },
 
@@ -137,8 +143,8 @@ export const known = tables({
     ...texts('client_ip host method path path_regexp protocol remote_ip status tls vars_regexp'),
     ...blocks('header header_regexp query vars'),
     maxmind_geolocation: { block: 'geolocation' },
-    expression: { args: expression },
-    file: { args: filesOfNode, block: 'fileMatcher' },
+    expression: { args: checkCelExpression },
+    file: { args: checkFileAccess, block: 'fileMatcher' },
     not: { line: 'matchers', block: 'matchers' },
   },
   geolocation: {
@@ -146,24 +152,28 @@ export const known = tables({
       'allow_countries deny_countries allow_subdivisions deny_subdivisions allow_metro_codes ' +
         'deny_metro_codes allow_asn deny_asn',
     ),
-    db_path: { args: trusted },
+    db_path: { args: checkCaFiles },
   },
-  fileMatcher: { ...texts('try_files try_policy split_path'), root: { args: served }, fs: noFileSystem },
+  fileMatcher: {
+    ...texts('try_files try_policy split_path'),
+    root: { args: checkSiteRoot },
+    fs: noFileSystem,
+  },
 
   proxy,
-  forwardAuth: { ...proxy, ...texts('uri'), copy_headers: { args: copied, block: 'copied' } },
-  copied: { '*': { args: copied } },
+  forwardAuth: { ...proxy, ...texts('uri'), copy_headers: { args: checkCopiedHeaders, block: 'copied' } },
+  copied: { '*': { args: checkCopiedHeaders } },
   php: { ...proxy, ...fastcgi, ...texts('index try_files') },
   interception: { ...texts('replace_status'), handle_response: { block: 'site' } },
   sources: {
-    a: { args: resolved, block: 'source' },
-    srv: { args: resolved, block: 'source' },
+    a: { args: checkDynamicUpstream, block: 'source' },
+    srv: { args: checkDynamicUpstream, block: 'source' },
     multi: { block: 'sources' },
   },
   source: {
     ...texts('service proto port refresh dial_timeout dial_fallback_delay grace_period versions'),
-    name: { args: resolved },
-    resolvers: { args: otherResolvers },
+    name: { args: checkDynamicUpstream },
+    resolvers: { args: checkCustomResolvers },
   },
   transports: { fastcgi: { block: 'fastcgi' }, http: { block: 'http' } },
   fastcgi,
@@ -175,35 +185,35 @@ export const known = tables({
         'keepalive keepalive_interval keepalive_idle_conns keepalive_idle_conns_per_host versions compression ' +
         'max_conns_per_host local_address',
     ),
-    forward_proxy_url: { args: fetched },
+    forward_proxy_url: { args: checkFetchedUrls },
     network_proxy: { line: 'networkProxies' },
-    resolvers: { args: otherResolvers },
-    tls_client_auth: { args: ownNameOrFiles },
-    tls_trusted_ca_certs: { args: trusted },
+    resolvers: { args: checkCustomResolvers },
+    tls_client_auth: { args: checkClientCertificate },
+    tls_trusted_ca_certs: { args: checkCaFiles },
     tls_trust_pool: { line: 'pools' },
   },
-  networkProxies: { none: {}, url: { args: fetched } },
+  networkProxies: { none: {}, url: { args: checkFetchedUrls } },
 
   log: { ...texts('hostnames level no_hostname'), ...blocks('format sampling'), output: { line: 'outputs' } },
   outputs: {
     ...texts('discard stderr stdout'),
-    file: { args: logFile, block: 'any' },
-    net: { args: logReceiver, block: 'any' },
+    file: { args: checkLogFile, block: 'any' },
+    net: { args: checkLogReceiver, block: 'any' },
   },
 
   tls: {
     ...acme,
     ...texts('protocols ciphers curves alpn key_type on_demand reuse_private_keys renewal_window_ratio'),
-    ca: { args: fetched },
-    ca_root: { args: trusted },
+    ca: { args: checkFetchedUrls },
+    ca_root: { args: checkCaFiles },
     client_auth: { block: 'clientAuth' },
     get_certificate: { line: 'managers' },
     issuer: { line: 'issuers' },
     insecure_secrets_log: { instead: 'Inspect the requests in the app instead.' },
     load: { instead: 'Specify the files with `tls CERTIFICATE KEY`.' },
   },
-  managers: { http: { args: fetched } },
-  issuers: { ...blocks('internal zerossl'), acme: { args: fetched, block: 'acme' } },
+  managers: { http: { args: checkFetchedUrls } },
+  issuers: { ...blocks('internal zerossl'), acme: { args: checkFetchedUrls, block: 'acme' } },
   acme: {
     ...acme,
     ...texts(
@@ -211,32 +221,32 @@ export const known = tables({
         'alt_tlsalpn_port lifetime',
     ),
     ...blocks('preferred_chains'),
-    dir: { args: fetched },
-    test_dir: { args: fetched },
-    trusted_roots: { args: trusted },
+    dir: { args: checkFetchedUrls },
+    test_dir: { args: checkFetchedUrls },
+    trusted_roots: { args: checkCaFiles },
   },
   clientAuth: {
     ...texts('mode trusted_ca_cert trusted_leaf_cert'),
-    trusted_ca_cert_file: { args: trusted },
-    trusted_leaf_cert_file: { args: trusted },
+    trusted_ca_cert_file: { args: checkCaFiles },
+    trusted_leaf_cert_file: { args: checkCaFiles },
     trust_pool: { line: 'pools' },
     verifier: { line: 'verifiers' },
   },
   verifiers: { leaf: { line: 'leaves', block: 'leaves' } },
-  leaves: { ...texts('pem'), file: { args: trusted }, folder: { args: trusted } },
+  leaves: { ...texts('pem'), file: { args: checkCaFiles }, folder: { args: checkCaFiles } },
   pools: {
     ...blocks('inline pki_intermediate pki_root system'),
     combined: { block: 'combination' },
-    file: { args: trusted, block: 'pool' },
-    http: { args: fetched, block: 'endpoints' },
+    file: { args: checkCaFiles, block: 'pool' },
+    http: { args: checkFetchedUrls, block: 'endpoints' },
   },
   combination: { source: { line: 'pools' } },
-  pool: { pem_file: { args: trusted } },
-  endpoints: { endpoints: { args: fetched }, tls: { block: 'endpoint' } },
+  pool: { pem_file: { args: checkCaFiles } },
+  endpoints: { endpoints: { args: checkFetchedUrls }, tls: { block: 'endpoint' } },
   endpoint: {
     ...texts('insecure_skip_verify handshake_timeout server_name renegotiation'),
     ca: { line: 'pools' },
   },
 });
 
-export type Table = keyof typeof known;
+export type CaddyRuleTable = keyof typeof caddyAllowlist;

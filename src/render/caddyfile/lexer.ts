@@ -1,31 +1,35 @@
 import { CoveyError } from '../../lib/errors.ts';
 
 /** How a token was written: bare, in double quotes, in backquotes, or as a heredoc (`<<EOF`). */
-export type Quote = 'none' | 'double' | 'back' | 'heredoc';
+export type CaddyQuoteStyle = 'none' | 'double' | 'back' | 'heredoc';
 
 /** The start of a token. Line and column are counted from 1. */
-export interface Position {
+export interface CaddyfilePosition {
   readonly line: number;
   readonly column: number;
 }
 
 /** One word of a Caddyfile. `text` does not include the quotes. */
-export interface Token {
+export interface CaddyfileToken {
   readonly text: string;
-  readonly quote: Quote;
-  readonly position: Position;
+  readonly quote: CaddyQuoteStyle;
+  readonly position: CaddyfilePosition;
   /** Whether the token is the first of its line. Lines joined by `\` are treated as one. */
   readonly startsLine: boolean;
 }
 
 /** Creates the error for a position in a CADDYFILE. All errors with a position have this format. */
-export function caddyfileError({ line, column }: Position, message: string, hint?: string): CoveyError {
+export function caddyfileError(
+  { line, column }: CaddyfilePosition,
+  message: string,
+  hint?: string,
+): CoveyError {
   const options = hint === undefined ? {} : { hint };
   return new CoveyError('invalid', `CADDYFILE line ${line}, column ${column}: ${message}`, options);
 }
 
 /** Returns whether Caddy ends a word at this character (Go's unicode.IsSpace). */
-export function isSpace(char: string): boolean {
+export function isCaddyWhitespace(char: string): boolean {
   return /^[\t\n\v\f\r \u0085\u00a0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000]$/u.test(char);
 }
 
@@ -34,9 +38,9 @@ export function isSpace(char: string): boolean {
  * backslash line continuations. Environment placeholders (`{$NAME}`) are not expanded.
  * @throws CoveyError `invalid` with line and column
  */
-export function tokenize(input: string): Token[] {
+export function tokenizeCaddyfile(input: string): CaddyfileToken[] {
   const source = cursor(input.startsWith('\uFEFF') ? input.slice(1) : input);
-  const tokens: Token[] = [];
+  const tokens: CaddyfileToken[] = [];
   let startsLine = true;
   for (;;) {
     const passedLineEnd = skipBlanks(source);
@@ -51,7 +55,7 @@ export function tokenize(input: string): Token[] {
 interface Cursor {
   peek(offset?: number): string | undefined;
   next(): string | undefined;
-  position(): Position;
+  position(): CaddyfilePosition;
 }
 
 /** Iterates over the code points of a text, and tracks line and column. */
@@ -91,7 +95,7 @@ function skipBlanks(source: Cursor): boolean {
     } else if (continuesLine(source)) {
       source.next();
       while (source.next() !== '\n');
-    } else if (isSpace(char)) {
+    } else if (isCaddyWhitespace(char)) {
       passedLineEnd ||= char === '\n';
       source.next();
     } else {
@@ -105,7 +109,7 @@ function continuesLine(source: Cursor): boolean {
   return source.peek(1) === '\n' || (source.peek(1) === '\r' && source.peek(2) === '\n');
 }
 
-function readToken(source: Cursor, start: Position): Pick<Token, 'text' | 'quote'> {
+function readToken(source: Cursor, start: CaddyfilePosition): Pick<CaddyfileToken, 'text' | 'quote'> {
   const first = source.peek();
   if (first === '"') return { text: readDoubleQuoted(source, start), quote: 'double' };
   if (first === '`') return { text: readBackquoted(source, start), quote: 'back' };
@@ -118,7 +122,7 @@ function readToken(source: Cursor, start: Position): Pick<Token, 'text' | 'quote
  * Reads a double-quoted token, in which only a quote can be escaped. Any other backslash is
  * literal, and so is the character after it.
  */
-function readDoubleQuoted(source: Cursor, start: Position): string {
+function readDoubleQuoted(source: Cursor, start: CaddyfilePosition): string {
   source.next();
   let text = '';
   for (;;) {
@@ -135,7 +139,7 @@ function readDoubleQuoted(source: Cursor, start: Position): string {
   }
 }
 
-function readBackquoted(source: Cursor, start: Position): string {
+function readBackquoted(source: Cursor, start: CaddyfilePosition): string {
   source.next();
   let text = '';
   for (;;) {
@@ -152,14 +156,14 @@ function readBare(source: Cursor): { value: string; heredoc: boolean } {
   let mayBeHeredoc = true;
   for (;;) {
     const char = source.peek();
-    if (char === undefined || isSpace(char) || continuesLine(source)) break;
+    if (char === undefined || isCaddyWhitespace(char) || continuesLine(source)) break;
     source.next();
     if (char !== '\\') {
       value += char;
       continue;
     }
     const escaped = source.peek();
-    if (escaped === undefined || isSpace(escaped)) continue;
+    if (escaped === undefined || isCaddyWhitespace(escaped)) continue;
     source.next();
     // `\<` lets a word start with `<<` without being a heredoc.
     if (escaped === '<') mayBeHeredoc = false;
@@ -169,7 +173,7 @@ function readBare(source: Cursor): { value: string; heredoc: boolean } {
   return { value, heredoc: mayBeHeredoc && endsLine && value.startsWith('<<') };
 }
 
-function readHeredoc(source: Cursor, start: Position, marker: string): string {
+function readHeredoc(source: Cursor, start: CaddyfilePosition, marker: string): string {
   if (!/^[A-Za-z0-9_-]+$/.test(marker)) {
     throw caddyfileError(
       start,
@@ -188,7 +192,7 @@ function readHeredoc(source: Cursor, start: Position, marker: string): string {
 }
 
 /** Removes the closing marker's indentation from every line, as Caddy does. */
-function withoutIndent(text: string, start: Position, marker: string): string {
+function withoutIndent(text: string, start: CaddyfilePosition, marker: string): string {
   const lines = text.split('\n');
   const indent = lines.pop() ?? '';
   const stripped = lines.map((line, index) => {

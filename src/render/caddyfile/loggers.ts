@@ -1,5 +1,5 @@
-import { parseAddress } from './address.ts';
-import { type Caddyfile, containers, type Directive, word } from './ast.ts';
+import { parseSiteAddress } from './address.ts';
+import { type Caddyfile, type Directive, NESTING_DIRECTIVES, word } from './ast.ts';
 import { caddyfileError } from './lexer.ts';
 
 /**
@@ -33,7 +33,7 @@ export function nameLoggers(file: Caddyfile, nameOf: (index: number) => string):
  */
 export function checkLoggers(file: Caddyfile): void {
   const ownHosts = new Set(
-    file.sites.flatMap(({ addresses }) => addresses.map((address) => parseAddress(address).host)),
+    file.sites.flatMap(({ addresses }) => addresses.map((address) => parseSiteAddress(address).host)),
   );
   mapDirectives(file, (item) => {
     if (item.name.text !== 'log') return item;
@@ -56,7 +56,7 @@ export function checkLoggers(file: Caddyfile): void {
 function mapDirectives(file: Caddyfile, change: (item: Directive) => Directive): Caddyfile {
   const changeAll = (directives: readonly Directive[]): Directive[] =>
     directives.map((item) => {
-      const hasNested = containers.has(item.name.text) && item.block !== undefined;
+      const hasNested = NESTING_DIRECTIVES.has(item.name.text) && item.block !== undefined;
       return change(hasNested ? { ...item, block: changeAll(item.block ?? []) } : item);
     });
   return {

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import type { Directive } from './ast.ts';
-import { caddyfileError, type Position } from './lexer.ts';
+import { type CaddyfilePosition, caddyfileError } from './lexer.ts';
 
 // These checks apply to every CADDYFILE, including records that are older than the allowlist. New
 // commits must also pass the stricter `validateCaddyfile`.
@@ -21,7 +21,7 @@ const PRIVATE_DIRS = [SOCKET_DIR, '/data/caddy', '/config/caddy', '/etc/covey', 
  * Checks that a word exposes none of the node's sockets, files or environment variables.
  * @throws CoveyError `invalid`
  */
-export function checkWord(text: string, position: Position): void {
+export function checkNoNodeAccess(text: string, position: CaddyfilePosition): void {
   if (text.includes(SOCKET_DIR))
     throw caddyfileError(position, `"${text}" contains a path that is reserved for the node`);
   const [, kind] = /\{(file|env)\./.exec(text) ?? [];
@@ -38,13 +38,13 @@ export function checkWord(text: string, position: Position): void {
  * Checks that no site root, certificate or log path overlaps a private directory of the node.
  * @throws CoveyError `invalid`
  */
-export function checkPaths(directives: readonly Directive[], parent = ''): void {
+export function checkNoPrivatePaths(directives: readonly Directive[], parent = ''): void {
   for (const { name, args, block } of directives) {
     for (const { text, position } of hasCaddyPaths(name.text, parent) ? args : []) {
       if (overlapsPrivateDir(text))
         throw caddyfileError(position, `"${text}" contains private files of the node`);
     }
-    if (block !== undefined) checkPaths(block, name.text);
+    if (block !== undefined) checkNoPrivatePaths(block, name.text);
   }
 }
 

@@ -1,6 +1,6 @@
-import type { Caddyfile, Directive, Site, Snippet, Word } from './ast.ts';
-import { caddyfileError, type Position, type Token, tokenize } from './lexer.ts';
-import { expandAll } from './snippets.ts';
+import type { Caddyfile, CaddySite, Directive, Snippet, Word } from './ast.ts';
+import { type CaddyfilePosition, type CaddyfileToken, caddyfileError, tokenizeCaddyfile } from './lexer.ts';
+import { expandImports } from './snippets.ts';
 
 /**
  * Parses a Caddyfile into a tree. The grammar is the same for Caddy 1 and 2, and directives are not
@@ -8,10 +8,10 @@ import { expandAll } from './snippets.ts';
  * @throws CoveyError `invalid` with line and column
  */
 export function parseCaddyfile(text: string): Caddyfile {
-  const stream = tokenStream(tokenize(text));
+  const stream = tokenStream(tokenizeCaddyfile(text));
   const snippets: Snippet[] = [];
   /** Sites, and top-level imports of snippets that contain sites. */
-  const sites: (Site | Directive)[] = [];
+  const sites: (CaddySite | Directive)[] = [];
   let options: readonly Directive[] | undefined;
   for (let token = stream.peek(); token !== undefined; token = stream.peek()) {
     if (isBrace(token, '{')) {
@@ -42,8 +42,8 @@ export function parseCaddyfile(text: string): Caddyfile {
 }
 
 /** Expands a top-level import. Each directive with a block in the snippet becomes a site. */
-function importedSites(item: Directive, snippets: readonly Snippet[]): Site[] {
-  return expandAll([item], snippets).map(({ name, args, block }) => {
+function importedSites(item: Directive, snippets: readonly Snippet[]): CaddySite[] {
+  return expandImports([item], snippets).map(({ name, args, block }) => {
     if (block !== undefined) return { addresses: [name, ...args].flatMap(splitAddress), directives: block };
     throw caddyfileError(name.position, `"${name.text}" is not a site because no block follows it`);
   });
@@ -53,11 +53,11 @@ const splitAddress = (word: Word): Word[] =>
   word.text.split(',').flatMap((text) => (text === '' ? [] : [{ ...word, text }]));
 
 interface Stream {
-  peek(): Token | undefined;
-  next(): Token | undefined;
+  peek(): CaddyfileToken | undefined;
+  next(): CaddyfileToken | undefined;
 }
 
-function tokenStream(tokens: readonly Token[]): Stream {
+function tokenStream(tokens: readonly CaddyfileToken[]): Stream {
   let index = 0;
   return {
     peek: () => tokens[index],
@@ -69,7 +69,7 @@ function tokenStream(tokens: readonly Token[]): Stream {
   };
 }
 
-function isBrace(token: Token, brace: '{' | '}'): boolean {
+function isBrace(token: CaddyfileToken, brace: '{' | '}'): boolean {
   return token.text === brace && token.quote === 'none';
 }
 
@@ -78,7 +78,7 @@ function isBrace(token: Token, brace: '{' | '}'): boolean {
  */
 function readAddresses(stream: Stream): Word[] {
   const addresses: Word[] = [];
-  let comma: Position | undefined;
+  let comma: CaddyfilePosition | undefined;
   for (let token = stream.peek(); token !== undefined; token = stream.peek()) {
     if (isBrace(token, '{')) break;
     if (isBrace(token, '}')) throw caddyfileError(token.position, 'this "}" has no matching "{"');
@@ -107,7 +107,7 @@ function readSnippet(
   stream: Stream,
   declared: readonly Snippet[],
   name: string,
-  position: Position,
+  position: CaddyfilePosition,
 ): Snippet {
   const token = stream.peek();
   if (token === undefined || !isBrace(token, '{')) {
@@ -131,7 +131,7 @@ function readBlock(stream: Stream): Directive[] {
  * Reads directives up to the closing brace, which is not consumed. If `open` is undefined, reads to
  * the end of the file.
  */
-function readDirectives(stream: Stream, open: Position | undefined): Directive[] {
+function readDirectives(stream: Stream, open: CaddyfilePosition | undefined): Directive[] {
   const directives: Directive[] = [];
   for (let token = stream.peek(); token !== undefined; token = stream.peek()) {
     if (isBrace(token, '}')) {
@@ -157,10 +157,10 @@ function readDirective(stream: Stream): Directive {
   return { name, args };
 }
 
-const asWord = ({ text, quote, position }: Token): Word => ({ text, quote, position });
+const asWord = ({ text, quote, position }: CaddyfileToken): Word => ({ text, quote, position });
 
 function readName(stream: Stream): Word {
-  const name = asWord(stream.next() as Token);
+  const name = asWord(stream.next() as CaddyfileToken);
   if (name.text !== '{' && name.text !== '}') return name;
   const hint = 'Put the opening brace at the end of the line that starts the block.';
   throw caddyfileError(name.position, `expected a directive, but found "${name.text}"`, hint);

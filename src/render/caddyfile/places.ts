@@ -1,8 +1,8 @@
 import { posix } from 'node:path';
-import { doorOf } from '../../lib/node-ports.ts';
-import { isOwnHost, plainHost } from '../hosts.ts';
+import { reservedPortOwner } from '../../lib/node-ports.ts';
+import { canonicalHost, isLocalOrMetadataHost } from '../hosts.ts';
 import { type Directive, type Word, withoutMatcher } from './ast.ts';
-import type { Constants } from './constants.ts';
+import type { CaddyValidationContext } from './constants.ts';
 import { caddyfileError } from './lexer.ts';
 
 /** Caddy's working directory, against which relative paths are resolved. */
@@ -55,39 +55,44 @@ const isAllowedPath = (kind: keyof typeof allowedDirs, path: string): boolean =>
   /^[\p{L}\p{N} _.,:+=@~&()'!#%$/-]*$/u.test(path) &&
   allowedDirs[kind].test(posix.resolve(WORKING_DIR, path));
 
-function checkPath({ text, position }: Word, kind: keyof typeof hints, context: Constants): void {
-  if (context.isAllowedHost) throw caddyfileError(position, `"${text}" is a path on the node`, OWN_FILES_HINT);
+function checkPath(
+  { text, position }: Word,
+  kind: keyof typeof hints,
+  context: CaddyValidationContext,
+): void {
+  if (context.isAllowedHost)
+    throw caddyfileError(position, `"${text}" is a path on the node`, OWN_FILES_HINT);
   const paths = context.expand(text);
   if (paths?.every((path) => isAllowedPath(kind, path))) return;
   const reason = paths ? 'is outside the allowed directories' : 'lets a client choose the path';
   throw caddyfileError(position, `"${text}" ${reason}`, hints[kind]);
 }
 
-type Check = (line: Directive, context: Constants) => void;
+type Check = (line: Directive, context: CaddyValidationContext) => void;
 
 /**
  * Rejects file access for an app with restricted hosts. Even without a `root`, Caddy reads files
  * from its working directory.
  */
-export const filesOfNode: Check = ({ name: { text, position } }, { isAllowedHost }) => {
+export const checkFileAccess: Check = ({ name: { text, position } }, { isAllowedHost }) => {
   if (isAllowedHost) throw caddyfileError(position, `"${text}" reads files on the node`, OWN_FILES_HINT);
 };
 
 /** Checks `[matcher] DIRECTORY`. A single argument is the directory, not a matcher. */
-export const served: Check = ({ args }, context) => {
+export const checkSiteRoot: Check = ({ args }, context) => {
   for (const path of args.slice(-1)) checkPath(path, 'sites', context);
 };
 
 /** Checks `internal`, an email address, or the two files of a certificate. */
-export const certificates: Check = ({ args }, context) => {
+export const checkCertificateFiles: Check = ({ args }, context) => {
   if (args.length > 1) for (const path of args) checkPath(path, 'certificates', context);
 };
 
-export const trusted: Check = ({ args }, context) => {
+export const checkCaFiles: Check = ({ args }, context) => {
   for (const path of args) checkPath(path, 'authorities', context);
 };
 
-export const logFile: Check = ({ args }, context) => {
+export const checkLogFile: Check = ({ args }, context) => {
   for (const path of args) checkPath(path, 'logs', context);
 };
 
@@ -95,9 +100,9 @@ export const logFile: Check = ({ args }, context) => {
  * Checks either two files, or a host whose certificate Caddy manages. The host must be the app's
  * own.
  */
-export const ownNameOrFiles: Check = (line, context) => {
+export const checkClientCertificate: Check = (line, context) => {
   const [name, ...more] = line.args;
-  if (name === undefined || more.length > 0) certificates(line, context);
+  if (name === undefined || more.length > 0) checkCertificateFiles(line, context);
   else if (!context.hosts.includes(name.text)) {
     throw caddyfileError(name.position, `"${name.text}" is not a host of this CADDYFILE`, hints.certificates);
   }
@@ -129,16 +134,19 @@ const FOREIGN = 'is not a container of this app on the network cluster_default';
 function isAllowedAddress(
   address: string,
   form: RegExp,
-  { nodes, isAllowedHost }: Constants,
+  { nodes, isAllowedHost }: CaddyValidationContext,
 ): boolean {
   const [, host = '', first = '80', last = first] = form.exec(address) ?? [];
   if (isAllowedHost) return isAllowedHost(host.toLowerCase());
-  const name = plainHost(host.replace('$CONTAINER', 'container'));
-  if (name === undefined || isOwnHost(name)) return false;
-  return !nodes.some((node) => plainHost(node) === name) || doorOf(Number(first), Number(last)) === undefined;
+  const name = canonicalHost(host.replace('$CONTAINER', 'container'));
+  if (name === undefined || isLocalOrMetadataHost(name)) return false;
+  return (
+    !nodes.some((node) => canonicalHost(node) === name) ||
+    reservedPortOwner(Number(first), Number(last)) === undefined
+  );
 }
 
-function checkHost({ text, position }: Word, form: RegExp, context: Constants): void {
+function checkHost({ text, position }: Word, form: RegExp, context: CaddyValidationContext): void {
   const expansions = context.expand(text);
   const isAllowed = (address: string) => {
     const [, socket] = SOCKET.exec(address) ?? [];
@@ -156,25 +164,25 @@ function checkHost({ text, position }: Word, form: RegExp, context: Constants): 
 }
 
 /** Checks a list of upstreams: `ADDRESS…`. */
-export const addresses: Check = ({ args }, context) => {
+export const checkUpstreamAddresses: Check = ({ args }, context) => {
   for (const address of args) checkHost(address, UPSTREAM, context);
 };
 
 /** Checks the upstreams of a proxy directive: `[matcher] ADDRESS…`. */
-export const upstreams: Check = (line, context) =>
-  addresses({ ...line, args: withoutMatcher(line) }, context);
+export const checkProxyUpstreams: Check = (line, context) =>
+  checkUpstreamAddresses({ ...line, args: withoutMatcher(line) }, context);
 
 /** Checks a name that Caddy resolves to upstreams. A port may follow it. */
-export const resolved: Check = ({ args }, context) => {
+export const checkDynamicUpstream: Check = ({ args }, context) => {
   for (const name of args.slice(0, 1)) checkHost(name, UPSTREAM, context);
 };
 
-export const logReceiver: Check = ({ args }, context) => {
+export const checkLogReceiver: Check = ({ args }, context) => {
   for (const address of args) checkHost(address, RECEIVER, context);
 };
 
 /** Checks URLs that Caddy itself requests. Everything after the host and port is unrestricted. */
-export const fetched: Check = ({ args }, context) => {
+export const checkFetchedUrls: Check = ({ args }, context) => {
   for (const { text, position } of args) {
     if (text === 'none') continue;
     if (isAllowedAddress(text, HTTP_URL, context)) continue;
@@ -191,7 +199,7 @@ export const fetched: Check = ({ args }, context) => {
  * Rejects custom resolvers for an app with restricted hosts. A DNS server other than Docker's could
  * resolve a container name to any address.
  */
-export const otherResolvers: Check = ({ name: { text, position } }, { isAllowedHost }) => {
+export const checkCustomResolvers: Check = ({ name: { text, position } }, { isAllowedHost }) => {
   if (isAllowedHost)
     throw caddyfileError(
       position,
@@ -204,7 +212,7 @@ export const otherResolvers: Check = ({ name: { text, position } }, { isAllowedH
  * Rejects a directive that exposes data about all sites and their containers, for an app with
  * restricted hosts.
  */
-export const ofAllApps: Check = ({ name: { text, position } }, { isAllowedHost }) => {
+export const checkMetricsAccess: Check = ({ name: { text, position } }, { isAllowedHost }) => {
   if (isAllowedHost)
     throw caddyfileError(
       position,

@@ -1,6 +1,6 @@
 import { CoveyError } from '../../lib/errors.ts';
-import { type Caddyfile, type Directive, type Site, type Word, word } from './ast.ts';
-import { isSpace, type Quote } from './lexer.ts';
+import { type Caddyfile, type CaddySite, type Directive, type Word, word } from './ast.ts';
+import { type CaddyQuoteStyle, isCaddyWhitespace } from './lexer.ts';
 
 /**
  * Prints a Caddyfile, with a final newline. `parseCaddyfile(printCaddyfile(x))` has the same words
@@ -9,7 +9,7 @@ import { isSpace, type Quote } from './lexer.ts';
 export function printCaddyfile(file: Caddyfile): string {
   const options = file.options === undefined ? [] : [['{', ...body(file.options), '}']];
   const snippets = file.snippets.map(({ name, directives }) => [
-    `${printWord(word(`(${name})`))} {`,
+    `${printCaddyWord(word(`(${name})`))} {`,
     ...body(directives),
     '}',
   ]);
@@ -17,8 +17,8 @@ export function printCaddyfile(file: Caddyfile): string {
   return blocks.map((lines) => `${lines.join('\n')}\n`).join('\n');
 }
 
-function siteLines({ addresses, directives }: Site): string[] {
-  return [`${addresses.map(printWord).join(', ')} {`, ...body(directives), '}'];
+function siteLines({ addresses, directives }: CaddySite): string[] {
+  return [`${addresses.map(printCaddyWord).join(', ')} {`, ...body(directives), '}'];
 }
 
 function body(directives: readonly Directive[]): string[] {
@@ -26,13 +26,13 @@ function body(directives: readonly Directive[]): string[] {
 }
 
 function directiveLines({ name, args, block }: Directive, indent: string): string[] {
-  const line = indent + [name, ...args].map(printWord).join(' ');
+  const line = indent + [name, ...args].map(printCaddyWord).join(' ');
   if (block === undefined) return [line];
   return [`${line} {`, ...block.flatMap((item) => directiveLines(item, `${indent}    `)), `${indent}}`];
 }
 
 /** A writer for each quote style. It returns undefined if the style cannot represent the text. */
-const writers: Record<Quote, (text: string) => string | undefined> = {
+const writers: Record<CaddyQuoteStyle, (text: string) => string | undefined> = {
   none: (text) => (isBare(text) ? text : undefined),
   // A backslash before a quote or at the end would escape the quote.
   double: (text) => (/\\("|$)/.test(text) ? undefined : `"${text.replaceAll('"', '\\"')}"`),
@@ -46,7 +46,7 @@ const writers: Record<Quote, (text: string) => string | undefined> = {
 };
 
 /** Prints a word in its original quote style, or else in the first style that can represent it. */
-export function printWord({ text, quote }: Word): string {
+export function printCaddyWord({ text, quote }: Word): string {
   for (const style of [quote, 'none', 'double', 'back', 'heredoc'] as const) {
     const written = writers[style](text);
     if (written !== undefined) return written;
@@ -59,5 +59,5 @@ export function printWord({ text, quote }: Word): string {
 
 function isBare(text: string): boolean {
   if (text === '' || /^["`#]|^<<|\\<|\\$|^[{}]$/.test(text)) return false;
-  return ![...text].some(isSpace);
+  return ![...text].some(isCaddyWhitespace);
 }

@@ -1,11 +1,11 @@
 import { asCoveyError } from '../../lib/errors.ts';
 import { readCaddyfile } from './app.ts';
 import { type Caddyfile, type Directive, type Word, word } from './ast.ts';
-import { judge } from './judge.ts';
+import { validateCaddyfile } from './judge.ts';
 import { parseCaddyfile } from './parser.ts';
-import { checkRules } from './rules.ts';
-import { detectSyntax, type Syntax } from './syntax.ts';
-import { convertV1 } from './v1/convert.ts';
+import { checkCaddyfileRules } from './rules.ts';
+import { type CaddyfileSyntax, detectCaddyfileSyntax } from './syntax.ts';
+import { convertCaddy1File } from './v1/convert.ts';
 
 /** Limits the report to a readable length, and guarantees that the search ends. */
 const MAX_PROBLEMS = 50;
@@ -23,14 +23,14 @@ export function caddyfileProblems(text: string): string[] {
   } catch (thrown) {
     return [formatProblem(thrown)];
   }
-  let syntax: Syntax | undefined;
+  let syntax: CaddyfileSyntax | undefined;
   const problems: string[] = [];
   // Report the first error and remove the faulty part, until the rest is valid.
   while (problems.length < MAX_PROBLEMS) {
     try {
-      checkRules(file);
-      syntax ??= detectSyntax(file, text);
-      if (syntax === 'v1') convertV1(file);
+      checkCaddyfileRules(file);
+      syntax ??= detectCaddyfileSyntax(file, text);
+      if (syntax === 'v1') convertCaddy1File(file);
       return problems;
     } catch (thrown) {
       const fault = formatProblem(thrown);
@@ -50,9 +50,12 @@ export function caddyfileProblems(text: string): string[] {
  * unchanged.
  * @param nodes the addresses of the cluster's nodes, whose own ports are not valid upstreams
  */
-export function unsafeIn(text: string, nodes: readonly string[] = []): string[] {
+export function caddyfileViolations(text: string, nodes: readonly string[] = []): string[] {
   if (caddyfileProblems(text).length > 0) return [];
-  return [...new Set(judge(readCaddyfile(text), nodes).map(formatProblem))].slice(0, MAX_PROBLEMS);
+  return [...new Set(validateCaddyfile(readCaddyfile(text), nodes).map(formatProblem))].slice(
+    0,
+    MAX_PROBLEMS,
+  );
 }
 
 function formatProblem(thrown: unknown): string {

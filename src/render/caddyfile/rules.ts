@@ -1,17 +1,17 @@
-import { formatAddress, parseAddress } from './address.ts';
+import { formatSiteAddress, parseSiteAddress } from './address.ts';
 import type { Caddyfile, Directive } from './ast.ts';
-import { hasStandIn } from './braces.ts';
-import { caddyfileError, type Position } from './lexer.ts';
+import { hasBraceSubstitute } from './braces.ts';
+import { type CaddyfilePosition, caddyfileError } from './lexer.ts';
 import { checkLoggers } from './loggers.ts';
-import { checkPaths, checkWord } from './node.ts';
-import { checkImports, withoutSnippets } from './snippets.ts';
+import { checkNoNodeAccess, checkNoPrivatePaths } from './node.ts';
+import { checkSnippetImports, withoutSnippets } from './snippets.ts';
 
 /**
  * Enforces the rules that every running app must follow, because all apps of a node share one
  * Caddy. New commits must also pass the stricter `validateCaddyfile`.
  * @throws CoveyError `invalid` with line and column
  */
-export function checkRules(file: Caddyfile): void {
+export function checkCaddyfileRules(file: Caddyfile): void {
   const option = file.options?.[0];
   if (file.options !== undefined) {
     const position = option?.name.position ?? { line: 1, column: 1 };
@@ -23,7 +23,7 @@ export function checkRules(file: Caddyfile): void {
   }
   if (file.sites.length === 0) throw caddyfileError({ line: 1, column: 1 }, 'the file has no site address');
   checkAddresses(file);
-  checkImports(file);
+  checkSnippetImports(file);
   const { sites } = withoutSnippets(file);
   checkLoggers({ snippets: [], sites });
   for (const { directives } of [...file.snippets, ...sites]) {
@@ -36,7 +36,7 @@ export function checkRules(file: Caddyfile): void {
         );
     }
     checkWords(directives);
-    checkPaths(directives);
+    checkNoPrivatePaths(directives);
   }
   for (const { name, position } of file.snippets) checkText(`(${name})`, position);
 }
@@ -51,7 +51,7 @@ function checkAddresses(file: Caddyfile): void {
         'Define a snippet with `(name) { … }` and import it.',
       );
     }
-    const canonical = formatAddress(parseAddress(address));
+    const canonical = formatSiteAddress(parseSiteAddress(address));
     const firstLine = seen.get(canonical);
     if (firstLine !== undefined) {
       throw caddyfileError(address.position, `${canonical} is declared twice, first on line ${firstLine}`);
@@ -72,9 +72,9 @@ function checkWords(directives: readonly Directive[]): void {
  * result must not end a site, comment out a brace or open a quote, because that would also affect
  * the sites of other apps.
  */
-function checkText(text: string, position: Position): void {
-  checkWord(text, position);
-  if (hasStandIn(text))
+function checkText(text: string, position: CaddyfilePosition): void {
+  checkNoNodeAccess(text, position);
+  if (hasBraceSubstitute(text))
     throw caddyfileError(position, 'the reserved characters U+FDD0 and U+FDD1 are not allowed');
   if (text.includes('{$') && !staysOneWord(text)) {
     throw caddyfileError(

@@ -1,5 +1,5 @@
 import type { Caddyfile, Directive, Snippet, Word } from './ast.ts';
-import { caddyfileError, type Position } from './lexer.ts';
+import { type CaddyfilePosition, caddyfileError } from './lexer.ts';
 
 /**
  * The size limit of an expanded file. Snippets that import each other repeatedly grow
@@ -15,7 +15,7 @@ const CHARS_PER_DIRECTIVE = 100;
  * nested imports are expanded too. A snippet can be defined anywhere in the file.
  * @throws CoveyError `invalid` with line and column for an import of anything but a snippet
  */
-export function expandAll(directives: readonly Directive[], snippets: readonly Snippet[]): Directive[] {
+export function expandImports(directives: readonly Directive[], snippets: readonly Snippet[]): Directive[] {
   const byName = new Map(snippets.map((snippet) => [snippet.name, snippet]));
   let length = 0;
   const grow = (by: number, { position }: Word) => {
@@ -39,12 +39,12 @@ export function expandAll(directives: readonly Directive[], snippets: readonly S
   return expand(directives, []);
 }
 
-function undefinedSnippetError(target: string, position: Position): Error {
+function undefinedSnippetError(target: string, position: CaddyfilePosition): Error {
   const hint = 'Import only snippets that are defined in the same CADDYFILE.';
   return caddyfileError(position, `"import ${target}" refers to an undefined snippet`, hint);
 }
 
-function importCycleError(target: string, position: Position): Error {
+function importCycleError(target: string, position: CaddyfilePosition): Error {
   return caddyfileError(position, `"import ${target}" creates an import cycle`);
 }
 
@@ -122,7 +122,7 @@ function fillWord(word: Word, { args, grow }: ImportInput): Word[] {
 export function withoutSnippets(file: Caddyfile): Caddyfile {
   const sites = file.sites.map((site) => ({
     ...site,
-    directives: expandAll(site.directives, file.snippets),
+    directives: expandImports(site.directives, file.snippets),
   }));
   return { ...file, snippets: [], sites };
 }
@@ -132,7 +132,7 @@ export function withoutSnippets(file: Caddyfile): Caddyfile {
  * Imports whose name comes from an argument cannot be checked here.
  * @throws CoveyError `invalid` for an import of anything but another snippet of the file
  */
-export function checkImports({ snippets }: Caddyfile): void {
+export function checkSnippetImports({ snippets }: Caddyfile): void {
   const names = new Set(snippets.map(({ name }) => name));
   const check = (directives: readonly Directive[], snippetName: string): void => {
     for (const { name, args, block } of directives) {

@@ -1,10 +1,10 @@
-import { containers as blocks, type Caddyfile, type Directive, type Word, word } from './ast.ts';
+import { type Caddyfile, type Directive, NESTING_DIRECTIVES, type Word, word } from './ast.ts';
 
 /**
  * The Caddy variable that is a dot for a stream and unset for other requests.
  * `proxy/caddy/config.ts` sets it.
  */
-export const STREAM_DOT = 'covey_stream';
+export const STREAM_DOT_VARIABLE = 'covey_stream';
 
 /** Matches a plain HTTP upstream. The `http://` prefix is optional because it is the default. */
 const PLAIN_UPSTREAM = /^(?:http:\/\/)?([a-z0-9][\w.-]*)(?::(\d+))?$/i;
@@ -37,7 +37,7 @@ export function markStreams(file: Caddyfile, containers: readonly string[]): Cad
   const markAll = (directives: readonly Directive[]): Directive[] =>
     directives.map((item) => {
       const isProxy = item.name.text === 'reverse_proxy';
-      if (item.block === undefined || !(isProxy || blocks.has(item.name.text)))
+      if (item.block === undefined || !(isProxy || NESTING_DIRECTIVES.has(item.name.text)))
         return isProxy ? mark(item, names) : item;
       const inside = { ...item, block: markAll(item.block) };
       return isProxy ? mark(inside, names) : inside;
@@ -83,5 +83,8 @@ function markHost(upstream: Word, names: ReadonlySet<string>): Word {
   const [text, host = '', port = '80'] = PLAIN_UPSTREAM.exec(upstream.text) ?? [];
   const isOwnContainer = names.has(host.toLowerCase());
   if (text === undefined || !(isOwnContainer || text.includes('://'))) return upstream;
-  return word(`${host}${isOwnContainer ? `{http.vars.${STREAM_DOT}}` : ''}:${port}`, upstream.position);
+  return word(
+    `${host}${isOwnContainer ? `{http.vars.${STREAM_DOT_VARIABLE}}` : ''}:${port}`,
+    upstream.position,
+  );
 }

@@ -2,7 +2,7 @@ import { argTexts, type Caddyfile, type Directive } from './ast.ts';
 import { withoutSnippets } from './snippets.ts';
 import { hasV1Placeholder } from './v1/placeholders.ts';
 
-export type Syntax = 'v1' | 'v2';
+export type CaddyfileSyntax = 'v1' | 'v2';
 
 /** Directives of Caddy 1 and its well-known plugins that Caddy 2 does not have. */
 const onlyV1 = new Set(
@@ -67,9 +67,9 @@ const v2Forms: typeof v1Forms = {
  * if it would serve nothing as v2. Snippets are evaluated where they are imported, because they may
  * contain the subdirectives of a shared directive. Throws like `withoutSnippets`.
  */
-export function detectSyntax(file: Caddyfile, text: string): Syntax {
+export function detectCaddyfileSyntax(file: Caddyfile, text: string): CaddyfileSyntax {
   const declared = /^\s*#\s*caddy\s+(v[12])\s*$/im.exec(text.trimStart().split('\n', 1)[0] ?? '')?.[1];
-  if (declared !== undefined) return declared.toLowerCase() as Syntax;
+  if (declared !== undefined) return declared.toLowerCase() as CaddyfileSyntax;
   const all = withoutSnippets(file).sites.flatMap(({ directives }) => directives);
   const isV1 = all.some(({ name }) => onlyV1.has(name.text)) || all.some(hasForm(v1Forms));
   const isV2 = all.some(

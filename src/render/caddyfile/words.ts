@@ -1,40 +1,40 @@
 import { type Directive, type Word, withoutMatcher } from './ast.ts';
-import type { Constants } from './constants.ts';
+import type { CaddyValidationContext } from './constants.ts';
 import { caddyfileError } from './lexer.ts';
-import { served } from './places.ts';
+import { checkSiteRoot } from './places.ts';
 
 /**
  * Rejects `{$NAME}`. Caddy expands it before parsing, so it could also turn the word into another
  * one.
  * @throws CoveyError `invalid` for an environment variable of the node's Caddy
  */
-export function checkVariables({ text, position }: Word): void {
+export function checkNoEnvPlaceholder({ text, position }: Word): void {
   if (!text.includes('{$')) return;
   const hint = "Use a literal value, or a Compose variable from the app's .env file.";
   throw caddyfileError(position, `"${text}" would expose an environment variable of the node's Caddy`, hint);
 }
 
 /** Checks `vars [matcher] NAME VALUE`. */
-export function variable(line: Directive, context: Constants): void {
+export function checkVarsDirective(line: Directive, context: CaddyValidationContext): void {
   const [name, ...values] = withoutMatcher(line);
   if (name !== undefined) checkVariable(name, values, context);
 }
 
 /** Checks a line `NAME VALUE` in a `vars` block. */
-export function variableOfBlock({ name, args }: Directive, context: Constants): void {
+export function checkVarsLine({ name, args }: Directive, context: CaddyValidationContext): void {
   checkVariable(name, args, context);
 }
 
 /** Checks one assignment. Some variables are Caddy settings, and covey uses some of its own. */
-function checkVariable(name: Word, args: readonly Word[], context: Constants): void {
-  if (name.text === 'root') served({ name, args }, context);
+function checkVariable(name: Word, args: readonly Word[], context: CaddyValidationContext): void {
+  if (name.text === 'root') checkSiteRoot({ name, args }, context);
   if (/^(?!covey|fs$)(?:http\.[\w.-]+|[a-z][\w-]*)$/i.test(name.text)) return;
   const hint = 'Use letters, digits, "-" and "_". The name "fs" and the prefix "covey" are reserved.';
   throw caddyfileError(name.position, `"${name.text}" is not an allowed variable name`, hint);
 }
 
 /** Rejects a custom template for directory listings, because it could read any file. */
-export function noTemplate({ args }: Directive): void {
+export function checkNoBrowseTemplate({ args }: Directive): void {
   const [template] = args;
   if (template === undefined) return;
   const hint =
@@ -47,7 +47,7 @@ export function noTemplate({ args }: Directive): void {
 }
 
 /** Checks file extensions, such as `.sha256`. */
-export function suffixes({ args }: Directive): void {
+export function checkFileExtensions({ args }: Directive): void {
   const invalid = args.find(({ text }) => !/^\.?[\w.-]+$/.test(text) || text.includes('..'));
   if (invalid)
     throw caddyfileError(
@@ -58,7 +58,7 @@ export function suffixes({ args }: Directive): void {
 }
 
 /** Checks the header names of `copy_headers`, including the form `FROM>TO`. */
-export function copied({ name, args }: Directive): void {
+export function checkCopiedHeaders({ name, args }: Directive): void {
   const invalid = [name, ...args].find(({ text }) => !/^[\w-]+(?:>[\w-]+)?$/.test(text));
   if (invalid)
     throw caddyfileError(

@@ -1,11 +1,11 @@
 import { CoveyError } from '../../lib/errors.ts';
-import { isIdentifier } from './line.ts';
-import { GIVES_UP, hostOf, section } from './parts.ts';
-import { asNode } from './proof.ts';
+import { isHaproxyIdentifier } from './line.ts';
+import { ABORT_ON_CLOSE_OPTION, formatHaproxyHost, formatHaproxySection } from './parts.ts';
+import { nodeServerOptions } from './proof.ts';
 import type { HaproxySettings } from './settings.ts';
 
 /** The input for balancing an app's sites across the nodes that run them. */
-export interface Balance {
+export interface HaproxyBalance {
   /** The names of the nodes, with the master first. */
   readonly nodes: readonly string[];
   /** The hosts of the sites, in lower case and without ports. */
@@ -22,7 +22,7 @@ export interface Balance {
 export interface BalancedApp {
   readonly name: string;
   readonly master: string;
-  readonly balance?: Balance | undefined;
+  readonly balance?: HaproxyBalance | undefined;
 }
 
 /** The prefix of the backends of balanced apps. Backends from HAPROXY have other prefixes. */
@@ -37,16 +37,16 @@ export const isBalancedBackend = (name = ''): boolean => name.startsWith(BALANCE
 const FALLBACK_SERVER = ':last';
 
 /** The suffix of the hosts that health checks request. It is not a real domain. */
-export const CHECKS = '.check.covey';
+export const CHECK_HOST_SUFFIX = '.check.covey';
 
 /**
  * The path at which Caddy reports whether it has certificates for all hosts. Each host has a
  * subpath.
  */
-export const TLS_CHECK = '/tls';
+export const TLS_CHECK_PATH = '/tls';
 
 /** Returns the path of the certificate check for one host. */
-export const hostCheck = (host: string): string => `${TLS_CHECK}/${host}`;
+export const hostTlsCheckPath = (host: string): string => `${TLS_CHECK_PATH}/${host}`;
 
 /**
  * Up to this number of TLS hosts, each gets its own backend. The limit exists because each backend
@@ -60,7 +60,7 @@ const MAX_HOST_BACKENDS = 4;
  */
 export function balancedBackend(app: string): string {
   const name = `${BALANCED_PREFIX}${escapeName(app, /[^A-Za-z0-9_.-]/g, ':')}`;
-  if (isIdentifier(`${name}-https`)) return name;
+  if (isHaproxyIdentifier(`${name}-https`)) return name;
   throw new CoveyError('invalid', `The app name ${app} is too long for an HAProxy backend name.`);
 }
 
@@ -72,7 +72,7 @@ function hostBackends({ name, balance }: BalancedApp): Map<string, string> {
   const hosts = balance?.tlsHosts ?? [];
   if (hosts.length < 2 || hosts.length > MAX_HOST_BACKENDS) return new Map();
   const perHost = hosts.map((host) => [host, `${balancedBackend(name)}:${host}`] as const);
-  return new Map(perHost.every(([, backend]) => isIdentifier(`${backend}-https`)) ? perHost : []);
+  return new Map(perHost.every(([, backend]) => isHaproxyIdentifier(`${backend}-https`)) ? perHost : []);
 }
 
 /** HAProxy accepts at most 64 words on a line. */
@@ -82,7 +82,7 @@ const MAX_BACKENDS_PER_RULE = 40;
  * Returns the lines of the built-in HTTPS frontend that select the per-host backends. Traffic for
  * other hosts, or for a node's backend, is routed by the domain map alone.
  */
-export function hostRules(apps: readonly BalancedApp[]): { before: string[]; rules: string[] } {
+export function hostBackendRules(apps: readonly BalancedApp[]): { before: string[]; rules: string[] } {
   const names = apps.flatMap((app) => [...hostBackends(app).values()]);
   const chunks = Array.from({ length: Math.ceil(names.length / MAX_BACKENDS_PER_RULE) }, (_, index) =>
     names.slice(index * MAX_BACKENDS_PER_RULE, (index + 1) * MAX_BACKENDS_PER_RULE),
@@ -97,8 +97,8 @@ export function hostRules(apps: readonly BalancedApp[]): { before: string[]; rul
 }
 
 /** Returns the host at which a node's Caddy reports whether the app is up on that node. */
-export function checkHost(app: string): string {
-  return `${escapeName(app, /[^a-z0-9.]/g, '-')}${CHECKS}`;
+export function healthCheckHost(app: string): string {
+  return `${escapeName(app, /[^a-z0-9.]/g, '-')}${CHECK_HOST_SUFFIX}`;
 }
 
 /**
@@ -114,9 +114,9 @@ function escapeName(text: string, disallowed: RegExp, marker: string): string {
  * node's own Caddy. Balancing it again could make it loop between nodes.
  * @param isFromNode an HAProxy condition
  */
-export function ownShare(self: string, isFromNode: string): { http: string; https: string } {
+export function localBalanceRules(self: string, isFromNode: string): { http: string; https: string } {
   const isBalanced = `${isFromNode} { var(txn.to) -m beg ${BALANCED_PREFIX} }`;
-  const isCheck = `${isFromNode} { req.hdr(host),host_only,lower -m end ${CHECKS} }`;
+  const isCheck = `${isFromNode} { req.hdr(host),host_only,lower -m end ${CHECK_HOST_SUFFIX} }`;
   return {
     http: `http-request set-var(txn.to) str(${self}) if ${isBalanced} or ${isCheck}`,
     https: `tcp-request content set-var(txn.to) str(${self}) if ${isBalanced}`,
@@ -157,7 +157,9 @@ export function balanceSections(
   const balancedMembers = members.filter(({ name }) => balance.nodes.includes(name));
   const perHostBackends = hostBackends(app);
   const target = ({ name, address }: (typeof balancedMembers)[number], socket: string, port: number) =>
-    name === node ? `unix@${socket} send-proxy-v2` : `${hostOf(address, name)}:${port} ${asNode(settings)}`;
+    name === node
+      ? `unix@${socket} send-proxy-v2`
+      : `${formatHaproxyHost(address, name)}:${port} ${nodeServerOptions(settings)}`;
   const fallbackServer = (socket: string, port: number) =>
     balancedMembers
       .filter(({ name }) => name === master)
@@ -172,7 +174,7 @@ export function balanceSections(
   // HAProxy needs a separate connection for each request of a check.
   const checkRequest = (path: string) => [
     'http-check connect default',
-    `http-check send meth HEAD uri ${path} ver HTTP/1.1 hdr Host ${checkHost(app.name)} hdr User-Agent covey`,
+    `http-check send meth HEAD uri ${path} ver HTTP/1.1 hdr Host ${healthCheckHost(app.name)} hdr User-Agent covey`,
     'http-check expect status 204',
   ];
   const containerChecks = Array.from({ length: balance.checks }, (_, index) =>
@@ -182,7 +184,7 @@ export function balanceSections(
   // A node without a certificate gets no traffic. The certificate check comes last, because HAProxy
   // ignores a 404 that is followed by another response.
   const httpsBackend = (name: string, certificateChecks: readonly string[]) =>
-    section(`backend ${name}-https`, [
+    formatHaproxySection(`backend ${name}-https`, [
       'mode tcp',
       ...redispatchLines(3),
       `use-server ${FALLBACK_SERVER} if { req.ssl_alpn acme-tls/1 }`,
@@ -193,9 +195,9 @@ export function balanceSections(
       ...servers(paths.caddyHttps, ports.peerHttps),
     ]);
   return [
-    section(`backend ${backend}-http`, [
+    formatHaproxySection(`backend ${backend}-http`, [
       'mode http',
-      GIVES_UP,
+      ABORT_ON_CLOSE_OPTION,
       ...redispatchLines(1),
       'retry-on conn-failure empty-response 502',
       'http-request disable-l7-retry unless METH_GET',
@@ -206,16 +208,16 @@ export function balanceSections(
       ...servers(paths.caddyHttp, ports.peerHttp),
     ]),
     ...(perHostBackends.size === 0
-      ? [httpsBackend(backend, balance.tlsHosts.length > 0 ? checkRequest(TLS_CHECK) : [])]
+      ? [httpsBackend(backend, balance.tlsHosts.length > 0 ? checkRequest(TLS_CHECK_PATH) : [])]
       : // The shared backend remains for hosts that no node has a certificate for.
         [
-          section(`backend ${backend}-https`, [
+          formatHaproxySection(`backend ${backend}-https`, [
             'mode tcp',
             ...fallbackServer(paths.caddyHttps, ports.peerHttps),
           ]),
         ]),
     ...[...perHostBackends].map(([host, hostBackend]) =>
-      httpsBackend(hostBackend, checkRequest(hostCheck(host))),
+      httpsBackend(hostBackend, checkRequest(hostTlsCheckPath(host))),
     ),
   ];
 }
@@ -228,7 +230,7 @@ export function balanceSections(
  * @param state the server state as the runtime API prints it
  * @param targets the `address:port` of each server in the next configuration, by `backend/server`
  */
-export function balancedState(state: string, targets: ReadonlyMap<string, string>): string[] {
+export function balancedServerState(state: string, targets: ReadonlyMap<string, string>): string[] {
   const previous = new Map(
     state.split('\n').flatMap((line): [string, string][] => {
       const fields = line.split(' ');

@@ -1,9 +1,15 @@
-import { compare } from './domains.ts';
-import { type PortRange, readBind } from './line.ts';
-import { backendName, bindsOf, frontendName, type HaproxyDefinition, isBuiltIn } from './sections.ts';
+import { compareCodeUnits } from './domains.ts';
+import { type BindPortRange, parseBindPorts } from './line.ts';
+import {
+  backendName,
+  frontendBinds,
+  frontendName,
+  type HaproxyDefinition,
+  isBuiltInFrontend,
+} from './sections.ts';
 
 /** An app or a swarm key, with the resources that it claims exclusively. */
-export interface Claimant {
+export interface ProxyClaimant {
   /** The name of the app, or `swarm/<key>`. */
   readonly name: string;
   /** Its site addresses in canonical form (`formatSiteAddress`). */
@@ -17,7 +23,7 @@ export interface Claimant {
   readonly swarm?: boolean;
 }
 
-export interface Clash {
+export interface ProxyConflict {
   readonly kind: 'address' | 'domain' | 'frontend' | 'backend' | 'bind';
   /** The address, the host, the rendered name, or the port. */
   readonly value: string;
@@ -29,7 +35,7 @@ export interface Clash {
  * Returns everything that has two or more claimants, sorted by kind and value. An app never
  * conflicts with itself.
  */
-export function findClashes(claimants: readonly Claimant[]): Clash[] {
+export function findProxyConflicts(claimants: readonly ProxyClaimant[]): ProxyConflict[] {
   const swarm = new Set(claimants.flatMap((claimant) => (claimant.swarm ? [claimant.name] : [])));
   const owners = new Map<string, Set<string>>();
   for (const claimant of claimants) {
@@ -43,25 +49,28 @@ export function findClashes(claimants: readonly Claimant[]): Clash[] {
     .filter(([key, names]) => !key.startsWith('domain ') || [...names].some((name) => swarm.has(name)))
     .map(([key, names]) => {
       const [kind = '', value = ''] = key.split(/ (.*)/s);
-      return { kind: kind as Clash['kind'], value, apps: [...names].sort(compare) };
+      return { kind: kind as ProxyConflict['kind'], value, apps: [...names].sort(compareCodeUnits) };
     })
-    .sort((a, b) => compare(`${a.kind} ${a.value}`, `${b.kind} ${b.value}`));
+    .sort((a, b) => compareCodeUnits(`${a.kind} ${a.value}`, `${b.kind} ${b.value}`));
 }
 
 /**
  * Yields the claims of an app or swarm key.
  * @param withHosts whether to include hosts, which only swarm keys claim exclusively
  */
-function* claimsOf(claimant: Claimant, withHosts: boolean): Iterable<Pick<Clash, 'kind' | 'value'>> {
+function* claimsOf(
+  claimant: ProxyClaimant,
+  withHosts: boolean,
+): Iterable<Pick<ProxyConflict, 'kind' | 'value'>> {
   const { urls, hosts = [], haproxy = {}, swarm = false } = claimant;
   for (const url of urls) yield { kind: 'address', value: withoutPort(url) };
   if (withHosts) for (const value of hosts) yield { kind: 'domain', value };
   for (const [key, { frontend, backends }] of Object.entries(haproxy)) {
     for (const backend of backends) yield { kind: 'backend', value: backendName(key, backend, swarm) };
-    if (isBuiltIn(key) || frontend === undefined) continue;
+    if (isBuiltInFrontend(key) || frontend === undefined) continue;
     yield { kind: 'frontend', value: frontendName(key, swarm) };
-    for (const bind of bindsOf(frontend)) {
-      const ranges = readBind(bind);
+    for (const bind of frontendBinds(frontend)) {
+      const ranges = parseBindPorts(bind);
       if (typeof ranges === 'string') continue;
       for (const value of portsOf(ranges)) yield { kind: 'bind', value };
     }
@@ -73,7 +82,7 @@ function withoutPort(url: string): string {
   return url.replace(/^(https?:\/\/(?:\[[^\]]*\]|[^/:]*)):\d+/, '$1');
 }
 
-function* portsOf(ranges: readonly PortRange[]): Iterable<string> {
+function* portsOf(ranges: readonly BindPortRange[]): Iterable<string> {
   for (const [first, last] of ranges) {
     for (let port = first; port <= last; port += 1) yield String(port);
   }

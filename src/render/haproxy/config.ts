@@ -1,13 +1,13 @@
 import { balancedBackend, balanceSections } from './balance.ts';
-import { compare, nodeBackend, type RoutedApp, type RoutedSwarm } from './domains.ts';
-import { base, httpIn, httpsIn, nodeSections, swarmSections } from './frame.ts';
-import { type Hold, heldPort, holdSections, type Waits } from './hold.ts';
-import { type HaproxyParts, hostOf, renderParts } from './parts.ts';
+import { compareCodeUnits, nodeBackend, type RoutedApp, type RoutedSwarm } from './domains.ts';
+import { haproxyPreamble, httpInFrontend, httpsInFrontend, nodeSections, swarmSections } from './frame.ts';
+import { type HaproxyHold, type HoldGateState, heldPortSections, holdSections } from './hold.ts';
+import { formatHaproxyHost, type HaproxyParts, renderHaproxyParts } from './parts.ts';
 import type { HaproxyDefinition } from './sections.ts';
 import { type HaproxySettings, haproxyDefaults } from './settings.ts';
 
 /** The input for an app's part of haproxy.cfg. It is stored in `good-parts.json`. */
-export interface HaproxyApp extends RoutedApp, Hold {
+export interface HaproxyApp extends RoutedApp, HaproxyHold {
   /** The address of the master, from the record. */
   readonly ip: string;
   /**
@@ -28,7 +28,7 @@ export interface HaproxyApp extends RoutedApp, Hold {
    * The hold state of new connections to its own ports. They can be held on another node than its
    * requests.
    */
-  readonly ports?: Waits;
+  readonly ports?: HoldGateState;
   /**
    * The number of containers of each service on this node, its master, by the container name in the
    * record. Default: one each.
@@ -77,22 +77,24 @@ export function renderHaproxy(input: HaproxyInput): string {
   const settings = input.settings ?? haproxyDefaults;
   const { part = (app: HaproxyApp) => renderHaproxyApp(app, input.node, settings) } = input;
   const parts = [
-    ...input.apps.toSorted((a, b) => compare(a.name, b.name)).map(part),
+    ...input.apps.toSorted((a, b) => compareCodeUnits(a.name, b.name)).map(part),
     ...(input.swarm ?? [])
-      .toSorted((a, b) => compare(a.key, b.key))
+      .toSorted((a, b) => compareCodeUnits(a.key, b.key))
       .map((key) => renderHaproxySwarm(key, settings)),
   ];
-  const members = input.members.toSorted((a, b) => compare(a.name, b.name));
-  const balanced = input.apps.filter(({ balance }) => balance).toSorted((a, b) => compare(a.name, b.name));
+  const members = input.members.toSorted((a, b) => compareCodeUnits(a.name, b.name));
+  const balanced = input.apps
+    .filter(({ balance }) => balance)
+    .toSorted((a, b) => compareCodeUnits(a.name, b.name));
   return [
-    base(settings),
-    httpIn(
+    haproxyPreamble(settings),
+    httpInFrontend(
       settings,
       input.node,
       parts.flatMap((part) => part.httpRules),
       balanced.length > 0,
     ),
-    httpsIn(
+    httpsInFrontend(
       settings,
       input.node,
       parts.flatMap((part) => part.httpsRules),
@@ -122,19 +124,22 @@ export function renderHaproxyApp(
   if (app.balance) balancedBackend(app.name);
   for (const each of app.balance?.nodes ?? []) nodeBackend(each);
   const { name, ports } = app;
-  const parts = renderParts({
+  const parts = renderHaproxyParts({
     definition: app.maintenance ? {} : (app.haproxy ?? {}),
     swarm: false,
     server: app.master,
     ipv6: settings.ipv6,
     target: ({ ct, port, peer_port }) =>
-      app.master === node ? `${ct}:${port}` : `${hostOf(app.ip, app.name)}:${peer_port}`,
+      app.master === node ? `${ct}:${port}` : `${formatHaproxyHost(app.ip, app.name)}:${peer_port}`,
     replicas: ({ ct = '' }) => app.replicas?.[ct] ?? 1,
     nodeTargets: ({ ct = '', peer_port }) =>
       app.spread?.containers.includes(ct)
-        ? app.spread.nodes.map((each) => [each.name, `${hostOf(each.address, each.name)}:${peer_port}`])
+        ? app.spread.nodes.map((each) => [
+            each.name,
+            `${formatHaproxyHost(each.address, each.name)}:${peer_port}`,
+          ])
         : [],
-    ...(ports && { port: (backend) => heldPort(backend, { app: name, ports }, settings) }),
+    ...(ports && { port: (backend) => heldPortSections(backend, { app: name, ports }, settings) }),
   });
   if (app.waits === undefined && app.passesTo === undefined) return parts;
   return { ...parts, sections: [...parts.sections, ...holdSections(name, app, settings)] };
@@ -145,7 +150,7 @@ export function renderHaproxySwarm(
   { haproxy, maintenance = false }: HaproxySwarm,
   { ipv6 }: HaproxySettings = haproxyDefaults,
 ): HaproxyParts {
-  return renderParts({
+  return renderHaproxyParts({
     definition: maintenance ? {} : (haproxy ?? {}),
     swarm: true,
     server: 'swarm_service',

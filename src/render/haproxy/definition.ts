@@ -1,22 +1,28 @@
 import { z } from 'zod';
 import { CoveyError } from '../../lib/errors.ts';
-import { readYaml } from '../yaml.ts';
-import { faultOfLine, faultOfText, hasCondition, isIdentifier, readBind } from './line.ts';
-import { judge } from './safe.ts';
+import { parseYamlVariable } from '../yaml.ts';
+import {
+  haproxyLineError,
+  haproxyTextError,
+  hasRestrictingCondition,
+  isHaproxyIdentifier,
+  parseBindPorts,
+} from './line.ts';
+import { validateHaproxyPart } from './safe.ts';
 import {
   type HaproxyBackend,
   type HaproxyDefinition,
   type HaproxyEntry,
   type HaproxyFrontend,
   type HaproxyOwner,
-  type HaproxyPart,
-  isBuiltIn,
+  isBuiltInFrontend,
+  type ServiceHaproxy,
 } from './sections.ts';
 
-const line = z.string().superRefine((text, context) => report(faultOfLine(text), context));
-const text = z.string().superRefine((value, context) => report(faultOfText(value), context));
+const line = z.string().superRefine((text, context) => report(haproxyLineError(text), context));
+const text = z.string().superRefine((value, context) => report(haproxyTextError(value), context));
 const bind = z.string().superRefine((value, context) => {
-  const ranges = readBind(value);
+  const ranges = parseBindPorts(value);
   report(typeof ranges === 'string' ? ranges : undefined, context);
 });
 const port = z.preprocess(
@@ -31,7 +37,7 @@ const port = z.preprocess(
 const name = z
   .string()
   .refine(
-    isIdentifier,
+    isHaproxyIdentifier,
     'a name must have 1 to 255 characters and contain only letters, digits, "-", "_", "." and ":"',
   );
 // YAML parses a name that consists of digits as a number.
@@ -77,10 +83,10 @@ interface ReleaseOptions {
  * Parses the HAPROXY variable of one service, which is YAML or JSON.
  * @throws CoveyError `invalid`, listing each faulty path and its error
  */
-export function parseHaproxy(source: string, { isOld }: ReleaseOptions = {}): HaproxyPart {
-  const declared = readPart(readYaml('HAPROXY', source), 'app');
+export function parseHaproxy(source: string, { isOld }: ReleaseOptions = {}): ServiceHaproxy {
+  const declared = readPart(parseYamlVariable('HAPROXY', source), 'app');
   if (isOld) return declared;
-  const { part: normalized, faults } = judge(declared, 'app', false);
+  const { part: normalized, faults } = validateHaproxyPart(declared, 'app', false);
   if (faults.length > 0) throw invalid(faults);
   // Parse again, because removing quotes can reveal an error, such as a condition that is always
   // true.
@@ -91,11 +97,11 @@ export function parseHaproxy(source: string, { isOld }: ReleaseOptions = {}): Ha
  * Returns the allowlist violations in a definition, each with its path. A record can be older than
  * a rule, and is still served until a new commit is deployed.
  */
-export function refusedIn(definition: HaproxyDefinition, owner: HaproxyOwner = 'app'): string[] {
-  return judge(definition, owner, true).faults.map((fault) => `HAPROXY ${fault}`);
+export function haproxyViolations(definition: HaproxyDefinition, owner: HaproxyOwner = 'app'): string[] {
+  return validateHaproxyPart(definition, owner, true).faults.map((fault) => `HAPROXY ${fault}`);
 }
 
-function readPart(value: unknown, owner: HaproxyOwner): HaproxyPart {
+function readPart(value: unknown, owner: HaproxyOwner): ServiceHaproxy {
   const parsed = part.safeParse(value ?? {});
   if (!parsed.success) {
     throw invalid(
@@ -108,7 +114,7 @@ function readPart(value: unknown, owner: HaproxyOwner): HaproxyPart {
     ),
   );
   if (faults.length > 0) throw invalid(faults);
-  return JSON.parse(JSON.stringify(parsed.data)) as HaproxyPart;
+  return JSON.parse(JSON.stringify(parsed.data)) as ServiceHaproxy;
 }
 
 function faultsOfBackend(
@@ -117,7 +123,7 @@ function faultsOfBackend(
   owner: HaproxyOwner,
 ): string[] {
   const faults: string[] = [];
-  if (isBuiltIn(key) && !hasCondition(use_backend_option ?? '')) {
+  if (isBuiltInFrontend(key) && !hasRestrictingCondition(use_backend_option ?? '')) {
     faults.push(
       `use_backend_option: needs a condition ("if …"), or the backend would receive all traffic of ${key}`,
     );
@@ -155,7 +161,7 @@ export function readHaproxy(value: unknown, owner: HaproxyOwner = 'app'): Haprox
  * mode and bind, or if a line refers to a section of another app
  */
 export function mergeHaproxy(
-  services: readonly { ct: string; part: HaproxyPart }[],
+  services: readonly { ct: string; part: ServiceHaproxy }[],
   { isOld }: ReleaseOptions = {},
 ): HaproxyDefinition {
   const merged: Record<string, { frontend?: Partial<HaproxyFrontend>; backends: HaproxyBackend[] }> = {};
@@ -170,7 +176,7 @@ export function mergeHaproxy(
     }
   }
   const definition = requireComplete(merged);
-  const { faults } = isOld ? { faults: [] } : judge(definition, 'app', true);
+  const { faults } = isOld ? { faults: [] } : validateHaproxyPart(definition, 'app', true);
   if (faults.length > 0) throw invalid(faults);
   return definition;
 }
@@ -202,10 +208,10 @@ function unique<T>(items: readonly T[]): T[] {
   return [...new Map(items.map((item) => [JSON.stringify(item), item])).values()];
 }
 
-function requireComplete(merged: HaproxyPart): HaproxyDefinition {
+function requireComplete(merged: ServiceHaproxy): HaproxyDefinition {
   const definition: Record<string, HaproxyEntry> = {};
   for (const [key, { frontend: partial, backends }] of Object.entries(merged)) {
-    if (isBuiltIn(key)) {
+    if (isBuiltInFrontend(key)) {
       definition[key] = { backends };
       continue;
     }

@@ -1,6 +1,6 @@
 import { CoveyError } from '../../lib/errors.ts';
-import { type Balance, balancedBackend } from './balance.ts';
-import { isIdentifier } from './line.ts';
+import { balancedBackend, type HaproxyBalance } from './balance.ts';
+import { isHaproxyIdentifier } from './line.ts';
 
 /** The input for routing an app's domains. */
 export interface RoutedApp {
@@ -9,7 +9,7 @@ export interface RoutedApp {
   /** The `domains` of its record, as host[:port]. */
   readonly domains: readonly string[];
   /** Set if several nodes serve some of its sites. */
-  readonly balance?: Balance | undefined;
+  readonly balance?: HaproxyBalance | undefined;
   /** The node to which the rendered node routes the domains. Default: the master. */
   readonly leadsTo?: string;
   /**
@@ -40,7 +40,7 @@ export interface DomainMap {
 
 /** Returns the name prefix of a node's backends, `<prefix>-http` and `<prefix>-https`. */
 export function nodeBackend(node: string): string {
-  if (!isIdentifier(node)) {
+  if (!isHaproxyIdentifier(node)) {
     throw new CoveyError(
       'invalid',
       `The node name "${truncate(node)}" is longer than 255 characters or contains characters that HAProxy does not allow.`,
@@ -50,7 +50,7 @@ export function nodeBackend(node: string): string {
 }
 
 /** The prefix of a map value that applies only to direct clients (`sendsTo`). */
-export const AWAY = 'away-';
+export const AWAY_BACKEND_PREFIX = 'away-';
 
 /** Like `nodeBackend`, for the domains of swarm keys. */
 export const swarmBackend = 'swarm';
@@ -59,7 +59,7 @@ export const swarmBackend = 'swarm';
  * Returns the hosts of a record's domains, without duplicates.
  * @throws CoveyError `invalid` for a domain that is not a valid hostname
  */
-export function hostsOf(owner: string, domains: readonly string[]): string[] {
+export function hostsOfDomains(owner: string, domains: readonly string[]): string[] {
   // covey's predecessor wrote "" for an address without a scheme.
   const hosts = domains
     .filter((domain) => domain !== '')
@@ -76,7 +76,7 @@ export function hostsOf(owner: string, domains: readonly string[]): string[] {
 /**
  * Renders the cluster's domain map. If two apps claim a host, its current owner retains it.
  * Otherwise the first one by name gets it, and apps take precedence over swarm keys.
- * `findProxyConflicts` and `refuseSplitHosts` ensure that such a conflict is reported.
+ * `findProxyConflicts` and `checkSplitHosts` ensure that such a conflict is reported.
  * @param input.held the `owners` of the map that is currently live
  * @throws CoveyError `invalid`, naming the app whose domains are not valid
  */
@@ -90,7 +90,7 @@ export function renderDomainMap<App extends RoutedApp>(input: {
    */
   hosts?: (app: App) => readonly string[];
 }): DomainMap {
-  const { hosts = ({ name, domains }) => hostsOf(name, domains) } = input;
+  const { hosts = ({ name, domains }) => hostsOfDomains(name, domains) } = input;
   const map = new Map<string, string>();
   const owners = new Map<string, string>();
   const apps = new Map<string, App>();
@@ -99,7 +99,7 @@ export function renderDomainMap<App extends RoutedApp>(input: {
   const claim = (host: string, backend: string) => {
     if (!map.has(host)) map.set(host, backend);
   };
-  for (const app of input.apps.toSorted((a, b) => compare(a.name, b.name))) {
+  for (const app of input.apps.toSorted((a, b) => compareCodeUnits(a.name, b.name))) {
     for (const host of hosts(app)) {
       const other = apps.get(host);
       if (other?.master === app.master && nodesOf(other, host) !== nodesOf(app, host)) onMasterOnly.add(host);
@@ -109,10 +109,10 @@ export function renderDomainMap<App extends RoutedApp>(input: {
       map.set(host, backendOf(onMasterOnly.has(host) ? { ...owner, balance: undefined } : owner, host));
     }
   }
-  for (const swarm of (input.swarm ?? []).toSorted((a, b) => compare(a.key, b.key))) {
-    for (const host of hostsOf(`swarm/${swarm.key}`, swarm.domains)) claim(host, swarmBackend);
+  for (const swarm of (input.swarm ?? []).toSorted((a, b) => compareCodeUnits(a.key, b.key))) {
+    for (const host of hostsOfDomains(`swarm/${swarm.key}`, swarm.domains)) claim(host, swarmBackend);
   }
-  const entries = [...map].sort(([a], [b]) => compare(a, b));
+  const entries = [...map].sort(([a], [b]) => compareCodeUnits(a, b));
   return {
     entries,
     owners,
@@ -127,7 +127,7 @@ const nodesOf = ({ master, balance }: RoutedApp, host: string): string =>
 
 function backendOf({ name, master, leadsTo = master, sendsTo, balance }: RoutedApp, host: string): string {
   if (balance?.hosts.includes(host)) return balancedBackend(name);
-  return sendsTo === undefined ? nodeBackend(leadsTo) : `${AWAY}${nodeBackend(sendsTo)}`;
+  return sendsTo === undefined ? nodeBackend(leadsTo) : `${AWAY_BACKEND_PREFIX}${nodeBackend(sendsTo)}`;
 }
 
 /** Truncates arbitrary input for an error message. */
@@ -136,7 +136,7 @@ function truncate(text: string): string {
 }
 
 /** Compares by code units, so that the order is the same on every node regardless of its locale. */
-export function compare(a: string, b: string): number {
+export function compareCodeUnits(a: string, b: string): number {
   if (a === b) return 0;
   return a < b ? -1 : 1;
 }

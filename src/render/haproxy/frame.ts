@@ -1,9 +1,9 @@
-import { type BalancedApp, CHECKS, hostRules, ownShare } from './balance.ts';
+import { type BalancedApp, CHECK_HOST_SUFFIX, hostBackendRules, localBalanceRules } from './balance.ts';
 import { bindsForIPv6 } from './binds.ts';
-import { AWAY, nodeBackend, swarmBackend } from './domains.ts';
-import { RETRY, retriesFor } from './hold.ts';
-import { GIVES_UP, hostOf, section } from './parts.ts';
-import { asNode, refuseStrangers } from './proof.ts';
+import { AWAY_BACKEND_PREFIX, nodeBackend, swarmBackend } from './domains.ts';
+import { HOLD_RETRY_INTERVAL_MS, holdRetryCount } from './hold.ts';
+import { ABORT_ON_CLOSE_OPTION, formatHaproxyHost, formatHaproxySection } from './parts.ts';
+import { nodeServerOptions, requireNodeSecret } from './proof.ts';
 import type { HaproxySettings } from './settings.ts';
 
 /**
@@ -27,7 +27,7 @@ const MAX_OPEN_FILES = 100_000;
 /**
  * Renders the sections before the frontends: the global settings, the resolver and the defaults.
  */
-export function base({ nameserver, linger, paths }: HaproxySettings): string {
+export function haproxyPreamble({ nameserver, linger, paths }: HaproxySettings): string {
   return `# Written by covey from the records in Consul; changes made here are lost.
 global
     log stdout format raw local0 notice
@@ -106,8 +106,8 @@ const wouldLoop = (node: string) =>
  * forwards it.
  */
 const sendAway = (action: string, node: string): string[] => [
-  `${action} set-var(txn.to) str(${nodeBackend(node)}) if ${isFromNode} { var(txn.to) -m beg ${AWAY} }`,
-  `${action} set-var(txn.to) var(txn.to),bytes(${AWAY.length}) if { var(txn.to) -m beg ${AWAY} }`,
+  `${action} set-var(txn.to) str(${nodeBackend(node)}) if ${isFromNode} { var(txn.to) -m beg ${AWAY_BACKEND_PREFIX} }`,
+  `${action} set-var(txn.to) var(txn.to),bytes(${AWAY_BACKEND_PREFIX.length}) if { var(txn.to) -m beg ${AWAY_BACKEND_PREFIX} }`,
 ];
 
 /**
@@ -124,20 +124,20 @@ const UNLIMITED_MAXCONN = 'maxconn 1000000';
  * Matches the complete Host header. A suffix match would accept `shop.example:.check.covey`, which
  * Caddy serves as `shop.example`.
  */
-const IS_HEALTH_CHECK = `{ req.fhdr(host,-1) -m reg ^[a-z0-9.-]+${CHECKS.replaceAll('.', '[.]')}$ }`;
+const IS_HEALTH_CHECK = `{ req.fhdr(host,-1) -m reg ^[a-z0-9.-]+${CHECK_HOST_SUFFIX.replaceAll('.', '[.]')}$ }`;
 
 /**
  * Renders the built-in HTTP frontend.
  * @param isBalancing whether any app runs on several nodes
  */
-export function httpIn(
+export function httpInFrontend(
   settings: HaproxySettings,
   node: string,
   rules: readonly string[],
   isBalancing = false,
 ): string {
   const { ports, paths, ipv6 } = settings;
-  return section('frontend http-in', [
+  return formatHaproxySection('frontend http-in', [
     'mode http',
     UNLIMITED_MAXCONN,
     ...clientBinds(ports.http, ipv6),
@@ -146,12 +146,12 @@ export function httpIn(
     'option httplog',
     ...proxyProtocol(settings),
     // HAProxy's health checks cannot send the secret. They reveal only whether an app's site is up.
-    ...refuseStrangers(settings, 'http-request reject', isFromNode, `!${IS_HEALTH_CHECK}`),
+    ...requireNodeSecret(settings, 'http-request reject', isFromNode, `!${IS_HEALTH_CHECK}`),
     `http-request set-var(txn.to) req.hdr(host),host_only,lower,map_str(${paths.domainMap})`,
     ...sendAway('http-request', node),
-    ...(isBalancing ? [ownShare(nodeBackend(node), isFromNode).http] : []),
+    ...(isBalancing ? [localBalanceRules(nodeBackend(node), isFromNode).http] : []),
     `http-request deny deny_status 503 if ${wouldLoop(node)}`,
-    ...forwardedFor(settings),
+    ...forwardedForRules(settings),
     'use_backend %[var(txn.to)]-http if { var(txn.to) -m found }',
     ...rules,
   ]);
@@ -161,15 +161,15 @@ export function httpIn(
  * Renders the built-in HTTPS frontend.
  * @param balanced the apps that run on several nodes
  */
-export function httpsIn(
+export function httpsInFrontend(
   settings: HaproxySettings,
   node: string,
   rules: readonly string[],
   balanced: readonly BalancedApp[] = [],
 ): string {
   const { ports, paths, ipv6 } = settings;
-  const perHost = hostRules(balanced);
-  return section('frontend https-in', [
+  const perHost = hostBackendRules(balanced);
+  return formatHaproxySection('frontend https-in', [
     'mode tcp',
     UNLIMITED_MAXCONN,
     ...clientBinds(ports.https, ipv6),
@@ -177,11 +177,11 @@ export function httpsIn(
     'option socket-stats',
     'option tcplog',
     ...proxyProtocol(settings),
-    ...refuseStrangers(settings, 'tcp-request session reject', isFromNode),
+    ...requireNodeSecret(settings, 'tcp-request session reject', isFromNode),
     'tcp-request inspect-delay 5s',
     `tcp-request content set-var(txn.to) req.ssl_sni,lower,map_str(${paths.domainMap}) if { req.ssl_hello_type 1 }`,
     ...sendAway('tcp-request content', node),
-    ...(balanced.length > 0 ? [ownShare(nodeBackend(node), isFromNode).https] : []),
+    ...(balanced.length > 0 ? [localBalanceRules(nodeBackend(node), isFromNode).https] : []),
     ...perHost.before,
     `tcp-request content reject if ${wouldLoop(node)}`,
     'tcp-request content accept if { req.ssl_hello_type 1 }',
@@ -204,8 +204,8 @@ const RETRY_GET = ['http-request disable-l7-retry unless METH_GET', 'retry-on co
  * nothing listens. Between those attempts, it waits for the duration of the connect timeout.
  */
 const awaitCaddy = (socket: string, { hold }: HaproxySettings): string[] => [
-  `timeout connect ${RETRY}ms`,
-  `retries ${retriesFor(hold)}`,
+  `timeout connect ${HOLD_RETRY_INTERVAL_MS}ms`,
+  `retries ${holdRetryCount(hold)}`,
   'option redispatch 1',
   caddyServer(socket),
   'server nobody 127.0.0.1:1 backup',
@@ -223,16 +223,16 @@ function localSections(backend: string, settings: HaproxySettings): string[] {
   const { caddyHttp, caddyHttps, run } = settings.paths;
   const waiting = `unix@${run}/wait-http.sock`;
   return [
-    section(`backend ${backend}-http`, [
+    formatHaproxySection(`backend ${backend}-http`, [
       'mode http',
-      GIVES_UP,
+      ABORT_ON_CLOSE_OPTION,
       ...RETRY_GET,
       'retries 3',
       'option redispatch 1',
       caddyServer(caddyHttp),
       `server waiting ${waiting} send-proxy-v2 backup`,
     ]),
-    section('frontend wait-http', [
+    formatHaproxySection('frontend wait-http', [
       ...[
         'mode http',
         UNLIMITED_MAXCONN,
@@ -240,8 +240,12 @@ function localSections(backend: string, settings: HaproxySettings): string[] {
         'default_backend wait-http',
       ],
     ]),
-    section('backend wait-http', ['mode http', GIVES_UP, ...awaitCaddy(caddyHttp, settings)]),
-    section(`backend ${backend}-https`, ['mode tcp', ...awaitCaddy(caddyHttps, settings)]),
+    formatHaproxySection('backend wait-http', [
+      'mode http',
+      ABORT_ON_CLOSE_OPTION,
+      ...awaitCaddy(caddyHttp, settings),
+    ]),
+    formatHaproxySection(`backend ${backend}-https`, ['mode tcp', ...awaitCaddy(caddyHttps, settings)]),
   ];
 }
 
@@ -255,13 +259,13 @@ export function nodeSections(
   settings: HaproxySettings,
 ): string[] {
   const backend = nodeBackend(name);
-  const host = hostOf(address, name);
+  const host = formatHaproxyHost(address, name);
   if (name === node) return localSections(backend, settings);
   const { peerHttp, peerHttps } = settings.ports;
-  const server = (port: number) => `server ${name} ${host}:${port} ${asNode(settings)}`;
+  const server = (port: number) => `server ${name} ${host}:${port} ${nodeServerOptions(settings)}`;
   return [
-    section(`backend ${backend}-http`, ['mode http', GIVES_UP, server(peerHttp)]),
-    section(`backend ${backend}-https`, ['mode tcp', server(peerHttps)]),
+    formatHaproxySection(`backend ${backend}-http`, ['mode http', ABORT_ON_CLOSE_OPTION, server(peerHttp)]),
+    formatHaproxySection(`backend ${backend}-https`, ['mode tcp', server(peerHttps)]),
   ];
 }
 
@@ -269,12 +273,12 @@ export function nodeSections(
 export function swarmSections(): string[] {
   const checks = 'resolvers dns check inter 3s';
   return [
-    section(`backend ${swarmBackend}-http`, [
+    formatHaproxySection(`backend ${swarmBackend}-http`, [
       'mode http',
-      GIVES_UP,
+      ABORT_ON_CLOSE_OPTION,
       `server swarm_service swarm_reverse:80 ${checks}`,
     ]),
-    section(`backend ${swarmBackend}-https`, [
+    formatHaproxySection(`backend ${swarmBackend}-https`, [
       'mode tcp',
       `server swarm_service swarm_reverse:443 ${checks}`,
     ]),
@@ -318,7 +322,7 @@ const proxyProtocol = ({ proxyProtocol: networks }: HaproxySettings): string[] =
  * Some proxies write `unknown`, or an IPv6 address with a port, which HAProxy cannot parse. That
  * proxy is then treated as the client, and earlier entries are ignored.
  */
-export const forwardedFor = ({ trusted }: HaproxySettings): string[] =>
+export const forwardedForRules = ({ trusted }: HaproxySettings): string[] =>
   trusted.length === 0
     ? []
     : [

@@ -1,23 +1,30 @@
 import { createHash } from 'node:crypto';
-import { GIVES_UP, type HaproxyParts, hostOf, type PortBackend, type Section, section } from './parts.ts';
-import { asNode } from './proof.ts';
+import {
+  ABORT_ON_CLOSE_OPTION,
+  formatHaproxyHost,
+  formatHaproxySection,
+  type HaproxyParts,
+  type HaproxySection,
+  type PortBackend,
+} from './parts.ts';
+import { nodeServerOptions } from './proof.ts';
 import type { HaproxySettings } from './settings.ts';
 
 /**
  * Whether an app's held requests, or the connections to its ports, must wait (`closed`) or may
  * continue.
  */
-export type Waits = 'closed' | 'open';
+export type HoldGateState = 'closed' | 'open';
 
 /**
  * The interval between connection attempts while nothing listens. It is set as the connect timeout,
  * which HAProxy also uses as its retry delay.
  */
-export const RETRY = 200;
+export const HOLD_RETRY_INTERVAL_MS = 200;
 
 /** Returns the number of retries that covers the hold time. */
-export const retriesFor = ({ seconds }: HaproxySettings['hold']): number =>
-  Math.ceil((seconds * 1_000) / RETRY);
+export const holdRetryCount = ({ seconds }: HaproxySettings['hold']): number =>
+  Math.ceil((seconds * 1_000) / HOLD_RETRY_INTERVAL_MS);
 
 /** Extra connections beyond the hold queue, for requests that are being rejected. */
 const MAX_REJECTING_CONNECTIONS = 1_000;
@@ -41,19 +48,19 @@ export const holdSocket = (run: string, id: string, scheme: Scheme): string =>
  * node.
  * @param id the app's `holdId`
  */
-export const passSocket = (run: string, id: string, scheme: Scheme): string =>
+export const forwardSocket = (run: string, id: string, scheme: Scheme): string =>
   `${run}/pass-${id}-${scheme}.sock`;
 
 /** How a node handles requests for an app's sites that must not reach its local containers. */
-export interface Hold {
+export interface HaproxyHold {
   /** Set if requests are held on this node, or were until a moment ago. */
-  readonly waits?: Waits;
+  readonly waits?: HoldGateState;
   /** The address of the node to which incoming requests are forwarded. */
   readonly passesTo?: string;
 }
 
 /** The status that Caddy receives when a held request may continue. */
-export const GOES_ON = 204;
+export const HOLD_RELEASED_STATUS = 204;
 
 /** No limit in practice: HAProxy's global connection limit is lower. */
 const UNLIMITED_MAXCONN = 'maxconn 1000000';
@@ -78,15 +85,15 @@ const UNLIMITED_MAXCONN = 'maxconn 1000000';
  */
 export function holdSections(
   app: string,
-  { passesTo }: Hold,
+  { passesTo }: HaproxyHold,
   settings: HaproxySettings,
 ): HaproxyParts['sections'] {
   const { hold, questions, paths, ports } = settings;
   const id = holdId(app);
-  const make = (kind: Section['kind'], name: string, lines: readonly string[]): Section => ({
+  const make = (kind: HaproxySection['kind'], name: string, lines: readonly string[]): HaproxySection => ({
     kind,
     name,
-    text: section(`${kind} ${name}`, lines),
+    text: formatHaproxySection(`${kind} ${name}`, lines),
   });
   return SCHEMES.flatMap((scheme) => {
     const [name, pass] = [`hold-${id}-${scheme}`, `pass-${id}-${scheme}`];
@@ -103,10 +110,10 @@ export function holdSections(
       ]),
       make('backend', name, [
         'mode http',
-        GIVES_UP,
+        ABORT_ON_CLOSE_OPTION,
         `timeout server ${Math.ceil(hold.seconds * 1_000)}ms`,
-        `timeout connect ${RETRY}ms`,
-        `retries ${retriesFor(hold)}`,
+        `timeout connect ${HOLD_RETRY_INTERVAL_MS}ms`,
+        `retries ${holdRetryCount(hold)}`,
         'http-reuse never',
         `server peer ${questions}`,
       ]),
@@ -116,15 +123,21 @@ export function holdSections(
     const server =
       passesTo === undefined
         ? `caddy unix@${caddy} send-proxy-v2`
-        : `node ${hostOf(passesTo, app)}:${port} ${asNode(settings)}`;
+        : `node ${formatHaproxyHost(passesTo, app)}:${port} ${nodeServerOptions(settings)}`;
     return [
       ...(passesTo === undefined
         ? waiting
-        : [make('frontend', name, [...http, UNLIMITED_MAXCONN, `http-request return status ${GOES_ON}`])]),
+        : [
+            make('frontend', name, [
+              ...http,
+              UNLIMITED_MAXCONN,
+              `http-request return status ${HOLD_RELEASED_STATUS}`,
+            ]),
+          ]),
       make('frontend', pass, [
         ...[
           'mode tcp',
-          `bind unix@${passSocket(paths.run, id, scheme)} mode 600 accept-proxy`,
+          `bind unix@${forwardSocket(paths.run, id, scheme)} mode 600 accept-proxy`,
           UNLIMITED_MAXCONN,
         ],
         `default_backend ${pass}`,
@@ -152,19 +165,19 @@ const DNS_WAIT = '1s';
  * applied exactly once. Server options belong to the exit: `send-proxy`, TLS and checks are meant
  * for the container, which still receives the client's address.
  */
-export function heldPort(
+export function heldPortSections(
   backend: PortBackend,
-  { app, ports }: { app: string; ports: Waits },
+  { app, ports }: { app: string; ports: HoldGateState },
   { hold, exits }: Pick<HaproxySettings, 'hold' | 'exits'>,
-): Section[] {
+): HaproxySection[] {
   const { name, mode, choice, options, servers } = backend;
   const digest = createHash('sha256').update(`${app} ${name}`).digest();
   const exit = `exit-${digest.toString('hex', 0, 6)}-port`;
   const exitAddress = `127.${digest.readUInt8(0)}.${digest.readUInt8(1)}.${1 + (digest.readUInt8(2) % 254)}:${exits.port}`;
-  const make = (kind: Section['kind'], title: string, lines: readonly string[]): Section => ({
+  const make = (kind: HaproxySection['kind'], title: string, lines: readonly string[]): HaproxySection => ({
     kind,
     name: title,
-    text: section(`${kind} ${title}`, [`mode ${mode}`, ...lines]),
+    text: formatHaproxySection(`${kind} ${title}`, [`mode ${mode}`, ...lines]),
   });
   const ifQueueFull = `if { be_conn gt ${hold.queue} }`;
   if (ports === 'closed') {
@@ -177,8 +190,8 @@ export function heldPort(
         // server. It has the real server's name, because those lines may refer to it.
         `server ${servers[0]?.split(' ')[1]} ${exitAddress} send-proxy-v2`,
         ...options,
-        `timeout connect ${RETRY}ms`,
-        `retries ${retriesFor(hold)}`,
+        `timeout connect ${HOLD_RETRY_INTERVAL_MS}ms`,
+        `retries ${holdRetryCount(hold)}`,
       ]),
     ];
   }

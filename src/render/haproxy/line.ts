@@ -22,7 +22,7 @@ const SECTION_KEYWORDS = new Set(
 const nodePaths = ['/run/covey', '/var/lib/covey'];
 
 /** Returns the reason why a text cannot be part of a line, or undefined if it can. */
-export function faultOfText(text: string): string | undefined {
+export function haproxyTextError(text: string): string | undefined {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: the purpose is to detect them
   if (/[\u0000-\u001f\u007f\u0085\u2028\u2029]/.test(text))
     return 'contains a line break or a control character';
@@ -36,8 +36,8 @@ export function faultOfText(text: string): string | undefined {
 /**
  * Returns the reason why a text cannot be a line of a frontend or backend, or undefined if it can.
  */
-export function faultOfLine(text: string): string | undefined {
-  const fault = faultOfText(text);
+export function haproxyLineError(text: string): string | undefined {
+  const fault = haproxyTextError(text);
   if (fault !== undefined) return fault;
   const first = /^\s*(\S*)/.exec(text)?.[1] ?? '';
   // Quotes and escapes (`\x62ackend`) could spell a section keyword, and `.if` and `.notice` are
@@ -46,7 +46,7 @@ export function faultOfLine(text: string): string | undefined {
   if (SECTION_KEYWORDS.has(first.toLowerCase()))
     return `starts with "${first}", which would open a new section`;
   if (first !== 'bind') return undefined;
-  const ranges = readBind(text.trim().slice(first.length));
+  const ranges = parseBindPorts(text.trim().slice(first.length));
   return typeof ranges === 'string' ? ranges : undefined;
 }
 
@@ -54,7 +54,7 @@ export function faultOfLine(text: string): string | undefined {
  * Returns whether a text is valid as the name of a frontend, backend or server. The length is
  * limited because HAProxy's runtime API aborts a command that is too long.
  */
-export function isIdentifier(text: string): boolean {
+export function isHaproxyIdentifier(text: string): boolean {
   return /^[A-Za-z0-9_.:-]{1,255}$/.test(text) && text !== '__proto__';
 }
 
@@ -62,7 +62,7 @@ export function isIdentifier(text: string): boolean {
  * Returns whether a `use_backend` option restricts anything. In a shared frontend, a rule that is
  * always true would capture the traffic of all apps.
  */
-export function hasCondition(option: string): boolean {
+export function hasRestrictingCondition(option: string): boolean {
   const match = /^\s*(if|unless)\s+(\S.*)$/.exec(option);
   if (match === null) return false;
   const always =
@@ -82,16 +82,16 @@ function normalizeSpaces(text: string): string {
 const INCLUDES_LOOPBACK = /^(?:ipv4@)?(?:\*|0\.0\.0\.0|127\.0\.0\.1|localhost|):[\d-]+$/;
 
 /** The first and last port of one address in a `bind` line. */
-export type PortRange = readonly [first: number, last: number];
+export type BindPortRange = readonly [first: number, last: number];
 
 /**
  * Parses the ports in the arguments of a `bind` line, such as `*:2222`, `:::25,:::587 v4v6` or
  * `*:5000-5010 ssl …`. Returns an error message instead if the line cannot be served.
  */
-export function readBind(text: string): PortRange[] | string {
-  const fault = faultOfText(text);
+export function parseBindPorts(text: string): BindPortRange[] | string {
+  const fault = haproxyTextError(text);
   if (fault !== undefined) return fault;
-  const ranges: PortRange[] = [];
+  const ranges: BindPortRange[] = [];
   for (const address of (text.trim().split(/\s+/)[0] ?? '').split(',')) {
     // Socket paths and file descriptors are not accepted, because they could reach the node's
     // resources.

@@ -3,17 +3,17 @@ import { CoveyError } from '../../lib/errors.ts';
 import { bindsForIPv6, toleratingMissingAddress } from './binds.ts';
 import {
   backendName,
-  bindsOf,
+  frontendBinds,
   frontendName,
   type HaproxyBackend,
   type HaproxyDefinition,
   type HaproxyFrontend,
-  isBuiltIn,
+  isBuiltInFrontend,
 } from './sections.ts';
 import { withoutTlvConditions } from './tlv.ts';
 
 /** A definition and the details of its owner that determine name prefixes and server lines. */
-export interface PartOwner {
+export interface HaproxyPartOwner {
   readonly definition: HaproxyDefinition;
   /** Whether the owner is a swarm key, whose section names get a prefix. */
   readonly swarm: boolean;
@@ -34,7 +34,7 @@ export interface PartOwner {
    * Returns the sections that replace a backend of one of the app's own frontends. Default: the
    * plain backend.
    */
-  readonly port?: (backend: PortBackend) => readonly Section[];
+  readonly port?: (backend: PortBackend) => readonly HaproxySection[];
 }
 
 /** A backend of an app's own frontend. */
@@ -64,15 +64,15 @@ export interface HaproxyParts {
   }[];
 }
 
-export type Section = HaproxyParts['sections'][number];
+export type HaproxySection = HaproxyParts['sections'][number];
 
 /**
  * Renders the rules and sections of a definition.
  * @throws CoveyError `invalid` if two different backends have the same name
  */
-export function renderParts(owner: PartOwner): HaproxyParts {
-  const sections = new Map<string, Section>();
-  const add = (section: Section) => {
+export function renderHaproxyParts(owner: HaproxyPartOwner): HaproxyParts {
+  const sections = new Map<string, HaproxySection>();
+  const add = (section: HaproxySection) => {
     const key = `${section.kind} ${section.name}`;
     const existing = sections.get(key);
     if (existing !== undefined && existing.text !== section.text) {
@@ -85,14 +85,14 @@ export function renderParts(owner: PartOwner): HaproxyParts {
   };
   const rules = { 'http-in': [] as string[], 'https-in': [] as string[] };
   const binds = Object.values(owner.definition).flatMap(({ frontend }) =>
-    frontend ? bindsOf(frontend) : [],
+    frontend ? frontendBinds(frontend) : [],
   );
   for (const [key, { frontend, backends }] of Object.entries(owner.definition)) {
     const names = backends.map((backend) => backendName(key, backend, owner.swarm));
     const useBackendLines = backends.map((backend, index) =>
       join('use_backend', names[index], backend.use_backend_option),
     );
-    if (isBuiltIn(key)) rules[key].push(...useBackendLines);
+    if (isBuiltInFrontend(key)) rules[key].push(...useBackendLines);
     else if (frontend !== undefined)
       add(
         frontendSection(
@@ -104,15 +104,15 @@ export function renderParts(owner: PartOwner): HaproxyParts {
       );
     backends.forEach((backend, index) => {
       const mode = modeOf(key, frontend);
-      const servers = serversOf(backend, owner, isBuiltIn(key));
+      const servers = serversOf(backend, owner, isBuiltInFrontend(key));
       const port: PortBackend = {
         name: names[index] ?? '',
         mode,
         choice: servers.length > 1 ? MULTI_SERVER_LINES : [],
-        options: [...(mode === 'http' ? [GIVES_UP] : []), ...(backend.options ?? [])],
+        options: [...(mode === 'http' ? [ABORT_ON_CLOSE_OPTION] : []), ...(backend.options ?? [])],
         servers,
       };
-      const held = isBuiltIn(key) ? undefined : owner.port?.(port);
+      const held = isBuiltInFrontend(key) ? undefined : owner.port?.(port);
       for (const each of held ?? [backendSection(port)]) add(each);
     });
   }
@@ -143,7 +143,7 @@ const SERVER_GROUP_SIZE = 4;
  * resolves to the containers that can accept requests. HAProxy assigns a different address to each
  * server and disables the servers that get none.
  */
-function serversOf(backend: HaproxyBackend, owner: PartOwner, isChecked: boolean): string[] {
+function serversOf(backend: HaproxyBackend, owner: HaproxyPartOwner, isChecked: boolean): string[] {
   const { server_option: option = '' } = backend;
   const nodeTargets = owner.nodeTargets?.(backend) ?? [];
   if (nodeTargets.length > 0)
@@ -165,7 +165,7 @@ function serversOf(backend: HaproxyBackend, owner: PartOwner, isChecked: boolean
 }
 
 function modeOf(key: string, frontend: HaproxyFrontend | undefined): string {
-  if (isBuiltIn(key)) return key === 'http-in' ? 'http' : 'tcp';
+  if (isBuiltInFrontend(key)) return key === 'http-in' ? 'http' : 'tcp';
   return frontend?.mode ?? 'tcp';
 }
 
@@ -178,15 +178,19 @@ function frontendSection(
   frontend: HaproxyFrontend,
   rules: readonly string[],
   all: readonly string[] | undefined,
-): Section {
+): HaproxySection {
   const { mode, bind, options } = frontend;
-  const binds = [...bind, ...(all ? bindsForIPv6(bindsOf(frontend), all) : [])];
+  const binds = [...bind, ...(all ? bindsForIPv6(frontendBinds(frontend), all) : [])];
   const lines = [`mode ${mode}`, ...(options ?? []), ...binds.map((address) => `bind ${address}`), ...rules];
-  return { kind: 'frontend', name, text: section(`frontend ${name}`, lines.map(toleratingMissingAddress)) };
+  return {
+    kind: 'frontend',
+    name,
+    text: formatHaproxySection(`frontend ${name}`, lines.map(toleratingMissingAddress)),
+  };
 }
 
-function backendSection({ name, mode, choice, options, servers }: PortBackend): Section {
-  const text = section(`backend ${name}`, [`mode ${mode}`, ...choice, ...options, ...servers]);
+function backendSection({ name, mode, choice, options, servers }: PortBackend): HaproxySection {
+  const text = formatHaproxySection(`backend ${name}`, [`mode ${mode}`, ...choice, ...options, ...servers]);
   return { kind: 'backend', name, text };
 }
 
@@ -195,10 +199,10 @@ function backendSection({ name, mode, choice, options, servers }: PortBackend): 
  * Otherwise HAProxy ignores the disconnect until the app responds, and a hanging request occupies
  * its connection until HAProxy's maximum timeout.
  */
-export const GIVES_UP = 'option abortonclose';
+export const ABORT_ON_CLOSE_OPTION = 'option abortonclose';
 
 /** Returns a section's text. All lines pass through here, both covey's and those of apps. */
-export function section(head: string, lines: readonly string[]): string {
+export function formatHaproxySection(head: string, lines: readonly string[]): string {
   const safe = withoutTlvConditions(head.startsWith('frontend '), lines);
   return [head, ...safe.map((line) => `    ${line.trim()}`)].map((line) => `${line}\n`).join('');
 }
@@ -211,7 +215,7 @@ function join(...words: readonly (string | undefined)[]): string {
 }
 
 /** Formats an IP address for use before a port, with brackets for IPv6. */
-export function hostOf(address: string, owner: string): string {
+export function formatHaproxyHost(address: string, owner: string): string {
   const version = isIP(address);
   if (version === 0)
     throw new CoveyError('invalid', `The address "${address}" of ${owner} is not a valid IP address.`);

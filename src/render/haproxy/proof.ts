@@ -11,7 +11,7 @@ const TLV_TYPE = 0xe5;
  * Returns the options of a server that is another node. They send the client's address, and the
  * secret that makes the other node trust it.
  */
-export const asNode = ({ proof }: Settings): string =>
+export const nodeServerOptions = ({ proof }: Settings): string =>
   `send-proxy-v2${proof ? ` set-proxy-v2-tlv-fmt(${TLV_TYPE}) ${proof.secret}` : ''}`;
 
 /**
@@ -21,7 +21,7 @@ export const asNode = ({ proof }: Settings): string =>
  * @param isFromNode the condition that matches connections to the port for nodes
  * @param extraCondition a further condition for rejection, which exempts some traffic
  */
-export const refuseStrangers = (
+export const requireNodeSecret = (
   { proof }: Settings,
   action: string,
   isFromNode: string,

@@ -1,21 +1,21 @@
-import { CONSUL_GRPC_PORT, doorOf } from '../../lib/node-ports.ts';
-import { serverAt } from './addresses.ts';
-import { readBind } from './line.ts';
-import { type Kind, readText } from './lines.ts';
+import { CONSUL_GRPC_PORT, reservedPortOwner } from '../../lib/node-ports.ts';
+import { assertServerAddress } from './addresses.ts';
+import { parseBindPorts } from './line.ts';
+import { type HaproxyTextKind, normalizeHaproxyText } from './lines.ts';
 import {
   backendName,
-  bindsOf,
+  frontendBinds,
   frontendName,
   type HaproxyBackend,
   type HaproxyFrontend,
   type HaproxyOwner,
-  type HaproxyPart,
-  isBuiltIn,
+  isBuiltInFrontend,
+  type ServiceHaproxy,
 } from './sections.ts';
 
 interface ValidationResult {
   /** The part with each text normalized by `normalizeHaproxyText`. Rejected texts are unchanged. */
-  part: HaproxyPart;
+  part: ServiceHaproxy;
   /** The violations, each prefixed with its path. */
   faults: string[];
 }
@@ -25,7 +25,11 @@ interface ValidationResult {
  * node share.
  * @param isMerged whether `input` includes all services. Only then are the owner's sections known.
  */
-export function judge(input: HaproxyPart, owner: HaproxyOwner, isMerged: boolean): ValidationResult {
+export function validateHaproxyPart(
+  input: ServiceHaproxy,
+  owner: HaproxyOwner,
+  isMerged: boolean,
+): ValidationResult {
   const faults: string[] = [];
   const ownNames = isMerged ? ownSections(input, owner) : undefined;
   /** Returns whether the app itself listens on the port, which then cannot belong to the node. */
@@ -39,29 +43,29 @@ export function judge(input: HaproxyPart, owner: HaproxyOwner, isMerged: boolean
       return fallback;
     }
   };
-  const read = (kind: Kind, path: string, text: string, server?: string): string => {
+  const read = (kind: HaproxyTextKind, path: string, text: string, server?: string): string => {
     const refer = (name: string) => {
       if (ownNames === undefined || ownNames.has(name)) return;
       const names = [...ownNames].join(', ');
       faults.push(`${path}: refers to "${name}", which is not one of its own sections (${names})`);
     };
-    return attempt(path, text, () => readText(kind, text, { owner, refer, server }));
+    return attempt(path, text, () => normalizeHaproxyText(kind, text, { owner, refer, server }));
   };
-  const readAll = (kind: Kind, path: string, texts: readonly string[]): string[] =>
+  const readAll = (kind: HaproxyTextKind, path: string, texts: readonly string[]): string[] =>
     texts.map((text, index) => read(kind, `${path}.${index}`, text));
 
   const readBackend = (key: string, index: number, backend: HaproxyBackend): HaproxyBackend => {
     const path = `${key}.backends.${index}`;
     const { use_backend_option: condition, server_option: server, options, ct, port, peer_port } = backend;
-    const reservedFor = doorOf(peer_port ?? 0);
+    const reservedFor = reservedPortOwner(peer_port ?? 0);
     // A rule in a shared frontend also exists on the master, where it applies to the ports for
     // other nodes.
-    const isShared = isBuiltIn(key) && [1080, 1443].includes(peer_port ?? 0);
+    const isShared = isBuiltInFrontend(key) && [1080, 1443].includes(peer_port ?? 0);
     if (isMerged && reservedFor !== undefined && !isShared && !isBound(peer_port ?? 0))
       faults.push(`${path}.peer_port: port ${peer_port} is reserved on the node for ${reservedFor}`);
     // The container's name is only known after the services are merged.
     const address = `${ct ?? 'container'}:${port}`;
-    attempt(`${path}.ct`, undefined, () => serverAt(address, owner, false));
+    attempt(`${path}.ct`, undefined, () => assertServerAddress(address, owner, false));
     return {
       ...backend,
       ...(condition && { use_backend_option: read('condition', `${path}.use_backend_option`, condition) }),
@@ -79,7 +83,7 @@ export function judge(input: HaproxyPart, owner: HaproxyOwner, isMerged: boolean
       {
         // The settings of a built-in frontend are ignored, so they need no validation.
         ...(frontend && {
-          frontend: isBuiltIn(key)
+          frontend: isBuiltInFrontend(key)
             ? frontend
             : {
                 ...frontend,
@@ -95,19 +99,19 @@ export function judge(input: HaproxyPart, owner: HaproxyOwner, isMerged: boolean
 }
 
 function bindsPort(frontend: Partial<HaproxyFrontend> | undefined, port: number): boolean {
-  return bindsOf(frontend ?? {})
-    .map(readBind)
+  return frontendBinds(frontend ?? {})
+    .map(parseBindPorts)
     .some(
       (ranges) => typeof ranges !== 'string' && ranges.some(([first, last]) => first <= port && port <= last),
     );
 }
 
 /** Returns the names of the owner's frontends and backends as they appear in haproxy.cfg. */
-function ownSections(input: HaproxyPart, owner: HaproxyOwner): Set<string> {
+function ownSections(input: ServiceHaproxy, owner: HaproxyOwner): Set<string> {
   const isSwarm = owner === 'swarm';
   return new Set(
     Object.entries(input).flatMap(([key, { backends }]) => [
-      ...(isBuiltIn(key) ? [] : [frontendName(key, isSwarm)]),
+      ...(isBuiltInFrontend(key) ? [] : [frontendName(key, isSwarm)]),
       ...backends.map((backend) => backendName(key, backend, isSwarm)),
     ]),
   );

@@ -1,5 +1,5 @@
-import { certificateFile, textFile } from './files.ts';
-import { type Line, lineOf, type Reader, refusal } from './words.ts';
+import { assertHaproxyCertificateFile, assertHaproxyTextFile } from './files.ts';
+import { createHaproxyLine, type HaproxyLine, type HaproxyLineReader, haproxyRuleError } from './words.ts';
 
 /** Builds a regular expression that matches any of these space-separated names. */
 const anyName = (...names: readonly string[]) => new RegExp(`^(?:${names.join('|').replace(/\s+/g, '|')})$`);
@@ -54,9 +54,11 @@ const MATCH_SUFFIX = /_(?:beg|dir|dom|end|len|reg|sub)$/;
  * Requires a variable scope that ends with the connection, request or check. Process-wide variables
  * would be shared by all apps.
  */
-export function ownVariable(name: string): void {
+export function assertLocalVariable(name: string): void {
   if (/^(?:sess|txn|req|res|check)\.[\w.]+$/.test(name)) return;
-  throw refusal(`the variable "${name}" could be shared with other apps (use the scope txn or sess)`);
+  throw haproxyRuleError(
+    `the variable "${name}" could be shared with other apps (use the scope txn or sess)`,
+  );
 }
 
 /** Returns the end position and the arguments of `name(…)`, parsed as in HAProxy's `src/arg.c`. */
@@ -76,21 +78,26 @@ function readArguments(text: string, start: number): [end: number, args: string[
       if (isEscaped) at += 1;
     }
   }
-  throw refusal(`"${text}" has a "(" that is not closed`);
+  throw haproxyRuleError(`"${text}" has a "(" that is not closed`);
 }
 
 const nameAt = (text: string, start: number): string => /^[\w.:+-]*/.exec(text.slice(start))?.[0] ?? '';
 
 /** Validates one `name(…)` and returns its end position. */
-function readCall(text: string, start: number, isAllowed: (name: string) => boolean, line: Line): number {
+function readCall(
+  text: string,
+  start: number,
+  isAllowed: (name: string) => boolean,
+  line: HaproxyLine,
+): number {
   const name = nameAt(text, start);
   const [end, args] = readArguments(text, start + name.length);
   if (!isAllowed(name)) throw unknownSampleError(name);
   const [first = '', second = ''] = args;
-  if (name.startsWith('map')) textFile(first);
-  if (/^(?:un)?set-var$/.test(name)) ownVariable(first);
+  if (name.startsWith('map')) assertHaproxyTextFile(first);
+  if (/^(?:un)?set-var$/.test(name)) assertLocalVariable(first);
   if (name === 'jwt_verify' && !/^HS\d+$/.test(first) && !/^[a-z]+\.\w+$/.test(second))
-    certificateFile(second);
+    assertHaproxyCertificateFile(second);
   // These fetches modify a table's counters, so the table must belong to the owner.
   if (/(?:inc|clr)_gpc|updt_conn/.test(name)) for (const arg of args) if (/\D/.test(arg)) line.refer(arg);
   return end;
@@ -98,19 +105,19 @@ function readCall(text: string, start: number, isAllowed: (name: string) => bool
 
 function unknownSampleError(name: string): Error {
   if (name === 'env')
-    return refusal('reading environment variables of HAProxy is not allowed (use a literal value)');
-  return refusal(`the sample fetch or converter "${name}" is unknown or not allowed`);
+    return haproxyRuleError('reading environment variables of HAProxy is not allowed (use a literal value)');
+  return haproxyRuleError(`the sample fetch or converter "${name}" is unknown or not allowed`);
 }
 
 /** Validates an expression such as `hdr(host),lower` and returns its end position. */
-function readExpression(text: string, start: number, line: Line, isName = isFetch): number {
+function readExpression(text: string, start: number, line: HaproxyLine, isName = isFetch): number {
   return readConverters(text, readCall(text, start, isName, line), line);
 }
 
 const isFetch = (name: string): boolean => FETCHES.test(name);
 const isConverter = (name: string): boolean => CONVERTERS.test(name);
 
-function readConverters(text: string, start: number, line: Line): number {
+function readConverters(text: string, start: number, line: HaproxyLine): number {
   let at = start;
   while (text.charAt(at) === ',') {
     while (text.charAt(at) === ',') at += 1;
@@ -120,11 +127,12 @@ function readConverters(text: string, start: number, line: Line): number {
 }
 
 function assertEnd(text: string, end: number): void {
-  if (end < text.length) throw refusal(`unexpected "${text.slice(end)}" after "${text.slice(0, end)}"`);
+  if (end < text.length)
+    throw haproxyRuleError(`unexpected "${text.slice(end)}" after "${text.slice(0, end)}"`);
 }
 
 /** Reads the following words that are converters, because HAProxy adds them to the expression. */
-function readTrailingConverters(line: Line): void {
+function readTrailingConverters(line: HaproxyLine): void {
   for (let word = line.peek(); word !== undefined; word = line.peek()) {
     const name = nameAt(word, 0);
     if (name === '' || (!isConverter(name) && word.charAt(name.length) !== '(')) return;
@@ -134,14 +142,14 @@ function readTrailingConverters(line: Line): void {
 }
 
 /** Reads an expression that consists of one word. */
-export const oneSample: Reader = (line) => {
+export const readSingleWordSample: HaproxyLineReader = (line) => {
   const word = line.next();
   assertEnd(word, readExpression(word, 0, line));
 };
 
 /** Reads an expression, including converters in the following words. */
-export const sample: Reader = (line) => {
-  oneSample(line);
+export const readSampleExpression: HaproxyLineReader = (line) => {
+  readSingleWordSample(line);
   readTrailingConverters(line);
 };
 
@@ -149,19 +157,19 @@ export const sample: Reader = (line) => {
  * Reads a format string for a log line, a header or another text. Each `%[…]` in it is an
  * expression.
  */
-export const format: Reader = (line) => {
+export const readFormatString: HaproxyLineReader = (line) => {
   const text = line.next();
   for (let at = text.indexOf('%'); at !== -1; at = text.indexOf('%', at)) {
     const [marker = '%'] = /^%(?:\([^)]*\))?(?:\{[^}]*\}|%)?/.exec(text.slice(at)) ?? [];
     at += marker.length;
     if (text.charAt(at) !== '[' || /%.*%$/.test(marker)) continue;
     at = readExpression(text, at + 1, line);
-    if (text.charAt(at) !== ']') throw refusal(`"${text}" has a "%[" that is not closed`);
+    if (text.charAt(at) !== ']') throw haproxyRuleError(`"${text}" has a "%[" that is not closed`);
   }
 };
 
 /** Reads an ACL criterion such as `hdr(host) -i a.example.com`: a sample, flags and patterns. */
-export const criterion: Reader = (line) => {
+export const readAclCriterion: HaproxyLineReader = (line) => {
   const word = line.next();
   const isLegacy = !isFetch(nameAt(word, 0));
   assertEnd(
@@ -172,10 +180,10 @@ export const criterion: Reader = (line) => {
   while (line.peek()?.startsWith('-')) {
     const flag = line.next();
     if (flag === '--') break;
-    if (flag === '-f') textFile(line.next());
+    if (flag === '-f') assertHaproxyTextFile(line.next());
     else if (flag === '-m' || flag === '-u') line.next();
     else if (!['-i', '-n', '-M'].includes(flag))
-      throw refusal(
+      throw haproxyRuleError(
         `expected a pattern, but found "${flag}" (put "--" before a pattern that starts with "-")`,
       );
   }
@@ -183,7 +191,7 @@ export const criterion: Reader = (line) => {
 };
 
 /** Reads an optional `if …` or `unless …` up to the end of the line. */
-export const condition: Reader = (line) => {
+export const readAclCondition: HaproxyLineReader = (line) => {
   if (line.peek() !== 'if' && line.peek() !== 'unless') return;
   line.next();
   while (line.peek() !== undefined) {
@@ -191,7 +199,7 @@ export const condition: Reader = (line) => {
     if (word !== '{') continue; // An ACL name, "or", or a lone "!".
     const inner: string[] = [];
     while (line.peek() !== undefined && line.peek() !== '}') inner.push(line.next());
-    if (line.next() !== '}') throw refusal('a "{" in the condition is not closed');
-    criterion(lineOf(inner, line));
+    if (line.next() !== '}') throw haproxyRuleError('a "{" in the condition is not closed');
+    readAclCriterion(createHaproxyLine(inner, line));
   }
 };

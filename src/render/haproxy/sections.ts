@@ -39,7 +39,7 @@ export type HaproxyDefinition = Readonly<Record<string, HaproxyEntry>>;
 /**
  * The HAPROXY of one service. It can omit all or part of a frontend that another service declares.
  */
-export type HaproxyPart = Readonly<
+export type ServiceHaproxy = Readonly<
   Record<string, { frontend?: Partial<HaproxyFrontend>; backends: readonly HaproxyBackend[] }>
 >;
 
@@ -50,12 +50,12 @@ export type HaproxyPart = Readonly<
 export type HaproxyOwner = 'app' | 'swarm';
 
 /** Returns whether a key names a built-in frontend, to which an app can only add rules. */
-export function isBuiltIn(key: string): key is 'http-in' | 'https-in' {
+export function isBuiltInFrontend(key: string): key is 'http-in' | 'https-in' {
   return key === 'http-in' || key === 'https-in';
 }
 
 /** Returns the arguments of all `bind` lines of a frontend, including those in its options. */
-export function bindsOf({ bind = [], options = [] }: Partial<HaproxyFrontend>): string[] {
+export function frontendBinds({ bind = [], options = [] }: Partial<HaproxyFrontend>): string[] {
   return [...bind, ...options.flatMap((option) => /^\s*bind\s+(.*)$/.exec(option)?.[1] ?? [])];
 }
 
@@ -72,6 +72,7 @@ export function backendName(key: string, { name, ct }: HaproxyBackend, swarm: bo
   const baseName = name ?? ct;
   if (baseName === undefined)
     throw new CoveyError('invalid', `HAPROXY ${key}: a backend needs either "name" or "ct"`);
-  if (isBuiltIn(key)) return `${key === 'http-in' ? 'http-' : 'https-'}${swarm ? 'swarm-' : ''}${baseName}`;
+  if (isBuiltInFrontend(key))
+    return `${key === 'http-in' ? 'http-' : 'https-'}${swarm ? 'swarm-' : ''}${baseName}`;
   return `${swarm ? 'swarm-' : ''}backend-${baseName}`;
 }

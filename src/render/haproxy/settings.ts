@@ -2,7 +2,7 @@
  * The secret by which the nodes' HAProxies authenticate each other. It consists of letters and
  * digits.
  */
-export interface Proof {
+export interface ProxyNodeSecret {
   readonly secret: string;
   /** True once all nodes send the secret. Connections without it are then rejected. */
   readonly isRequired: boolean;
@@ -32,7 +32,7 @@ export interface HaproxySettings {
    * The secret that authenticates other nodes. If absent, every connection to the node ports is
    * trusted.
    */
-  readonly proof?: Proof | undefined;
+  readonly proof?: ProxyNodeSecret | undefined;
   readonly ports: {
     readonly http: number;
     readonly https: number;

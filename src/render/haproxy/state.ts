@@ -1,4 +1,4 @@
-import { balancedState, isBalancedBackend } from './balance.ts';
+import { balancedServerState, isBalancedBackend } from './balance.ts';
 
 /**
  * Returns the server state (`show servers state`) with which the next HAProxy process may start. It
@@ -7,7 +7,7 @@ import { balancedState, isBalancedBackend } from './balance.ts';
  * @param state version 1 of the format, as the runtime API prints it
  * @param config the text of the haproxy.cfg that is about to be loaded
  */
-export function keptServerState(state: string, config: string): string {
+export function retainedServerState(state: string, config: string): string {
   const targets = serverTargets(config);
   const lines = state.split('\n').filter((line) => {
     const fields = line.split(' ');
@@ -23,7 +23,7 @@ export function keptServerState(state: string, config: string): string {
     // For other servers, only the resolved address of a DNS name is worth retaining.
     return target === `${fields[17]}:${fields[18]}`;
   });
-  return `${[...lines, ...balancedState(state, targets)].join('\n')}\n`;
+  return `${[...lines, ...balancedServerState(state, targets)].join('\n')}\n`;
 }
 
 /** Tests HAProxy's `CHK_ST_ENABLED` flag. */

@@ -1,5 +1,5 @@
 import { CoveyError } from '../../lib/errors.ts';
-import { readWords, writeWords } from './words.ts';
+import { joinHaproxyWords, splitHaproxyWords } from './words.ts';
 
 /** Lines that may contain the fetch: quotes and escapes can hide its name. */
 const CANDIDATE = /fc_pp_tlv|["'\\]/;
@@ -22,7 +22,7 @@ export function withoutTlvConditions(isFrontend: boolean, lines: readonly string
       const variable = `sess.pp_tlv_${type.replace(/\W/g, '')}`;
       // A backend cannot have session rules.
       const stage = isFrontend ? 'session' : 'content';
-      assignments.add(writeWords(['tcp-request', stage, `set-var(${variable})`, fetch]));
+      assignments.add(joinHaproxyWords(['tcp-request', stage, `set-var(${variable})`, fetch]));
       // A variable has no type. concat makes it a string, so that `-m str` remains the default.
       return `var(${variable}),concat(,)`;
     });
@@ -31,7 +31,7 @@ export function withoutTlvConditions(isFrontend: boolean, lines: readonly string
     const words = wordsOf(line);
     if (words === undefined) return line.replace(/(?<=\s)fc_pp_tlv\S*/g, rewrite);
     const safe = words.map((word, index) => (isCriterion(words, index) ? rewrite(word) : word));
-    return safe.some((word, index) => word !== words[index]) ? writeWords(safe) : line;
+    return safe.some((word, index) => word !== words[index]) ? joinHaproxyWords(safe) : line;
   });
   if (assignments.size === 0) return lines;
   const first = lines.findIndex((line, index) => LATER_RULE.test(line) || line !== rewritten[index]);
@@ -44,7 +44,7 @@ const isCriterion = (words: readonly string[], index: number): boolean =>
 /** Returns undefined for a line of an old record that uses HAProxy's environment variables. */
 function wordsOf(line: string): string[] | undefined {
   try {
-    return readWords(line);
+    return splitHaproxyWords(line);
   } catch (thrown) {
     if (thrown instanceof CoveyError && thrown.code === 'invalid') return undefined;
     throw thrown;

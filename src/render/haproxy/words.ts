@@ -1,7 +1,7 @@
 import { CoveyError } from '../../lib/errors.ts';
 
 /** Creates the error for a line that is not allowed. The message may suggest an alternative. */
-export const refusal = (message: string): CoveyError => new CoveyError('invalid', message);
+export const haproxyRuleError = (message: string): CoveyError => new CoveyError('invalid', message);
 
 const CONTROL_ESCAPES: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r' };
 
@@ -11,7 +11,7 @@ const CONTROL_ESCAPES: Readonly<Record<string, string>> = { t: '\t', n: '\n', r:
  * @throws CoveyError `invalid` for a line that HAProxy cannot parse or that uses its environment
  * variables
  */
-export function readWords(text: string): string[] {
+export function splitHaproxyWords(text: string): string[] {
   const words: string[] = [];
   let word: string | undefined;
   let quote = '';
@@ -33,14 +33,14 @@ export function readWords(text: string): string[] {
       if (word !== undefined) words.push(word);
       word = undefined;
     } else if (quote === '"' && char === '$') {
-      throw refusal(
+      throw haproxyRuleError(
         'reading environment variables of HAProxy with "$…" is not allowed (use a literal value, a Compose variable, or \\$ for a dollar sign)',
       );
     } else {
       add(char);
     }
   }
-  if (quote !== '') throw refusal(`a quote (${quote}) is not closed`);
+  if (quote !== '') throw haproxyRuleError(`a quote (${quote}) is not closed`);
   return word === undefined ? words : [...words, word];
 }
 
@@ -50,11 +50,11 @@ export function readWords(text: string): string[] {
  */
 function readEscape(rest: string, quote: string): [length: number, value: string] {
   const next = rest.charAt(0);
-  if (next === '') throw refusal('ends with a backslash, which would join it with the next line');
+  if (next === '') throw haproxyRuleError('ends with a backslash, which would join it with the next line');
   if (next === 'x') {
     const code = Number.parseInt(/^x([0-9a-f]{2})/i.exec(rest)?.[1] ?? '', 16);
     if (code > 0 && code < 128) return [3, String.fromCharCode(code)];
-    throw refusal(`the escape \\${rest.slice(0, 3)} is not valid (expected \\x01 to \\x7f)`);
+    throw haproxyRuleError(`the escape \\${rest.slice(0, 3)} is not valid (expected \\x01 to \\x7f)`);
   }
   if (CONTROL_ESCAPES[next] !== undefined) return [1, CONTROL_ESCAPES[next]];
   if (' \\#"\''.includes(next) || (next === '$' && quote === '"')) return [1, next];
@@ -62,7 +62,7 @@ function readEscape(rest: string, quote: string): [length: number, value: string
 }
 
 /** Returns the line that HAProxy parses into these words. Each word has one canonical spelling. */
-export function writeWords(words: readonly string[]): string {
+export function joinHaproxyWords(words: readonly string[]): string {
   return words.map((word) => (PLAIN.test(word) ? word : `"${word.replace(ESCAPED, escapeChar)}"`)).join(' ');
 }
 
@@ -74,7 +74,7 @@ const escapeChar = (char: string): string =>
   char < ' ' || char > '~' ? `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}` : `\\${char}`;
 
 /** The context that is needed to validate a line, in addition to its words. */
-export interface About {
+export interface HaproxyLineContext {
   /** The `host:port` of the server that the text applies to, if it applies to exactly one. */
   readonly server?: string | undefined;
   /** The line's owner. An operator's swarm keys may connect to ports that a swarm publishes. */
@@ -84,7 +84,7 @@ export interface About {
 }
 
 /** A line that is read word by word. */
-export interface Line extends About {
+export interface HaproxyLine extends HaproxyLineContext {
   /** Consumes and returns the next word. Like HAProxy, returns an empty string at the end. */
   next(): string;
   /** Returns the next word without consuming it, or undefined at the end. */
@@ -95,9 +95,9 @@ export interface Line extends About {
  * Consumes and validates the next part of a line.
  * @throws CoveyError `invalid` for anything that is not allowed there
  */
-export type Reader = (line: Line) => void;
+export type HaproxyLineReader = (line: HaproxyLine) => void;
 
-export function lineOf(words: readonly string[], context: About): Line {
+export function createHaproxyLine(words: readonly string[], context: HaproxyLineContext): HaproxyLine {
   let at = 0;
   return {
     ...context,

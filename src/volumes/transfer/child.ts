@@ -1,12 +1,12 @@
 import type { Readable, Writable } from 'node:stream';
 import { execa, type Result } from 'execa';
-import { assertEndedWell, lastLines, streamSettings } from '../../lib/command.ts';
+import { assertCommandSucceeded, lastLines, streamSettings } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { withOutput } from '../../lib/output-block.ts';
 import type { StreamVersion } from './stream-version.ts';
 
 /** A running btrfs command. */
-export interface Child<S> {
+export interface BtrfsProcess<S> {
   stream: S;
   /**
    * Settles when the process has exited. Errors: `failed` with its output, `refused` if the disk is
@@ -19,12 +19,12 @@ export interface Child<S> {
  * Starts `btrfs send` for a read-only snapshot, as an increment if `parent` is set. The process is
  * stopped when `signal` aborts.
  */
-export function startSend(
+export function startBtrfsSend(
   snapshot: string,
   parent: string | null,
   version: StreamVersion,
   signal: AbortSignal,
-): Child<Readable> {
+): BtrfsProcess<Readable> {
   return startReading(sendArguments(snapshot, parent, version), 'btrfs send', signal);
 }
 
@@ -32,7 +32,7 @@ export function startSend(
  * Like `startBtrfsSend`, but writes directly to `into`, the stdin of another program, and closes
  * this process's end of it. Settles like `BtrfsProcess.done`.
  */
-export async function sendInto(
+export async function pipeBtrfsSend(
   into: Writable,
   snapshot: string,
   parent: string | null,
@@ -59,11 +59,15 @@ function sendArguments(snapshot: string, parent: string | null, version: StreamV
  * Lists the extents of a snapshot that have `generation` or a newer one, one per line. The process
  * is stopped when `signal` aborts.
  */
-export function startFindNew(snapshot: string, generation: number, signal: AbortSignal): Child<Readable> {
+export function startBtrfsFindNew(
+  snapshot: string,
+  generation: number,
+  signal: AbortSignal,
+): BtrfsProcess<Readable> {
   return startReading(['subvolume', 'find-new', snapshot, `${generation}`], 'btrfs find-new', signal);
 }
 
-function startReading(args: string[], label: string, signal: AbortSignal): Child<Readable> {
+function startReading(args: string[], label: string, signal: AbortSignal): BtrfsProcess<Readable> {
   const child = execa('btrfs', args, {
     ...streamSettings,
     cancelSignal: signal,
@@ -77,7 +81,7 @@ function startReading(args: string[], label: string, signal: AbortSignal): Child
  * Starts `btrfs receive` in `directory`. The command treats the end of its input as a complete
  * stream. If the stream is incomplete, abort `signal` before the input is closed.
  */
-export function startReceive(directory: string, signal: AbortSignal): Child<Writable> {
+export function startBtrfsReceive(directory: string, signal: AbortSignal): BtrfsProcess<Writable> {
   const child = execa('btrfs', ['receive', '-q', directory], {
     ...streamSettings,
     cancelSignal: signal,
@@ -100,5 +104,5 @@ function checkExit(
       hint: 'Free up space, for example by deleting old snapshots, and try again. See docs/guides/disk-space.md.',
     });
   }
-  assertEndedWell(result, { file: 'btrfs', label, signal });
+  assertCommandSucceeded(result, { file: 'btrfs', label, signal });
 }

@@ -3,20 +3,20 @@ import { watch } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { pipeline, Transform, type Writable } from 'node:stream';
-import { run } from '../../lib/command.ts';
+import { runCommand } from '../../lib/command.ts';
 import { firstCommandEnd } from './stream-head.ts';
 
 /**
  * Whether the root directory of a subvolume uses copy-on-write, which only `chattr +C` disables.
  */
-export async function isCopiedOnWrite(subvolume: string, signal: AbortSignal | undefined): Promise<boolean> {
-  const { stdout } = await run('lsattr', ['-d', subvolume], { signal });
+export async function usesCopyOnWrite(subvolume: string, signal: AbortSignal | undefined): Promise<boolean> {
+  const { stdout } = await runCommand('lsattr', ['-d', subvolume], { signal });
   return !stdout.slice(0, stdout.indexOf(' ')).includes('C');
 }
 
 /** Disables copy-on-write. This affects all files only if the subvolume is still empty. */
-export async function endCopyOnWrite(subvolume: string, signal: AbortSignal | undefined): Promise<void> {
-  await run('chattr', ['+C', subvolume], { signal });
+export async function disableCopyOnWrite(subvolume: string, signal: AbortSignal | undefined): Promise<void> {
+  await runCommand('chattr', ['+C', subvolume], { signal });
 }
 
 /**
@@ -40,7 +40,7 @@ export function withoutCopyOnWrite(directory: string, receive: Writable, signal:
       this.push(first);
       created
         .then(() => readdir(directory))
-        .then(([name = '']) => endCopyOnWrite(path.join(directory, name), signal))
+        .then(([name = '']) => disableCopyOnWrite(path.join(directory, name), signal))
         .finally(() => watcher.close())
         .then(() => done(null, rest), done);
     },

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { abortError, baseEnvironment, lastLines } from '../../lib/command.ts';
 import { CoveyError } from '../../lib/errors.ts';
 import { joinSentences } from '../../lib/output-block.ts';
-import { createJudge } from './packing.ts';
+import { createCompressionTuner } from './packing.ts';
 import type { RateLimiter } from './rate-limiter.ts';
 
 // The data channel is a separate connection that carries a volume's data from `btrfs send` to
@@ -16,7 +16,7 @@ import type { RateLimiter } from './rate-limiter.ts';
 // module starts and controls that program.
 
 /** The cluster's CA certificate, and this node's certificate and private key, in PEM format. */
-export interface Keys {
+export interface DataChannelKeys {
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
@@ -26,12 +26,12 @@ export interface Keys {
  * Issues a ticket for a data channel to this peer's port. `socket` is the connection that presents
  * it.
  */
-export type Invite = (signal: AbortSignal) => { ticket: string; socket: Promise<Socket> };
+export type IssueDataChannelTicket = (signal: AbortSignal) => { ticket: string; socket: Promise<Socket> };
 
 interface ChannelOptions {
   /** The name of the node at the other end. Its certificate must contain this name. */
   other: string;
-  keys: Keys;
+  keys: DataChannelKeys;
   /** The idle timeout, in milliseconds. */
   idle: number;
   signal: AbortSignal;
@@ -69,7 +69,7 @@ export function startSending({
   packs: boolean;
   onBytes: (bytes: number) => void;
 }): { input: Writable; done: Promise<number> } {
-  const next = createRoute(canCompress);
+  const next = createChunkPlanner(canCompress);
   let counted = 0;
   let startedAt = performance.now();
   const throttle = (wireBytes: number) => pace(wireBytes, options.signal, performance.now() - startedAt);
@@ -97,7 +97,7 @@ export function startSending({
  * Writes the data from `socket`, which the other node has opened, to the stdin of `btrfs receive`,
  * and leaves stdin open. Returns the length of the stream. Errors: those of `startSending`.
  */
-export async function receiveCrossing(
+export async function receiveOverDataChannel(
   socket: Socket,
   into: Writable,
   options: ChannelOptions,
@@ -164,7 +164,7 @@ function start(
       const [status] = (await closed) as [number | null];
       if (signal.aborted) throw abortError(signal, `The transfer with ${other}`);
       if (status === 0 && totals) return totals;
-      throw failure(status, lastLines(await stderr), other);
+      throw dataChannelError(status, lastLines(await stderr), other);
     } catch (thrown) {
       throw (thrown as NodeJS.ErrnoException).code === 'ENOENT' ? perlMissingError() : thrown;
     } finally {
@@ -179,7 +179,7 @@ function start(
 }
 
 /** Converts the exit status and the stderr of crossing.pl to an error. Exported for its test. */
-export function failure(status: number | null, stderr: string, other: string): CoveyError {
+export function dataChannelError(status: number | null, stderr: string, other: string): CoveyError {
   if (status === EXIT_INTERRUPTED)
     return new CoveyError(
       'unavailable',
@@ -236,8 +236,10 @@ const FAST_NETWORK_BYTES_PER_MS = 60_000;
  * level). The arguments describe the previous chunk: its length, its length on the wire, and when
  * it finished.
  */
-export function createRoute(canCompress: boolean): (sent: number, wireBytes: number, at: number) => string {
-  const tuner = createJudge();
+export function createChunkPlanner(
+  canCompress: boolean,
+): (sent: number, wireBytes: number, at: number) => string {
+  const tuner = createCompressionTuner();
   let isCompressed = false;
   let size = FIRST_PLAIN_CHUNK_BYTES;
   /** When the current mode started, and how many bytes have been sent in it. */

@@ -6,7 +6,7 @@ import type { Extent } from './estimate.ts';
  * inode order, and BTRFS gives new files higher numbers, so a newer snapshot can continue from the
  * same point.
  */
-export interface Cut {
+export interface CutPoint {
   inode: number;
   mib: number | null;
 }
@@ -14,7 +14,7 @@ export interface Cut {
 /** A possible cut point, with the number of bytes that are sent up to it. */
 interface CandidateCut {
   bytes: number;
-  cut: Cut;
+  cut: CutPoint;
 }
 
 export interface CutFinder {
@@ -23,7 +23,7 @@ export interface CutFinder {
    * Call this after the last extent. Returns the number of bytes to send and the cut points. There
    * are none if the total is too small.
    */
-  end(): { total: number; cuts: Cut[] };
+  end(): { total: number; cuts: CutPoint[] };
 }
 
 const MIB = 1024 * 1024;
@@ -43,7 +43,10 @@ const MAX_PREALLOCATED_SHARE = 1 / 16;
  * @param since the data that the other node already has: the volume up to that cut point, as it was
  * at that generation
  */
-export function cutFinder(minPartBytes: number, since: { cut: Cut; generation: number } | null): CutFinder {
+export function createCutFinder(
+  minPartBytes: number,
+  since: { cut: CutPoint; generation: number } | null,
+): CutFinder {
   const candidates: CandidateCut[] = [];
   let total = 0;
   /** The current file, followed by the possible cut points in it and its byte counts. */
@@ -89,7 +92,7 @@ export function cutFinder(minPartBytes: number, since: { cut: Cut; generation: n
  * Whether a part that ends at `cut` contains the file up to offset `end`, or all of it if `end` is
  * 0.
  */
-function partContains(cut: Cut | undefined, inode: number, end: number): boolean {
+function partContains(cut: CutPoint | undefined, inode: number, end: number): boolean {
   if (cut === undefined || inode > cut.inode) return false;
   return inode < cut.inode || cut.mib === null || (end > 0 && end <= cut.mib * MIB);
 }
@@ -99,9 +102,9 @@ function partContains(cut: Cut | undefined, inode: number, end: number): boolean
  * then preserves about half of what it sent, and there are few parts. Each part costs a scan of all
  * files.
  */
-function chooseCuts(candidates: readonly CandidateCut[], total: number, minPartBytes: number): Cut[] {
+function chooseCuts(candidates: readonly CandidateCut[], total: number, minPartBytes: number): CutPoint[] {
   const maxPartBytes = Math.max(minPartBytes, total * MAX_PART_SHARE);
-  const cuts: Cut[] = [];
+  const cuts: CutPoint[] = [];
   let done = 0;
   let size = minPartBytes;
   for (const { bytes, cut } of candidates) {

@@ -1,7 +1,12 @@
 import { asCoveyError } from '../../lib/errors.ts';
-import type { Store } from '../store.ts';
-import { startFindNew } from './child.ts';
-import { candidates, identityOf, MAX_CANDIDATES, untouched } from './parents.ts';
+import type { VolumeStore } from '../store.ts';
+import { startBtrfsFindNew } from './child.ts';
+import {
+  filterUnmodifiedSnapshots,
+  listParentCandidates,
+  MAX_PARENT_CANDIDATES,
+  snapshotIdentityOf,
+} from './parents.ts';
 
 /**
  * Estimates the length of the `btrfs send` stream for `snapshot`, in bytes. It adds up all extents,
@@ -16,7 +21,7 @@ import { candidates, identityOf, MAX_CANDIDATES, untouched } from './parents.ts'
  *
  * Errors: those of btrfs, and the signal's reason.
  */
-export async function estimateStream(
+export async function estimateSendBytes(
   snapshot: string,
   parent: { createdAtGeneration: number } | null,
   signal: AbortSignal,
@@ -38,14 +43,14 @@ const ESTIMATE_TIMEOUT_MS = 10_000;
  * Returns the identities of the volumes' snapshots here, for `estimateMissingBytes` on another
  * node.
  */
-export async function statesOf(
-  store: Pick<Store, 'snapshots'>,
+export async function listSnapshotIdentities(
+  store: Pick<VolumeStore, 'snapshots'>,
   volumes: readonly string[],
 ): Promise<Record<string, string[]>> {
   const identities: Record<string, string[]> = {};
   for (const volume of volumes) {
     const all = (await store.snapshots(volume)).filter(({ subvolume }) => subvolume.readonly);
-    identities[volume] = all.slice(-MAX_CANDIDATES).map(identityOf);
+    identities[volume] = all.slice(-MAX_PARENT_CANDIDATES).map(snapshotIdentityOf);
   }
   return identities;
 }
@@ -55,8 +60,8 @@ export async function statesOf(
  * snapshot identities in `states`. Returns undefined if the estimate takes too long. Errors: those
  * of btrfs, and the signal's reason.
  */
-export async function estimateLacking(
-  store: Pick<Store, 'exists' | 'snapshots' | 'volumePath'>,
+export async function estimateMissingBytes(
+  store: Pick<VolumeStore, 'exists' | 'snapshots' | 'volumePath'>,
   states: Readonly<Record<string, readonly string[]>>,
   signal: AbortSignal,
 ): Promise<number | undefined> {
@@ -67,11 +72,11 @@ export async function estimateLacking(
     for (const [volume, remoteIdentities] of Object.entries(states)) {
       if (!(await store.exists(volume))) continue;
       const all = await store.snapshots(volume);
-      const common = candidates(await untouched(all, combined)).find(({ identity }) =>
-        remoteIdentities.includes(identity),
+      const common = listParentCandidates(await filterUnmodifiedSnapshots(all, combined)).find(
+        ({ identity }) => remoteIdentities.includes(identity),
       );
       const since = all.find(({ name }) => name === common?.name)?.subvolume ?? null;
-      total += await estimateStream(store.volumePath(volume), since, combined);
+      total += await estimateSendBytes(store.volumePath(volume), since, combined);
     }
     return total;
   } catch (thrown) {
@@ -102,8 +107,8 @@ export async function listExtents(
   signal: AbortSignal,
   onExtent: (extent: Extent) => void,
 ): Promise<void> {
-  const child = startFindNew(snapshot, generation, signal);
-  child.stream.setEncoding('latin1').on('data', extentReader(onExtent));
+  const child = startBtrfsFindNew(snapshot, generation, signal);
+  child.stream.setEncoding('latin1').on('data', createExtentReader(onExtent));
   await child.done;
 }
 
@@ -114,7 +119,7 @@ const EXTENT =
  * Parses the output of `btrfs subvolume find-new` in chunks of any size. It buffers only an
  * unfinished line.
  */
-export function extentReader(onExtent: (extent: Extent) => void): (text: string) => void {
+export function createExtentReader(onExtent: (extent: Extent) => void): (text: string) => void {
   let rest = '';
   return (text) => {
     const all = rest + text;

@@ -1,38 +1,44 @@
 import { asCoveyError } from '../../lib/errors.ts';
 import { assertSnapshotName } from '../snapshot-name.ts';
-import type { Cut } from './cuts.ts';
-import { clearParts, LEAST_PART, madeBefore, makeParts, namedParts } from './parts.ts';
-import { type SendOptions, type Sent, sendVolume } from './send.ts';
+import type { CutPoint } from './cuts.ts';
+import {
+  createSnapshotParts,
+  findReusableParts,
+  MIN_PART_BYTES,
+  nameSnapshotParts,
+  removeSnapshotParts,
+} from './parts.ts';
+import { type SendVolumeOptions, type SentSnapshot, sendVolume } from './send.ts';
 
 /**
  * Like `sendVolume`, but splits a large initial copy into parts. An interrupted copy then resumes
  * near the point where it stopped, even with a newer snapshot of the volume. If the snapshot cannot
  * be split, it is sent in one piece. Errors: those of `sendVolume`.
  */
-export async function sendResumably({
-  leastPart = LEAST_PART,
+export async function sendVolumeResumably({
+  leastPart = MIN_PART_BYTES,
   ...options
-}: Omit<SendOptions, 'inParts'> & { leastPart?: number | undefined }): Promise<Sent> {
+}: Omit<SendVolumeOptions, 'inParts'> & { leastPart?: number | undefined }): Promise<SentSnapshot> {
   const { store, pins, snapshot, signal, log } = options;
   const { volume } = assertSnapshotName(snapshot);
   const listSnapshots = () => store.snapshots(volume, { parts: true });
 
   /** Sends the parts that precede the complete snapshot. Calls `on` before and after each part. */
   async function sendParts(
-    cuts: Cut[],
+    cuts: CutPoint[],
     parent: string | null,
     on: (event: 'begun' | 'landed') => void,
   ): Promise<void> {
     using _parent = pins.hold(parent === null ? [] : [parent]);
     const existing = await listSnapshots();
     const source = existing.find(({ name }) => name === snapshot);
-    const reusable = source ? madeBefore(source, cuts, existing) : null;
-    const parts = reusable ?? namedParts(volume, cuts, existing);
+    const reusable = source ? findReusableParts(source, cuts, existing) : null;
+    const parts = reusable ?? nameSnapshotParts(volume, cuts, existing);
     using _parts = pins.hold(parts.map(({ name }) => name));
     // Parts that an earlier attempt created beyond the parent are recreated, in smaller steps.
-    await clearParts(options, existing);
+    await removeSnapshotParts(options, existing);
     try {
-      if (!reusable) await makeParts(store, snapshot, parts, signal);
+      if (!reusable) await createSnapshotParts(store, snapshot, parts, signal);
     } catch (thrown) {
       if (signal?.aborted) throw thrown;
       log.warn(
@@ -48,7 +54,7 @@ export async function sendResumably({
     }
   }
 
-  async function send(cuts: Cut[], parent: string | null): Promise<Sent> {
+  async function send(cuts: CutPoint[], parent: string | null): Promise<SentSnapshot> {
     const events = new Set<string>();
     try {
       await sendParts(cuts, parent, (event) => events.add(event));
@@ -63,7 +69,7 @@ export async function sendResumably({
         { err: error, snapshot },
         `Sending snapshot ${snapshot} from the start because the transfer could not be resumed`,
       );
-      await clearParts(options, await listSnapshots());
+      await removeSnapshotParts(options, await listSnapshots());
       return sendVolume(options);
     }
   }

@@ -19,9 +19,9 @@ export interface FrameHandlers {
 }
 
 /** Far more than a message needs. The longest message lists the snapshots of one volume. */
-export const MAX_MESSAGE_BYTES = 1024 * 1024;
+export const MAX_MESSAGE_FRAME_BYTES = 1024 * 1024;
 /** Also limits the decompressed size of a compressed chunk. */
-export const MAX_DATA_BYTES = 16 * 1024 * 1024;
+export const MAX_DATA_FRAME_BYTES = 16 * 1024 * 1024;
 const HEADER_BYTES = 5;
 
 /** Returns the header of a frame whose payload has `length` bytes. */
@@ -37,10 +37,10 @@ export function frameHeader(type: number, length: number): Buffer {
  */
 export function messageFrame(message: object): Buffer {
   const body = Buffer.from(JSON.stringify(message));
-  if (body.length > MAX_MESSAGE_BYTES) {
+  if (body.length > MAX_MESSAGE_FRAME_BYTES) {
     throw new CoveyError(
       'invalid',
-      `A transfer message of ${body.length} bytes exceeds the limit of ${MAX_MESSAGE_BYTES} bytes.`,
+      `A transfer message of ${body.length} bytes exceeds the limit of ${MAX_MESSAGE_FRAME_BYTES} bytes.`,
     );
   }
   return Buffer.concat([frameHeader(frameType.message, body.length), body]);
@@ -54,7 +54,7 @@ export function pingFrame(): Buffer {
  * Returns a function that parses incoming bytes and calls the handlers, without copying stream
  * data. Errors: `invalid` for bytes that are not frames. The parser is unusable after an error.
  */
-export function frameParser({
+export function createFrameParser({
   onMessage,
   onData,
   onCompressed,
@@ -105,9 +105,9 @@ export function frameParser({
 
 function checkHeader(type: number, length: number): void {
   const limit: Record<number, number> = {
-    [frameType.message]: MAX_MESSAGE_BYTES,
-    [frameType.data]: MAX_DATA_BYTES,
-    [frameType.packed]: MAX_DATA_BYTES,
+    [frameType.message]: MAX_MESSAGE_FRAME_BYTES,
+    [frameType.data]: MAX_DATA_FRAME_BYTES,
+    [frameType.packed]: MAX_DATA_FRAME_BYTES,
     [frameType.ping]: 0,
   };
   const maxLength = limit[type];

@@ -15,7 +15,7 @@ export interface VolumeGuard {
   purge<T>(volume: string, work: (giveWay: AbortSignal) => Promise<T>): Promise<T | null>;
 }
 
-export function volumeGuard(): VolumeGuard {
+export function createVolumeGuard(): VolumeGuard {
   const transfers = new Map<string, number>();
   const purges = new Map<string, { giveWay: AbortController; ended: Promise<void> }>();
 

@@ -1,10 +1,10 @@
-import type { Store } from '../store.ts';
-import { sendResumably } from './first-copy.ts';
-import { createMeter, type TransferProgress } from './progress.ts';
-import type { SendOptions, Sent } from './send.ts';
+import type { VolumeStore } from '../store.ts';
+import { sendVolumeResumably } from './first-copy.ts';
+import { createTransferMeter, type TransferProgress } from './progress.ts';
+import type { SendVolumeOptions, SentSnapshot } from './send.ts';
 
-export interface HandOffOptions extends Omit<SendOptions, 'store' | 'snapshot' | 'meter' | 'inParts'> {
-  store: SendOptions['store'] & Pick<Store, 'snapshot'>;
+export interface HandOffOptions extends Omit<SendVolumeOptions, 'store' | 'snapshot' | 'meter' | 'inParts'> {
+  store: SendVolumeOptions['store'] & Pick<VolumeStore, 'snapshot'>;
   volume: string;
   /**
    * An existing snapshot to send, if a round is repeated. By default, a new snapshot is created.
@@ -26,12 +26,12 @@ export async function handOff({
   volume,
   onProgress = () => undefined,
   ...options
-}: HandOffOptions): Promise<Sent> {
+}: HandOffOptions): Promise<SentSnapshot> {
   const { store, signal } = options;
   const snapshot = options.snapshot ?? (await store.snapshot(volume, { signal }));
-  const meter = createMeter(onProgress);
+  const meter = createTransferMeter(onProgress);
   try {
-    return await sendResumably({ ...options, snapshot, meter });
+    return await sendVolumeResumably({ ...options, snapshot, meter });
   } finally {
     meter.stop();
   }

@@ -3,28 +3,33 @@ import { abortError } from '../../lib/command.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sleep.ts';
 import { createWatched } from '../../lib/watched.ts';
-import { frameParser, messageFrame, pingFrame } from './frames.ts';
-import { errorMessage, type Message, readError, readMessage } from './messages.ts';
+import { createFrameParser, messageFrame, pingFrame } from './frames.ts';
+import {
+  fromTransferErrorMessage,
+  parseTransferMessage,
+  type TransferMessage,
+  toTransferErrorMessage,
+} from './messages.ts';
 import { sendFrames } from './outlet.ts';
-import { unpack } from './packing.ts';
+import { decompressChunk } from './packing.ts';
 import { createRateLimiter, type RateLimiter } from './rate-limiter.ts';
 
-type MessageOf<K extends Message['kind']> = Extract<Message, { kind: K }>;
+type MessageOf<K extends TransferMessage['kind']> = Extract<TransferMessage, { kind: K }>;
 
 /** A transfer session between two peers over one stream. The link owns the stream. */
-export interface Link {
+export interface TransferLink {
   /**
    * Aborts with a CoveyError if the session fails: the other side sent an error, the connection was
    * lost or timed out, or the caller aborted.
    */
   readonly signal: AbortSignal;
-  readonly times: LinkTimes;
-  send(message: Exclude<Message, { kind: 'error' }>): void;
+  readonly times: LinkTimeouts;
+  send(message: Exclude<TransferMessage, { kind: 'error' }>): void;
   /**
    * Returns the next message, which must be of this kind. Data that arrives before it is written to
    * `into`, with backpressure. Errors: the signal's reason.
    */
-  receive<K extends Message['kind']>(kind: K, into?: Writable): Promise<MessageOf<K>>;
+  receive<K extends TransferMessage['kind']>(kind: K, into?: Writable): Promise<MessageOf<K>>;
   /**
    * Sends all of `source` as data, as fast as the other side and the rate limit allow. If the other
    * side can decompress (`canCompress`), the data is compressed whenever that is faster. Errors:
@@ -49,7 +54,7 @@ export interface Link {
 }
 
 /** The timeouts of a link, in milliseconds. */
-export interface LinkTimes {
+export interface LinkTimeouts {
   /**
    * How long the other side may send nothing. A peer pings six times in this period, so slow work
    * never causes a timeout.
@@ -59,7 +64,7 @@ export interface LinkTimes {
   linger: number;
 }
 
-const defaultTimes: LinkTimes = { idle: 30_000, linger: 3_000 };
+const defaultTimes: LinkTimeouts = { idle: 30_000, linger: 3_000 };
 
 /**
  * How many bytes may be buffered for the disk, to bridge a stall. The socket uses Node's small
@@ -69,21 +74,21 @@ const defaultTimes: LinkTimes = { idle: 30_000, linger: 3_000 };
 const SINK_BUFFER_BYTES = 1024 * 1024;
 
 /** Creates a link to the node `other` over `socket`. */
-export function createLink(
+export function createTransferLink(
   socket: Duplex,
   options: {
     other: string;
     signal?: AbortSignal | undefined;
-    times?: Partial<LinkTimes> | undefined;
+    times?: Partial<LinkTimeouts> | undefined;
     /** Limits the send rate. By default, there is no limit. */
     pace?: RateLimiter | undefined;
   },
-): Link {
+): TransferLink {
   const { other, pace = createRateLimiter(0) } = options;
   const times = { ...defaultTimes, ...options.times };
   const controller = new AbortController();
   const { signal } = controller;
-  const inbox = createWatched<readonly Message[]>([]);
+  const inbox = createWatched<readonly TransferMessage[]>([]);
   let sink: Writable | undefined;
   let bytesReceived = 0;
   let lastReceivedAt = Date.now();
@@ -94,18 +99,18 @@ export function createLink(
     if (!signal.aborted && !isClosed) controller.abort(error);
   }
 
-  const parse = frameParser({
+  const parse = createFrameParser({
     onMessage: (json) => {
-      const message = readMessage(json);
+      const message = parseTransferMessage(json);
       if (message.kind === 'error') {
         hasRemoteError = true;
-        abort(readError(message, other));
+        abort(fromTransferErrorMessage(message, other));
       } else {
         inbox.set([...inbox.get(), message]);
       }
     },
     onData: writeToSink,
-    onCompressed: (content) => writeToSink(unpack(content)),
+    onCompressed: (content) => writeToSink(decompressChunk(content)),
   });
 
   function writeToSink(chunk: Buffer): void {
@@ -192,7 +197,7 @@ export function createLink(
       if (!signal.aborted && !isClosed) socket.write(messageFrame(message));
     },
 
-    async receive<K extends Message['kind']>(kind: K, into?: Writable): Promise<MessageOf<K>> {
+    async receive<K extends TransferMessage['kind']>(kind: K, into?: Writable): Promise<MessageOf<K>> {
       const resume = () => socket.resume();
       sink = into;
       into?.on('drain', resume).on('close', resume).on('error', resume);
@@ -211,6 +216,6 @@ export function createLink(
       sendFrames(socket, source, { signal, pace, canCompress, onBytes }),
 
     close: () => finish(undefined),
-    fail: (error) => finish(hasRemoteError ? undefined : messageFrame(errorMessage(error))),
+    fail: (error) => finish(hasRemoteError ? undefined : messageFrame(toTransferErrorMessage(error))),
   };
 }

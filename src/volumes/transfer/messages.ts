@@ -134,14 +134,14 @@ const message = z.discriminatedUnion('kind', [
   }),
 ]);
 
-export type Message = z.infer<typeof message>;
-export type Hello = z.infer<typeof hello>;
-type ErrorMessage = Extract<Message, { kind: 'error' }>;
+export type TransferMessage = z.infer<typeof message>;
+export type TransferHello = z.infer<typeof hello>;
+type ErrorMessage = Extract<TransferMessage, { kind: 'error' }>;
 
 const MAX_ERROR_CHARS = 4_000;
 
 /** Errors: `invalid` if `json` is not a valid transfer message. */
-export function readMessage(json: unknown): Message {
+export function parseTransferMessage(json: unknown): TransferMessage {
   const result = message.safeParse(json);
   if (result.success) return result.data;
   throw new CoveyError('invalid', `Received a malformed transfer message: ${z.prettifyError(result.error)}`, {
@@ -150,7 +150,7 @@ export function readMessage(json: unknown): Message {
 }
 
 /** Converts an error to a transfer message, with secrets redacted. */
-export function errorMessage({ code, message: text, hint }: CoveyError): ErrorMessage {
+export function toTransferErrorMessage({ code, message: text, hint }: CoveyError): ErrorMessage {
   const sanitize = (value: string) => redactText(value).slice(0, MAX_ERROR_CHARS);
   return {
     kind: 'error',
@@ -161,6 +161,9 @@ export function errorMessage({ code, message: text, hint }: CoveyError): ErrorMe
 }
 
 /** Converts the other side's error message to a local error, prefixed with that node's name. */
-export function readError({ code, message: text, hint }: ErrorMessage, other: string): CoveyError {
+export function fromTransferErrorMessage(
+  { code, message: text, hint }: ErrorMessage,
+  other: string,
+): CoveyError {
   return new CoveyError(code, `${other}: ${text}`, hint === undefined ? {} : { hint });
 }

@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import { addAbortSignal, type Duplex, type Readable } from 'node:stream';
 import { asCoveyError } from '../../lib/errors.ts';
 import { frameHeader, frameType } from './frames.ts';
-import { createJudge, PIECE, pack } from './packing.ts';
+import { COMPRESSION_CHUNK_BYTES, compressChunk, createCompressionTuner } from './packing.ts';
 import type { RateLimiter } from './rate-limiter.ts';
 
-export interface OutletOptions {
+export interface SendFramesOptions {
   signal: AbortSignal;
   pace: RateLimiter;
   /** Whether the other side accepts compressed data. */
@@ -23,9 +23,13 @@ const CONCURRENT_COMPRESSIONS = 2;
  * Errors: the signal's reason, and those of the source. A premature close of the source is ignored,
  * because its owner reports the cause.
  */
-export async function sendFrames(socket: Duplex, source: Readable, options: OutletOptions): Promise<void> {
+export async function sendFrames(
+  socket: Duplex,
+  source: Readable,
+  options: SendFramesOptions,
+): Promise<void> {
   const { signal, pace, canCompress, onBytes } = options;
-  const tuner = createJudge();
+  const tuner = createCompressionTuner();
   const compressing: { length: number; content: Promise<[type: number, bytes: Buffer]> }[] = [];
   let buffered: Buffer[] = [];
   let size = 0;
@@ -57,8 +61,10 @@ export async function sendFrames(socket: Duplex, source: Readable, options: Outl
    * enough.
    */
   async function tryCompress(chunk: Buffer): Promise<[type: number, bytes: Buffer]> {
-    const content = await pack(chunk);
-    return tuner.recordCompressed(chunk.length, content.length) ? [frameType.packed, content] : [frameType.data, chunk];
+    const content = await compressChunk(chunk);
+    return tuner.recordCompressed(chunk.length, content.length)
+      ? [frameType.packed, content]
+      : [frameType.data, chunk];
   }
 
   async function compressBuffered(): Promise<void> {
@@ -76,7 +82,7 @@ export async function sendFrames(socket: Duplex, source: Readable, options: Outl
     let isCompressed = false;
     for await (const chunk of source as AsyncIterable<Buffer>) {
       if (missing <= 0) {
-        missing = PIECE;
+        missing = COMPRESSION_CHUNK_BYTES;
         isCompressed = canCompress && tuner.shouldCompress();
       }
       missing -= chunk.length;

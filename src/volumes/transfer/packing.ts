@@ -1,26 +1,26 @@
 import { promisify } from 'node:util';
 import zlib from 'node:zlib';
 import { CoveyError } from '../../lib/errors.ts';
-import { MAX_DATA_BYTES } from './frames.ts';
+import { MAX_DATA_FRAME_BYTES } from './frames.ts';
 
 /** The unit of compression: small enough to wait for, and large enough to contain repetitions. */
-export const PIECE = 256 * 1024;
+export const COMPRESSION_CHUNK_BYTES = 256 * 1024;
 
 /** Node.js supports zstd since version 22.15. */
-export const canPack = typeof zlib.zstdCompress === 'function';
+export const supportsZstd = typeof zlib.zstdCompress === 'function';
 
-const compress = canPack ? promisify(zlib.zstdCompress) : undefined;
+const compress = supportsZstd ? promisify(zlib.zstdCompress) : undefined;
 const options = { params: { [zlib.constants.ZSTD_c_compressionLevel]: 1 } };
 
 /** Compresses a chunk in another thread. */
-export async function pack(chunk: Buffer): Promise<Buffer> {
+export async function compressChunk(chunk: Buffer): Promise<Buffer> {
   return compress === undefined ? chunk : await compress(chunk, options);
 }
 
 /** Errors: `invalid` if the input was not produced by `compressChunk`. */
-export function unpack(compressed: Buffer): Buffer {
+export function decompressChunk(compressed: Buffer): Buffer {
   try {
-    return zlib.zstdDecompressSync(compressed, { maxOutputLength: MAX_DATA_BYTES });
+    return zlib.zstdDecompressSync(compressed, { maxOutputLength: MAX_DATA_FRAME_BYTES });
   } catch (cause) {
     throw new CoveyError('invalid', 'Cannot decompress a part of the transferred data.', { cause });
   }
@@ -30,7 +30,7 @@ export function unpack(compressed: Buffer): Buffer {
  * Determines whether compression saves time by trying both modes in turn. This works for any
  * bottleneck: the network, the rate limit, a disk or the CPU.
  */
-export interface Judge {
+export interface CompressionTuner {
   /** Whether to compress the next chunk. Call it once per chunk. */
   shouldCompress(): boolean;
   /** Records a chunk's size before and after compression. Returns whether it shrank enough. */
@@ -56,7 +56,7 @@ const MIN_SAMPLE_CHUNKS = 4;
 const MIN_RETRY_SAMPLES = 8;
 const MAX_RETRY_SAMPLES = 64;
 
-export function createJudge(): Judge {
+export function createCompressionTuner(): CompressionTuner {
   /** The rate of each mode, in source bytes per millisecond. */
   const rates = { packed: 0, plain: 0 };
   let isCompressing = false;
@@ -103,7 +103,7 @@ export function createJudge(): Judge {
         return;
       }
       bytes += sentBytes;
-      if (at - sampleStartedAt < MIN_SAMPLE_MS || bytes < MIN_SAMPLE_CHUNKS * PIECE) return;
+      if (at - sampleStartedAt < MIN_SAMPLE_MS || bytes < MIN_SAMPLE_CHUNKS * COMPRESSION_CHUNK_BYTES) return;
       rates[isCompressing ? 'packed' : 'plain'] = bytes / (at - sampleStartedAt);
       if (isCompressing !== prefersCompression) return decide();
       samplesLeft -= 1;

@@ -1,11 +1,11 @@
 import { bySnapshotDate } from '../snapshot-name.ts';
-import type { Snapshot } from '../store.ts';
-import { isUntouched } from '../unchanged.ts';
+import type { VolumeSnapshot } from '../store.ts';
+import { isSnapshotUnmodified } from '../unchanged.ts';
 
 /**
  * A snapshot that two nodes may have in common: its name on the offering node, and its identity.
  */
-export interface Candidate {
+export interface ParentCandidate {
   name: string;
   identity: string;
 }
@@ -15,7 +15,7 @@ export interface Candidate {
  * created it. `btrfs send` writes the received UUID if there is one, so the identity is preserved
  * from node to node. `btrfs receive` searches for it among both received UUIDs and UUIDs.
  */
-export function identityOf({ subvolume }: Pick<Snapshot, 'subvolume'>): string {
+export function snapshotIdentityOf({ subvolume }: Pick<VolumeSnapshot, 'subvolume'>): string {
   return subvolume.receivedUuid ?? subvolume.uuid;
 }
 
@@ -25,26 +25,31 @@ export function identityOf({ subvolume }: Pick<Snapshot, 'subvolume'>): string {
  * because the least has changed since them. Safety snapshots follow, because they diverged from the
  * history of `snapshot`. Parts of an initial copy come last, because they contain the least data.
  */
-export function candidates(all: Snapshot[], snapshot?: Snapshot): Candidate[] {
-  const identity = snapshot && identityOf(snapshot);
+export function listParentCandidates(all: VolumeSnapshot[], snapshot?: VolumeSnapshot): ParentCandidate[] {
+  const identity = snapshot && snapshotIdentityOf(snapshot);
   const usable = all
-    .filter((one) => one.subvolume.readonly && one.name !== snapshot?.name && identityOf(one) !== identity)
+    .filter(
+      (one) => one.subvolume.readonly && one.name !== snapshot?.name && snapshotIdentityOf(one) !== identity,
+    )
     .sort((a, b) => rank(a) - rank(b) || bySnapshotDate(b, a));
-  return usable.map((one) => ({ name: one.name, identity: identityOf(one) })).slice(0, MAX_CANDIDATES);
+  return usable
+    .map((one) => ({ name: one.name, identity: snapshotIdentityOf(one) }))
+    .slice(0, MAX_PARENT_CANDIDATES);
 }
 
 /**
  * Omits the read-only snapshots that were modified and no longer match their identity. Parts are
  * exempt, because their files are removed before they are sent.
  */
-export async function untouched(
-  all: readonly Snapshot[],
+export async function filterUnmodifiedSnapshots(
+  all: readonly VolumeSnapshot[],
   signal: AbortSignal | undefined,
-): Promise<Snapshot[]> {
-  const found: Snapshot[] = [];
+): Promise<VolumeSnapshot[]> {
+  const found: VolumeSnapshot[] = [];
   for (const one of all) {
     const { kind, subvolume } = one;
-    if (!subvolume.readonly || kind === 'part' || (await isUntouched(subvolume, { signal }))) found.push(one);
+    if (!subvolume.readonly || kind === 'part' || (await isSnapshotUnmodified(subvolume, { signal })))
+      found.push(one);
   }
   return found;
 }
@@ -52,7 +57,10 @@ export async function untouched(
 /**
  * Returns the complete, read-only snapshot in `local` that has this identity. Prefers a plain one.
  */
-export function withIdentity(local: Snapshot[], identity: string): Snapshot | undefined {
+export function findSnapshotByIdentity(
+  local: VolumeSnapshot[],
+  identity: string,
+): VolumeSnapshot | undefined {
   const matches = local.filter(
     ({ subvolume }) =>
       subvolume.readonly && (subvolume.receivedUuid === identity || subvolume.uuid === identity),
@@ -61,21 +69,21 @@ export function withIdentity(local: Snapshot[], identity: string): Snapshot | un
 }
 
 /** Returns the sender's best candidate that also exists on this node, or null. */
-export function commonParent(
-  local: Snapshot[],
-  offered: Candidate[],
-): { offered: Candidate; mine: Snapshot } | null {
+export function findCommonParent(
+  local: VolumeSnapshot[],
+  offered: ParentCandidate[],
+): { offered: ParentCandidate; mine: VolumeSnapshot } | null {
   for (const candidate of offered) {
-    const found = withIdentity(local, candidate.identity);
+    const found = findSnapshotByIdentity(local, candidate.identity);
     if (found) return { offered: candidate, mine: found };
   }
   return null;
 }
 
 /** Enough for years of snapshots, and few enough to fit into one message. */
-export const MAX_CANDIDATES = 2_000;
+export const MAX_PARENT_CANDIDATES = 2_000;
 
-function rank({ kind }: Snapshot): number {
+function rank({ kind }: VolumeSnapshot): number {
   if (kind === 'part') return 2;
   return kind === 'plain' || kind === 'sent' ? 0 : 1;
 }

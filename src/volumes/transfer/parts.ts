@@ -1,11 +1,11 @@
 import { statfs } from 'node:fs/promises';
-import { run } from '../../lib/command.ts';
+import { runCommand } from '../../lib/command.ts';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
-import { setReadonly, showSubvolume, snapshotSubvolume } from '../btrfs.ts';
-import { formatSnapshotName, PART } from '../snapshot-name.ts';
-import { nextStamp, type Snapshot, type Store } from '../store.ts';
-import type { Cut } from './cuts.ts';
-import type { Pins } from './pins.ts';
+import { setSubvolumeReadonly, showSubvolume, snapshotSubvolume } from '../btrfs.ts';
+import { formatSnapshotName, PART_LABEL_PREFIX } from '../snapshot-name.ts';
+import { nextSnapshotStamp, type VolumeSnapshot, type VolumeStore } from '../store.ts';
+import type { CutPoint } from './cuts.ts';
+import type { SnapshotPins } from './pins.ts';
 
 /**
  * A part of a large initial copy. `btrfs receive` cannot resume an interrupted stream, but an
@@ -14,23 +14,23 @@ import type { Pins } from './pins.ts';
  * from which the next attempt continues. Parts are never restored, and are deleted when the
  * complete snapshot has arrived.
  */
-export interface Part {
+export interface SnapshotPart {
   name: string;
-  cut: Cut;
+  cut: CutPoint;
 }
 
-type PartStore = Pick<Store, 'snapshots' | 'snapshotPath' | 'removeSnapshot'>;
+type PartStore = Pick<VolumeStore, 'snapshots' | 'snapshotPath' | 'removeSnapshot'>;
 
 /**
  * Returns the parts that an earlier attempt created from `snapshot` with the same cut points, or
  * null if any is missing. Reusing them avoids disk work if the connection fails repeatedly.
  */
-export function madeBefore(
-  snapshot: Snapshot,
-  cuts: readonly Cut[],
-  all: readonly Snapshot[],
-): Part[] | null {
-  const parts: Part[] = [];
+export function findReusableParts(
+  snapshot: VolumeSnapshot,
+  cuts: readonly CutPoint[],
+  all: readonly VolumeSnapshot[],
+): SnapshotPart[] | null {
+  const parts: SnapshotPart[] = [];
   let { uuid } = snapshot.subvolume;
   for (const cut of cuts.toReversed()) {
     const part = all.find(
@@ -44,31 +44,35 @@ export function madeBefore(
 }
 
 /** Names new parts so that they sort in order, after all existing parts of the volume. */
-export function namedParts(volume: string, cuts: readonly Cut[], all: readonly Snapshot[]): Part[] {
+export function nameSnapshotParts(
+  volume: string,
+  cuts: readonly CutPoint[],
+  all: readonly VolumeSnapshot[],
+): SnapshotPart[] {
   // A name is never reused, because the other node may have it with different content.
-  const first = nextStamp(all.filter(({ kind }) => kind === 'part'));
+  const first = nextSnapshotStamp(all.filter(({ kind }) => kind === 'part'));
   return cuts.map((cut, index) => ({ name: formatSnapshotName(volume, first + index, labelOf(cut)), cut }));
 }
 
-function labelOf({ inode, mib }: Cut): string {
-  return `${PART}${inode}${mib === null ? '' : `-${mib}`}`;
+function labelOf({ inode, mib }: CutPoint): string {
+  return `${PART_LABEL_PREFIX}${inode}${mib === null ? '' : `-${mib}`}`;
 }
 
 /** Returns the cut point of a part, or null if the snapshot is not a part. */
-export function cutOf({ kind, mark }: Pick<Snapshot, 'kind' | 'mark'>): Cut | null {
+export function cutPointOf({ kind, mark }: Pick<VolumeSnapshot, 'kind' | 'mark'>): CutPoint | null {
   const [, inode, mib] = (kind === 'part' && /^part-(\d+)(?:-(\d+))?$/.exec(mark ?? '')) || [];
   return inode === undefined ? null : { inode: Number(inode), mib: mib === undefined ? null : Number(mib) };
 }
 
 /** The size of the smallest part, which is the most that an early interruption can lose. */
-export const LEAST_PART = 2 * 1024 ** 3;
+export const MIN_PART_BYTES = 2 * 1024 ** 3;
 
 /**
  * Whether the snapshot's file system contains enough data that splitting may be needed, and has
  * enough free space for the parts. Parts need only metadata, but running apps must not run out of
  * space.
  */
-export async function mayGoInParts(snapshot: string, minPartBytes: number): Promise<boolean> {
+export async function maySendInParts(snapshot: string, minPartBytes: number): Promise<boolean> {
   const { blocks, bfree, bavail, bsize } = await statfs(snapshot);
   return (blocks - bfree) * bsize >= 2 * minPartBytes && bavail * bsize >= minPartBytes;
 }
@@ -77,10 +81,10 @@ export async function mayGoInParts(snapshot: string, minPartBytes: number): Prom
  * Creates the parts of `snapshot`, which is not modified. Errors: `failed` if a file cannot be
  * removed or the disk is full, `cancelled`.
  */
-export async function makeParts(
-  store: Pick<Store, 'snapshotPath'>,
+export async function createSnapshotParts(
+  store: Pick<VolumeStore, 'snapshotPath'>,
   snapshot: string,
-  parts: readonly Part[],
+  parts: readonly SnapshotPart[],
   signal: AbortSignal | undefined,
 ): Promise<void> {
   let from = store.snapshotPath(snapshot);
@@ -89,7 +93,7 @@ export async function makeParts(
     const part = store.snapshotPath(name);
     await snapshotSubvolume(from, part, { readonly: false, signal });
     await removeBeyond(part, cut, signal);
-    await setReadonly(part, true, { signal });
+    await setSubvolumeReadonly(part, true, { signal });
     // With a received UUID, the other node would mistake the part for the complete snapshot. BTRFS
     // is not expected to assign one to a snapshot that was created writable.
     if ((await showSubvolume(part, { signal })).receivedUuid !== null)
@@ -101,26 +105,29 @@ export async function makeParts(
   }
 }
 
-async function removeBeyond(part: string, { inode, mib }: Cut, signal: AbortSignal | undefined) {
+async function removeBeyond(part: string, { inode, mib }: CutPoint, signal: AbortSignal | undefined) {
   const beyond = ['-inum', `+${inode}`, '-delete'];
   // The `<` makes the size a maximum, so a shorter file is not extended.
   const cut = ['truncate', '--no-create', `--size=<${mib}M`, '--', '{}', '+'];
   const last = mib === null ? [] : ['-o', '-inum', `${inode}`, '-exec', ...cut];
   // There is no timeout, because a million files take about a minute.
-  await run('find', [part, '-xdev', '-type', 'f', '(', ...beyond, ...last, ')'], { signal, timeoutMs: 0 });
+  await runCommand('find', [part, '-xdev', '-type', 'f', '(', ...beyond, ...last, ')'], {
+    signal,
+    timeoutMs: 0,
+  });
 }
 
 /**
  * Deletes the parts among `snapshots` that no transfer is using. A failure is logged, and a later
  * purge deletes that part.
  */
-export async function clearParts(
+export async function removeSnapshotParts(
   deps: {
     store: Pick<PartStore, 'removeSnapshot'>;
-    pins: Pick<Pins, 'isPinned'>;
+    pins: Pick<SnapshotPins, 'isPinned'>;
     log: { warn(fields: object, message: string): void };
   },
-  snapshots: readonly Snapshot[],
+  snapshots: readonly VolumeSnapshot[],
 ): Promise<void> {
   for (const { name, kind } of snapshots) {
     if (kind !== 'part' || deps.pins.isPinned(name)) continue;

@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { z } from 'zod';
 import type { Logger } from '../../lib/logger.ts';
-import { mayBeLost, openStateFile } from '../../lib/state-file.ts';
+import { logStateLoss, openStateFile } from '../../lib/state-file.ts';
 import { assertSnapshotName, bySnapshotDate } from '../snapshot-name.ts';
 
 /**
@@ -12,7 +12,7 @@ import { assertSnapshotName, bySnapshotDate } from '../snapshot-name.ts';
  * the volume store has to keep Buttervolume's layout. Losing the file costs at most the saving of
  * an incremental transfer.
  */
-export interface Pins {
+export interface SnapshotPins {
   isPinned(snapshot: string): boolean;
   /** Returns the nodes with which this node has any snapshot in common. */
   peers(): string[];
@@ -40,11 +40,14 @@ export interface Pins {
 const fileSchema = z.record(z.string(), z.record(z.string(), z.array(z.string())));
 
 /** Reads `pins.json` in the peer's state directory. */
-export async function openPins(stateDir: string, logger: Pick<Logger, 'error'>): Promise<Pins> {
+export async function openSnapshotPins(
+  stateDir: string,
+  logger: Pick<Logger, 'error'>,
+): Promise<SnapshotPins> {
   const file = await openStateFile(path.join(stateDir, 'pins.json'), {
     schema: fileSchema,
     empty: {},
-    loss: mayBeLost(
+    loss: logStateLoss(
       logger,
       'the snapshots of each replicated volume will not be purged until it has been replicated again',
     ),

@@ -14,7 +14,7 @@ const REPORT_INTERVAL_MS = 250;
  */
 const RATE_WEIGHT = 0.4;
 
-export interface Meter {
+export interface TransferMeter {
   add(bytes: number): void;
   /** Sets the estimated total, in bytes. */
   setTotal(total: number): void;
@@ -27,7 +27,7 @@ export interface Meter {
 /**
  * Counts bytes and reports the progress several times per second, and once more when it is stopped.
  */
-export function createMeter(onProgress: (progress: TransferProgress) => void): Meter {
+export function createTransferMeter(onProgress: (progress: TransferProgress) => void): TransferMeter {
   const startedAt = performance.now();
   let bytes = 0;
   let total: number | null = null;

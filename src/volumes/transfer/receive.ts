@@ -1,26 +1,26 @@
 import type { Duplex } from 'node:stream';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { snapshotSubvolume } from '../btrfs.ts';
-import { keyedLock } from '../keyed-lock.ts';
+import { createKeyedLock } from '../keyed-lock.ts';
 import { assertSnapshotName } from '../snapshot-name.ts';
-import type { Snapshot, Store } from '../store.ts';
-import { startReceive } from './child.ts';
-import { isCopiedOnWrite, withoutCopyOnWrite } from './copy-on-write.ts';
-import { type Invite, type Keys, receiveCrossing } from './crossing.ts';
+import type { VolumeSnapshot, VolumeStore } from '../store.ts';
+import { startBtrfsReceive } from './child.ts';
+import { usesCopyOnWrite, withoutCopyOnWrite } from './copy-on-write.ts';
+import { type DataChannelKeys, type IssueDataChannelTicket, receiveOverDataChannel } from './crossing.ts';
 import type { VolumeGuard } from './guard.ts';
-import { createLink, type Link, type LinkTimes } from './link.ts';
-import type { Hello } from './messages.ts';
-import { canPack } from './packing.ts';
-import { commonParent, untouched, withIdentity } from './parents.ts';
-import { clearParts } from './parts.ts';
-import type { Pins } from './pins.ts';
+import { createTransferLink, type LinkTimeouts, type TransferLink } from './link.ts';
+import type { TransferHello } from './messages.ts';
+import { supportsZstd } from './packing.ts';
+import { filterUnmodifiedSnapshots, findCommonParent, findSnapshotByIdentity } from './parents.ts';
+import { removeSnapshotParts } from './parts.ts';
+import type { SnapshotPins } from './pins.ts';
 import type { Mandate } from './send.ts';
-import { findsParents, openStaging, sweepStaging } from './staging.ts';
-import { newestToReceive } from './stream-version.ts';
+import { canReceiveIncrements, openSnapshotStaging, sweepSnapshotStaging } from './staging.ts';
+import { newestReceiveStreamVersion } from './stream-version.ts';
 
-export interface ReceiverDeps {
-  store: Pick<Store, 'root' | 'snapshots' | 'snapshotPath' | 'removeSnapshot'>;
-  pins: Pins;
+export interface VolumeReceiverDeps {
+  store: Pick<VolumeStore, 'root' | 'snapshots' | 'snapshotPath' | 'removeSnapshot'>;
+  pins: SnapshotPins;
   guard: Pick<VolumeGuard, 'transfer'>;
   /**
    * Throws to reject a transfer, for example for a stale fencing number. The sender receives the
@@ -29,11 +29,11 @@ export interface ReceiverDeps {
    */
   admit: (request: Mandate & { volume: string; snapshot: string; from: string }) => Promise<void>;
   log: { info(fields: object, message: string): void; warn(fields: object, message: string): void };
-  times?: Partial<LinkTimes> | undefined;
+  times?: Partial<LinkTimeouts> | undefined;
   /**
    * This node's certificates. Without them, the data is received over the link, not a data channel.
    */
-  keys?: Keys | undefined;
+  keys?: DataChannelKeys | undefined;
 }
 
 /** The result of receiving a snapshot. */
@@ -62,31 +62,31 @@ export type ReceiveVolume = (
   caller: { name: string; role: string },
   signal?: AbortSignal,
   /** Enables a data channel for senders that support one. */
-  invite?: Invite,
+  invite?: IssueDataChannelTicket,
 ) => Promise<Received>;
 
 /**
  * Removes the transfers that a crash interrupted, and returns the function that receives snapshots.
  * Call it once per store, before anything is received.
  */
-export async function openReceiver(deps: ReceiverDeps): Promise<ReceiveVolume> {
+export async function openVolumeReceiver(deps: VolumeReceiverDeps): Promise<ReceiveVolume> {
   const { store, pins, guard, admit, log, times, keys } = deps;
-  for (const { leftover, error } of await sweepStaging(store)) {
+  for (const { leftover, error } of await sweepSnapshotStaging(store)) {
     if (error) log.warn({ leftover, err: error }, 'Cannot remove the leftovers of an interrupted transfer');
     else log.info({ leftover }, 'Removed the leftovers of an interrupted transfer');
   }
-  const supportsIncrements = await findsParents(store);
+  const supportsIncrements = await canReceiveIncrements(store);
   if (!supportsIncrements) {
     log.warn(
       { store: store.root },
       'This node can receive volumes only as full copies, because the volume store is mounted from a plain BTRFS directory. Make the store a subvolume.',
     );
   }
-  const newest = await newestToReceive();
-  const locked = keyedLock();
+  const newest = await newestReceiveStreamVersion();
+  const locked = createKeyedLock();
 
   return async (socket, caller, signal, invite) => {
-    const link = createLink(socket, { other: caller.name, signal, times });
+    const link = createTransferLink(socket, { other: caller.name, signal, times });
     try {
       if (caller.role !== 'peer') {
         throw new CoveyError('denied', `${caller.name} (${caller.role}) is not allowed to send volumes.`, {
@@ -112,7 +112,8 @@ export async function openReceiver(deps: ReceiverDeps): Promise<ReceiveVolume> {
             all,
             invite,
           });
-          if (!outcome.later && assertSnapshotName(snapshot).kind !== 'part') await clearParts(deps, all);
+          if (!outcome.later && assertSnapshotName(snapshot).kind !== 'part')
+            await removeSnapshotParts(deps, all);
           return outcome;
         }),
       );
@@ -126,17 +127,22 @@ export async function openReceiver(deps: ReceiverDeps): Promise<ReceiveVolume> {
   };
 
   async function receive(
-    link: Link,
-    hello: Hello,
+    link: TransferLink,
+    hello: TransferHello,
     {
       from,
       checkAdmission,
       all,
       invite,
-    }: { from: string; checkAdmission: () => Promise<void>; all: Snapshot[]; invite: Invite | undefined },
+    }: {
+      from: string;
+      checkAdmission: () => Promise<void>;
+      all: VolumeSnapshot[];
+      invite: IssueDataChannelTicket | undefined;
+    },
   ): Promise<Received> {
     const { snapshot, identity, passing } = hello;
-    const unmodified = await untouched(all, link.signal);
+    const unmodified = await filterUnmodifiedSnapshots(all, link.signal);
     const have = await ensureFromExisting(all, unmodified, hello, checkAdmission);
     const common = have || !supportsIncrements ? null : await chooseParent(hello, unmodified, link.signal);
     using _held = pins.hold(common ? [common.mine.name] : []);
@@ -148,7 +154,7 @@ export async function openReceiver(deps: ReceiverDeps): Promise<ReceiveVolume> {
         have,
         parent,
         stream,
-        unpacks: canPack,
+        unpacks: supportsZstd,
         parts: supportsIncrements,
         ticket,
       });
@@ -184,14 +190,14 @@ export async function openReceiver(deps: ReceiverDeps): Promise<ReceiveVolume> {
    * first.
    */
   async function ensureFromExisting(
-    all: Snapshot[],
-    unmodified: Snapshot[],
-    { snapshot, identity }: Hello,
+    all: VolumeSnapshot[],
+    unmodified: VolumeSnapshot[],
+    { snapshot, identity }: TransferHello,
     checkAdmission: () => Promise<void>,
   ): Promise<boolean> {
     const sameName = all.find(({ name }) => name === snapshot);
     if (sameName) {
-      if (unmodified.includes(sameName) && withIdentity([sameName], identity)) return true;
+      if (unmodified.includes(sameName) && findSnapshotByIdentity([sameName], identity)) return true;
       throw new CoveyError(
         'conflict',
         `Snapshot ${snapshot} already exists on the receiving node with different content.`,
@@ -202,7 +208,7 @@ export async function openReceiver(deps: ReceiverDeps): Promise<ReceiveVolume> {
     }
     // `unmodified` includes parts because they can be parents, but a part is never a complete
     // snapshot.
-    const sameContent = withIdentity(
+    const sameContent = findSnapshotByIdentity(
       unmodified.filter(({ kind }) => kind !== 'part'),
       identity,
     );
@@ -217,8 +223,8 @@ export async function openReceiver(deps: ReceiverDeps): Promise<ReceiveVolume> {
    * length of the stream, or null if the data follows later in parts.
    */
   async function receiveAndPublish(
-    link: Link,
-    { snapshot, identity, copyOnWrite = true }: Hello,
+    link: TransferLink,
+    { snapshot, identity, copyOnWrite = true }: TransferHello,
     {
       answer,
       checkAdmission,
@@ -229,7 +235,7 @@ export async function openReceiver(deps: ReceiverDeps): Promise<ReceiveVolume> {
       isFull: boolean;
     },
   ): Promise<number | null> {
-    const staging = await openStaging(store);
+    const staging = await openSnapshotStaging(store);
     try {
       const disablesCopyOnWrite = isFull && !copyOnWrite;
       const bytes = await receiveStream(link, staging.directory, {
@@ -253,15 +259,15 @@ export async function openReceiver(deps: ReceiverDeps): Promise<ReceiveVolume> {
  * part.
  */
 async function chooseParent(
-  { parents, copyOnWrite = true }: Hello,
-  unmodified: Snapshot[],
+  { parents, copyOnWrite = true }: TransferHello,
+  unmodified: VolumeSnapshot[],
   signal: AbortSignal,
 ) {
-  if (copyOnWrite) return commonParent(unmodified, parents);
-  const withoutCow: Snapshot[] = [];
+  if (copyOnWrite) return findCommonParent(unmodified, parents);
+  const withoutCow: VolumeSnapshot[] = [];
   for (const one of unmodified)
-    if (!(await isCopiedOnWrite(one.subvolume.path, signal))) withoutCow.push(one);
-  return commonParent(withoutCow, parents);
+    if (!(await usesCopyOnWrite(one.subvolume.path, signal))) withoutCow.push(one);
+  return findCommonParent(withoutCow, parents);
 }
 
 interface StreamOptions {
@@ -269,7 +275,7 @@ interface StreamOptions {
   answer: (ticket?: string) => void;
   disablesCopyOnWrite: boolean;
   /** The parameters of a data channel, if both sides support one. */
-  dataChannel: { other: string; keys: Keys; invite: Invite } | undefined;
+  dataChannel: { other: string; keys: DataChannelKeys; invite: IssueDataChannelTicket } | undefined;
 }
 
 /**
@@ -277,13 +283,13 @@ interface StreamOptions {
  * follows later in parts. All child processes have exited by the time that this settles.
  */
 async function receiveStream(
-  link: Link,
+  link: TransferLink,
   directory: string,
   { answer, disablesCopyOnWrite, dataChannel }: StreamOptions,
 ): Promise<number | null> {
   const stop = new AbortController();
   const signal = AbortSignal.any([link.signal, stop.signal]);
-  const child = startReceive(directory, signal);
+  const child = startBtrfsReceive(directory, signal);
   const into = disablesCopyOnWrite ? withoutCopyOnWrite(directory, child.stream, signal) : child.stream;
   const earlyExit = child.done.then(() => {
     throw new CoveyError('failed', 'The command `btrfs receive` exited before the end of the stream.');
@@ -294,7 +300,7 @@ async function receiveStream(
     const { other, keys } = dataChannel as NonNullable<typeof dataChannel>;
     const { idle, linger } = link.times;
     const options = { other, keys, idle, signal };
-    return receiveCrossing(socket, child.stream, options).catch((error) =>
+    return receiveOverDataChannel(socket, child.stream, options).catch((error) =>
       link.explain(error, linger, earlyExit),
     );
   });

@@ -1,10 +1,10 @@
-import type { Store } from '../store.ts';
-import { isMadeOf, isUnchangedSince } from '../unchanged.ts';
+import type { VolumeStore } from '../store.ts';
+import { isSnapshotOfCurrentVolume, isVolumeUnchangedSince } from '../unchanged.ts';
 import { type HandOffOptions, handOff } from './handoff.ts';
-import type { Sent } from './send.ts';
+import type { SentSnapshot } from './send.ts';
 
 export interface ReplicateOptions extends Omit<HandOffOptions, 'store' | 'snapshot'> {
-  store: HandOffOptions['store'] & Pick<Store, 'root' | 'volumePath'>;
+  store: HandOffOptions['store'] & Pick<VolumeStore, 'root' | 'volumePath'>;
   /** The maximum age of the state that is sent, in milliseconds. */
   every: number;
   /** A snapshot that an earlier attempt created but could not send, and its time. */
@@ -27,7 +27,7 @@ export interface ReplicateOptions extends Omit<HandOffOptions, 'store' | 'snapsh
  *
  * Errors: those of `handOff`.
  */
-export async function replicate(options: ReplicateOptions): Promise<Sent & { at: number }> {
+export async function replicateVolume(options: ReplicateOptions): Promise<SentSnapshot & { at: number }> {
   const { snapshot, at } = await chooseSnapshot(options);
   return { ...(await handOff({ ...options, snapshot })), at };
 }
@@ -35,12 +35,16 @@ export async function replicate(options: ReplicateOptions): Promise<Sent & { at:
 async function chooseSnapshot(options: ReplicateOptions): Promise<{ snapshot: string; at: number }> {
   const { store, pins, volume, to, every, signal, onSnapshot } = options;
   const at = Date.now();
-  const isUnchanged = (snapshot: string) => isUnchangedSince(store, volume, snapshot, { signal });
+  const isUnchanged = (snapshot: string) => isVolumeUnchangedSince(store, volume, snapshot, { signal });
   const common = pins.common(volume, to).at(-1);
   if (common !== undefined && (await isUnchanged(common))) return { snapshot: common, at };
   const pending = await existingPending(options);
   if (pending && (await isUnchanged(pending.snapshot))) return { ...pending, at };
-  if (pending && at - pending.at < every && (await isMadeOf(store, volume, pending.snapshot, { signal })))
+  if (
+    pending &&
+    at - pending.at < every &&
+    (await isSnapshotOfCurrentVolume(store, volume, pending.snapshot, { signal }))
+  )
     return pending;
   const created = { snapshot: await store.snapshot(volume, { signal }), at };
   await onSnapshot(created);

@@ -2,19 +2,19 @@ import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { assertSnapshotName } from '../snapshot-name.ts';
-import type { Snapshot, Store } from '../store.ts';
-import { sendInto, startSend } from './child.ts';
-import { isCopiedOnWrite } from './copy-on-write.ts';
-import { type Keys, startSending } from './crossing.ts';
-import { type Cut, cutFinder } from './cuts.ts';
-import { estimateStream, listExtents } from './estimate.ts';
-import { createLink, type Link, type LinkTimes } from './link.ts';
-import { candidates, identityOf, untouched } from './parents.ts';
-import { clearParts, cutOf, mayGoInParts } from './parts.ts';
-import type { Pins } from './pins.ts';
-import type { Meter } from './progress.ts';
+import type { VolumeSnapshot, VolumeStore } from '../store.ts';
+import { pipeBtrfsSend, startBtrfsSend } from './child.ts';
+import { usesCopyOnWrite } from './copy-on-write.ts';
+import { type DataChannelKeys, startSending } from './crossing.ts';
+import { type CutPoint, createCutFinder } from './cuts.ts';
+import { estimateSendBytes, listExtents } from './estimate.ts';
+import { createTransferLink, type LinkTimeouts, type TransferLink } from './link.ts';
+import { filterUnmodifiedSnapshots, listParentCandidates, snapshotIdentityOf } from './parents.ts';
+import { cutPointOf, maySendInParts, removeSnapshotParts } from './parts.ts';
+import type { SnapshotPins } from './pins.ts';
+import type { TransferMeter } from './progress.ts';
 import { createRateLimiter, type RateLimiter } from './rate-limiter.ts';
-import { newestToSend, type StreamVersion } from './stream-version.ts';
+import { newestSendStreamVersion, type StreamVersion } from './stream-version.ts';
 
 /** The authorization for a transfer. The receiver checks it before anything else. */
 export interface Mandate {
@@ -29,9 +29,9 @@ export interface Mandate {
   operation: string;
 }
 
-export interface SendOptions extends Mandate {
-  store: Pick<Store, 'snapshots' | 'snapshotPath' | 'removeSnapshot'>;
-  pins: Pins;
+export interface SendVolumeOptions extends Mandate {
+  store: Pick<VolumeStore, 'snapshots' | 'snapshotPath' | 'removeSnapshot'>;
+  pins: SnapshotPins;
   log: { warn(fields: object, message: string): void };
   /** The name of the snapshot on this node to send. */
   snapshot: string;
@@ -42,14 +42,14 @@ export interface SendOptions extends Mandate {
   /** Opens a stream to that node. The transfer then owns the stream. */
   open: (to: string, signal: AbortSignal | undefined) => Promise<Duplex>;
   signal?: AbortSignal | undefined;
-  times?: Partial<LinkTimes> | undefined;
+  times?: Partial<LinkTimeouts> | undefined;
   pace?: RateLimiter | undefined;
   /**
    * This node's certificates. Without them, the data is sent over the stream that `open` returns.
    */
-  keys?: Keys | undefined;
+  keys?: DataChannelKeys | undefined;
   /** Counts the bytes sent. All parts of a copy share one meter. */
-  meter: Meter;
+  meter: TransferMeter;
   /** If undefined, the snapshot is sent in one piece. */
   inParts?: InParts | undefined;
 }
@@ -62,11 +62,11 @@ interface InParts {
    * Sends the complete snapshot, split at `cuts`. `parent` is the last part that the other node
    * already has, or null.
    */
-  send: (cuts: Cut[], parent: string | null) => Promise<Sent>;
+  send: (cuts: CutPoint[], parent: string | null) => Promise<SentSnapshot>;
 }
 
 /** The result of a successful transfer. The snapshot is complete and on the other node's disk. */
-export interface Sent {
+export interface SentSnapshot {
   snapshot: string;
   /**
    * The length of the stream, or of all parts. It is 0 if the other node already had the snapshot.
@@ -88,11 +88,11 @@ export interface Sent {
  * `failed`. After an error, the other node has either the complete snapshot or nothing except
  * parts.
  */
-export async function sendVolume(options: SendOptions): Promise<Sent> {
+export async function sendVolume(options: SendVolumeOptions): Promise<SentSnapshot> {
   const all = await options.store.snapshots(assertSnapshotName(options.snapshot).volume, { parts: true });
   const outcome = await runSession(options, all);
   if ('send' in outcome) return outcome.send();
-  if (assertSnapshotName(options.snapshot).kind !== 'part') await clearParts(options, all);
+  if (assertSnapshotName(options.snapshot).kind !== 'part') await removeSnapshotParts(options, all);
   return outcome;
 }
 
@@ -100,9 +100,9 @@ export async function sendVolume(options: SendOptions): Promise<Sent> {
  * Runs one session. If the snapshot must be sent in parts, returns the function that sends them.
  */
 async function runSession(
-  options: SendOptions,
-  all: Snapshot[],
-): Promise<Sent | { send: () => Promise<Sent> }> {
+  options: SendVolumeOptions,
+  all: VolumeSnapshot[],
+): Promise<SentSnapshot | { send: () => Promise<SentSnapshot> }> {
   const { store, pins, to, signal, meter, inParts } = options;
   const snapshot = all.find(({ name }) => name === options.snapshot);
   if (!snapshot)
@@ -118,11 +118,11 @@ async function runSession(
       },
     );
   }
-  const offered = candidates(await untouched(all, signal), snapshot);
+  const offered = listParentCandidates(await filterUnmodifiedSnapshots(all, signal), snapshot);
   using _held = pins.hold([snapshot.name, ...offered.map(({ name }) => name)]);
   const socket = await options.open(to, signal);
   const supportsDataChannel = options.keys !== undefined && socket instanceof Socket;
-  const link = createLink(socket, {
+  const link = createTransferLink(socket, {
     other: to,
     signal,
     times: options.times,
@@ -130,7 +130,7 @@ async function runSession(
   });
   try {
     const { app, fence, operation, passing } = options;
-    const identity = identityOf(snapshot);
+    const identity = snapshotIdentityOf(snapshot);
     link.send({
       kind: 'hello',
       version: 1,
@@ -142,8 +142,8 @@ async function runSession(
       identity,
       passing,
       parents: offered,
-      stream: await newestToSend(),
-      copyOnWrite: await isCopiedOnWrite(snapshot.subvolume.path, link.signal),
+      stream: await newestSendStreamVersion(),
+      copyOnWrite: await usesCopyOnWrite(snapshot.subvolume.path, link.signal),
       crosses: supportsDataChannel,
     });
     const answer = await link.receive('answer');
@@ -156,7 +156,8 @@ async function runSession(
     }
     if (!have) {
       const since = all.find(({ name }) => name === parent) ?? null;
-      const cuts = inParts && answer.parts ? await findCuts(options, inParts.minPartBytes, since, link.signal) : [];
+      const cuts =
+        inParts && answer.parts ? await findCuts(options, inParts.minPartBytes, since, link.signal) : [];
       if (inParts && answer.parts && (cuts.length > 0 || since?.kind === 'part')) {
         link.send({ kind: 'end', bytes: 0, later: true });
         await link.close();
@@ -171,7 +172,7 @@ async function runSession(
       // gets no estimate.
       if (!meter.hasTotal() && since?.kind !== 'part') {
         const estimateSignal = AbortSignal.any([link.signal, stop.signal]);
-        void estimateStream(from, since?.subvolume ?? null, estimateSignal).then(
+        void estimateSendBytes(from, since?.subvolume ?? null, estimateSignal).then(
           meter.setTotal,
           () => undefined,
         );
@@ -217,18 +218,18 @@ async function runSession(
  * cannot be determined, it logs the error and returns none.
  */
 async function findCuts(
-  { store, snapshot, meter, log }: SendOptions,
+  { store, snapshot, meter, log }: SendVolumeOptions,
   minPartBytes: number,
-  since: Snapshot | null,
+  since: VolumeSnapshot | null,
   signal: AbortSignal,
-): Promise<Cut[]> {
-  const cut = since && cutOf(since);
+): Promise<CutPoint[]> {
+  const cut = since && cutPointOf(since);
   if (since && !cut) return [];
   try {
     const from = store.snapshotPath(snapshot);
-    if (!(await mayGoInParts(from, minPartBytes))) return [];
+    if (!(await maySendInParts(from, minPartBytes))) return [];
     const generation = since?.subvolume.createdAtGeneration ?? 0;
-    const finder = cutFinder(minPartBytes, cut && { cut, generation });
+    const finder = createCutFinder(minPartBytes, cut && { cut, generation });
     await listExtents(from, 0, signal, finder.add);
     const { total, cuts } = finder.end();
     meter.setTotal(total);
@@ -254,14 +255,14 @@ interface Source {
  * Sends the stream over a data channel, so that no byte passes through Node.js. Returns its length.
  */
 async function sendOverDataChannel(
-  link: Link,
+  link: TransferLink,
   { from, parent, version }: Source,
   {
     to,
     socket,
     ...channelOptions
-  }: { to: string; socket: Socket; ticket: string; keys: Keys; pace: RateLimiter; packs: boolean },
-  meter: Pick<Meter, 'add'>,
+  }: { to: string; socket: Socket; ticket: string; keys: DataChannelKeys; pace: RateLimiter; packs: boolean },
+  meter: Pick<TransferMeter, 'add'>,
 ): Promise<number> {
   const stop = new AbortController();
   const signal = AbortSignal.any([link.signal, stop.signal]);
@@ -276,7 +277,7 @@ async function sendOverDataChannel(
     signal,
     onBytes: meter.add,
   });
-  const sent = sendInto(channel.input, from, parent, version, signal);
+  const sent = pipeBtrfsSend(channel.input, from, parent, version, signal);
   sent.catch(() => undefined); // thrown below, unless crossing.pl failed first
   try {
     // If btrfs fails, the stream simply ends. If crossing.pl fails, btrfs fails too. The other node
@@ -293,14 +294,14 @@ async function sendOverDataChannel(
 
 /** Sends the stream over the link, for peers without a data channel. Returns its length. */
 async function sendOverLink(
-  link: Link,
+  link: TransferLink,
   { from, parent, version }: Source,
   canCompress: boolean,
-  meter: Pick<Meter, 'add'>,
+  meter: Pick<TransferMeter, 'add'>,
 ): Promise<number> {
   const stop = new AbortController();
   const signal = AbortSignal.any([link.signal, stop.signal]);
-  const child = startSend(from, parent, version, signal);
+  const child = startBtrfsSend(from, parent, version, signal);
   let bytes = 0;
   try {
     const onBytes = (count: number) => {

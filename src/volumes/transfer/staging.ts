@@ -3,14 +3,14 @@ import { mkdir, readdir, readFile, rmdir, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { asCoveyError, CoveyError } from '../../lib/errors.ts';
 import { deleteSubvolume, showSubvolume, snapshotSubvolume } from '../btrfs.ts';
-import type { Store } from '../store.ts';
+import type { VolumeStore } from '../store.ts';
 
-type StagingStore = Pick<Store, 'root' | 'snapshotPath'>;
+type StagingStore = Pick<VolumeStore, 'root' | 'snapshotPath'>;
 
 /**
  * A hidden directory that receives one snapshot, so that an incomplete snapshot is never visible.
  */
-export interface Staging {
+export interface SnapshotStaging {
   directory: string;
   /**
    * Publishes the received data as the snapshot `name`, atomically and durably. Errors: `failed` if
@@ -24,7 +24,7 @@ export interface Staging {
 /** The leading dot excludes the directory from every list of snapshots. */
 const PREFIX = '.incoming-';
 
-export async function openStaging(store: StagingStore): Promise<Staging> {
+export async function openSnapshotStaging(store: StagingStore): Promise<SnapshotStaging> {
   const directory = path.join(store.root, 'snapshots', `${PREFIX}${randomUUID()}`);
   await mkdir(directory);
   return {
@@ -59,9 +59,11 @@ export async function openStaging(store: StagingStore): Promise<Staging> {
  * Removes the staging directories that a crash left behind. No transfer may be running. Returns
  * their paths, each with an error if it could not be removed.
  */
-export async function sweepStaging(store: StagingStore): Promise<{ leftover: string; error?: CoveyError }[]> {
-  const swept: Awaited<ReturnType<typeof sweepStaging>> = [];
-  for (const leftover of await stagingFolders(store)) {
+export async function sweepSnapshotStaging(
+  store: StagingStore,
+): Promise<{ leftover: string; error?: CoveyError }[]> {
+  const swept: Awaited<ReturnType<typeof sweepSnapshotStaging>> = [];
+  for (const leftover of await listStagingDirectories(store)) {
     try {
       await discard(leftover);
       swept.push({ leftover });
@@ -73,7 +75,7 @@ export async function sweepStaging(store: StagingStore): Promise<{ leftover: str
 }
 
 /** Returns the paths of all staging directories: those of running transfers, and leftovers. */
-export async function stagingFolders(store: Pick<StagingStore, 'root'>): Promise<string[]> {
+export async function listStagingDirectories(store: Pick<StagingStore, 'root'>): Promise<string[]> {
   const snapshots = path.join(store.root, 'snapshots');
   const names = (await readdir(snapshots)).filter((name) => name.startsWith(PREFIX));
   return names.map((name) => path.join(snapshots, name));
@@ -84,7 +86,7 @@ export async function stagingFolders(store: Pick<StagingStore, 'root'>): Promise
  * paths from the root of the mount, so that must be the root of a subvolume. A bind mount of a
  * plain directory is not.
  */
-export async function findsParents(store: Pick<StagingStore, 'root'>): Promise<boolean> {
+export async function canReceiveIncrements(store: Pick<StagingStore, 'root'>): Promise<boolean> {
   let mount = '';
   for (const line of (await readFile('/proc/self/mountinfo', 'utf8')).split('\n')) {
     const point = line

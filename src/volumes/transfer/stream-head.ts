@@ -21,7 +21,7 @@ export function firstCommandEnd(head: Buffer): number | undefined {
  * Returns the transaction that last changed the snapshot, or undefined if `head` does not contain
  * all of the first command yet.
  */
-export function readChangedAt(head: Buffer): number | undefined {
+export function readLastTransaction(head: Buffer): number | undefined {
   const end = firstCommandEnd(head);
   if (end === undefined) return undefined;
   let offset = STREAM_HEADER_BYTES + COMMAND_HEADER_BYTES;
@@ -30,8 +30,8 @@ export function readChangedAt(head: Buffer): number | undefined {
     if (kind === BTRFS_SEND_A_CTRANSID) return Number(head.readBigUInt64LE(offset + 4));
     offset += 4 + length;
   }
-  throw unknownHead();
+  throw invalidSendStreamError();
 }
 
-export const unknownHead = () =>
+export const invalidSendStreamError = () =>
   new CoveyError('failed', 'The output of `btrfs send` does not start with a snapshot.');

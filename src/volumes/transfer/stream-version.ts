@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { run } from '../../lib/command.ts';
+import { runCommand } from '../../lib/command.ts';
 
 /**
  * The versions of the `btrfs send` stream. Version 2 uses larger writes, and carries data that is
@@ -19,7 +19,7 @@ let cached: Promise<StreamVersion> | undefined;
  * Returns the newest version that both this node's kernel and its btrfs-progs can send. The result
  * is cached.
  */
-export function newestToSend(): Promise<StreamVersion> {
+export function newestSendStreamVersion(): Promise<StreamVersion> {
   cached ??= findNewestToSend().catch((error: unknown) => {
     cached = undefined;
     throw error;
@@ -35,12 +35,12 @@ async function findNewestToSend(): Promise<StreamVersion> {
 /**
  * Returns the newest version that this node's btrfs-progs can receive, regardless of the kernel.
  */
-export function newestToReceive(): Promise<StreamVersion> {
+export function newestReceiveStreamVersion(): Promise<StreamVersion> {
   return newestInProgs('receive', '--force-decompress');
 }
 
 /** Detects support for version 2 by an option that was introduced with it, in btrfs-progs 5.19. */
 async function newestInProgs(command: 'send' | 'receive', option: string): Promise<StreamVersion> {
-  const { stdout, stderr } = await run('btrfs', [command, '--help'], { accept: [0, 1] });
+  const { stdout, stderr } = await runCommand('btrfs', [command, '--help'], { accept: [0, 1] });
   return `${stdout}${stderr}`.includes(option) ? 2 : 1;
 }

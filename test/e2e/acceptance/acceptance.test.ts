@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
-import { acceptance } from './cells.ts';
+import { setUpAcceptanceApp } from './cells.ts';
 import { casesOf, PROJECTS, type Project, titleOf } from './table.ts';
 
 /** Runs the quick cells of docs/reference/acceptance.md. test/full/acceptance.test.ts runs all. */
 describe.each(Object.keys(PROJECTS) as Project[])('the acceptance matrix for the project "%s"', (project) => {
-  let app: Awaited<ReturnType<typeof acceptance>>;
+  let app: Awaited<ReturnType<typeof setUpAcceptanceApp>>;
   beforeAll(async () => {
-    app = await acceptance(`accept-${project}`, project);
+    app = await setUpAcceptanceApp(`accept-${project}`, project);
   });
   afterAll(() => app.end());
 

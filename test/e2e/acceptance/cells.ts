@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import type { RunResult } from '../../../lab/run.ts';
-import { held, sign } from '../placement.ts';
+import { postNote, resourcesOn } from '../placement.ts';
 import {
   composeFile,
   covey,
@@ -12,14 +12,14 @@ import {
   type PublishedApp,
   publish,
   record,
-  through,
+  requestVia,
 } from '../support.ts';
-import { mend, type Roles, strike } from './conditions.ts';
-import { expectEverywhere, hostOf, type Wanted } from './look.ts';
+import { clearConditions, injectCondition, type Roles } from './conditions.ts';
+import { type ExpectedState, expectEverywhere, hostOf } from './look.ts';
 import { type Case, type Condition, type Project, TRANSITIONS, type Transition, titleOf } from './table.ts';
 
 /** An app's master and slave. */
-type Placement = Pick<Wanted, 'master' | 'slave'>;
+type Placement = Pick<ExpectedState, 'master' | 'slave'>;
 
 /** The expected error output: the cause, the step that failed, and the outcome for the app. */
 const EXPECTED_ERRORS: Partial<Record<Condition, RegExp>> = {
@@ -31,7 +31,7 @@ const EXPECTED_ERRORS: Partial<Record<Condition, RegExp>> = {
 };
 
 /** Publishes one app of the given kind, on which any selection of cells can run in sequence. */
-export async function acceptance(repo: string, project: Project) {
+export async function setUpAcceptanceApp(repo: string, project: Project) {
   const host = `${repo}.lab`;
   const withVolumes = composeFile(host);
   const compose = project === 'data' ? withVolumes : withoutVolumes(withVolumes);
@@ -41,7 +41,7 @@ export async function acceptance(repo: string, project: Project) {
     return { text, app: await publish(repo, { compose, release: text }) };
   };
   const { app } = await publishRelease();
-  await mend();
+  await clearConditions();
   await destroy(app.http);
 
   /** Brings the app into the transition's initial state, if necessary. */
@@ -61,7 +61,7 @@ export async function acceptance(repo: string, project: Project) {
       const { transition, condition, outcome } = cell;
       await prepareFor(transition);
       const from = (await record(app.name)) as (Record<string, unknown> & Placement) | undefined;
-      const oldRelease = from && (await through('node1', { host, path: '/release' })).body.trim();
+      const oldRelease = from && (await requestVia('node1', { host, path: '/release' })).body.trim();
       const to = destination(transition, from);
       const roles: Roles = { current: from?.master, future: to.master };
       const next = await publishRelease();
@@ -69,15 +69,15 @@ export async function acceptance(repo: string, project: Project) {
       let before: RunningState | undefined;
       let notes: string | undefined;
       try {
-        await strike(condition, app, roles);
-        if (from && project === 'data') await sign(from.master, host, titleOf(cell));
+        await injectCondition(condition, app, roles);
+        if (from && project === 'data') await postNote(from.master, host, titleOf(cell));
         before = from && (await runningState(app, from.master, project));
         notes = project === 'data' ? (before?.notes ?? '') : undefined;
         const slave = to.slave ? ['--slave', to.slave] : [];
         const args = ['deploy', app.http, 'master', '--master', to.master, ...slave, '--wait'];
         result = await covey(bystander(roles), ...args);
       } finally {
-        await mend();
+        await clearConditions();
       }
       if (outcome === 'deployed' || outcome === 'from a peer') {
         expect([result.exitCode, result.stderr]).toEqual([0, '']);
@@ -85,7 +85,7 @@ export async function acceptance(repo: string, project: Project) {
         expect(result.stdout.includes(fetchedFromPeer)).toBe(outcome === 'from a peer');
         await expectEverywhere(app, { ...to, release: next.text, commit: next.app.commit, notes });
         if (from && from.master !== to.master && notes !== undefined)
-          expect((await held(app, from.master)).snapshots).toBe(true);
+          expect((await resourcesOn(app, from.master)).snapshots).toBe(true);
         return;
       }
       expect(result.exitCode).not.toBe(0);
@@ -97,7 +97,7 @@ export async function acceptance(repo: string, project: Project) {
       if (before) expect(await runningState(app, before.node, project)).toEqual(before);
     },
     end: async () => {
-      await mend();
+      await clearConditions();
       await destroy(app.http);
     },
   };
@@ -130,7 +130,7 @@ async function runningState(app: PublishedApp, node: NodeName, project: Project)
   const ids = await must(node, 'docker', 'ps', '--quiet', '--filter', `name=${app.project}`);
   const format = '{{.Id}} {{.State.StartedAt}}';
   const containers = await must(node, 'docker', 'inspect', '--format', format, ...ids.trim().split('\n'));
-  const page = await through(node, { host: hostOf(app), path: '/notes' });
+  const page = await requestVia(node, { host: hostOf(app), path: '/notes' });
   return { node, containers, notes: project === 'data' ? page.body : undefined };
 }
 

@@ -1,5 +1,5 @@
-import { cutOffGit, joinGit } from '../faulty.ts';
-import { must, NODES, type NodeName, on, type PublishedApp } from '../support.ts';
+import { cutOffGit, reconnectGit } from '../faulty.ts';
+import { must, NODES, type NodeName, type PublishedApp, runOn } from '../support.ts';
 import type { Condition } from './table.ts';
 
 /** The roles of the nodes while a cell runs. */
@@ -17,7 +17,7 @@ const STORE_DIRS = [`${STORE}/snapshots`, `${STORE}/volumes`];
  * Causes a condition. The failures are real: an immutable directory on the new master rejects new
  * snapshots or new volumes.
  */
-export async function strike(
+export async function injectCondition(
   condition: Condition,
   app: PublishedApp,
   { current, future }: Roles,
@@ -35,10 +35,10 @@ export async function strike(
 }
 
 /** Removes all conditions from every node. */
-export async function mend(): Promise<void> {
-  await joinGit();
+export async function clearConditions(): Promise<void> {
+  await reconnectGit();
   for (const node of NODES) {
-    const { exitCode, stderr } = await on(node, ['chattr', '-i', ...STORE_DIRS]);
+    const { exitCode, stderr } = await runOn(node, ['chattr', '-i', ...STORE_DIRS]);
     if (exitCode !== 0) throw new Error(`${node}: ${stderr}`);
   }
 }

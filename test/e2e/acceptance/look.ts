@@ -1,16 +1,16 @@
 import { expect } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
-import { held } from '../placement.ts';
+import { resourcesOn } from '../placement.ts';
 import {
   covey,
   eventually,
   must,
   NODES,
   type NodeName,
-  on,
   type PublishedApp,
   record,
-  through,
+  requestVia,
+  runOn,
 } from '../support.ts';
 
 const VOLUMES = '/var/lib/buttervolume/volumes';
@@ -26,7 +26,7 @@ const RETENTION = '1h:1d:1w:4w:1y';
 const CLEANUP_TIMEOUT_MS = 20_000;
 
 /** An app's expected placement, release and data. Without `notes`, it has no volumes. */
-export interface Wanted {
+export interface ExpectedState {
   master: NodeName;
   slave: NodeName | null;
   release: string;
@@ -38,7 +38,10 @@ export interface Wanted {
  * Checks the record, every node, the served pages and the schedules. If `expected` is undefined,
  * checks that nothing of the app remains.
  */
-export async function expectEverywhere(app: PublishedApp, expected: Wanted | undefined): Promise<void> {
+export async function expectEverywhere(
+  app: PublishedApp,
+  expected: ExpectedState | undefined,
+): Promise<void> {
   const current = await record(app.name);
   const volumes = expected?.notes === undefined ? [] : [`${app.project}_data`];
   if (!expected) expect(current).toBeUndefined();
@@ -62,14 +65,14 @@ export async function expectEverywhere(app: PublishedApp, expected: Wanted | und
     ),
   );
   await expectSchedules(app, expected, volumes);
-  expect((await on('node1', ['consul', 'kv', 'get', `covey/journal/${app.name}`])).stdout).toBe('');
+  expect((await runOn('node1', ['consul', 'kv', 'get', `covey/journal/${app.name}`])).stdout).toBe('');
 }
 
 /**
  * Returns the app's resources on a node, and the responses that a client gets through that node.
  */
 async function inspectNode(app: PublishedApp, node: NodeName) {
-  const { containers, staging, folders } = await held(app, node);
+  const { containers, staging, folders } = await resourcesOn(app, node);
   const host = hostOf(app);
   const commitOf = (directory: string) =>
     must(node, 'git', '-C', `/deploy/${directory}`, 'rev-parse', 'HEAD');
@@ -81,8 +84,8 @@ async function inspectNode(app: PublishedApp, node: NodeName) {
     Object.values(JSON.parse(await must(node, 'consul-api', `agent/${endpoint}`)));
   const services = (await agent('services')) as { Service: string }[];
   const checks = (await agent('checks')) as { ServiceName: string }[];
-  const page = await through(node, { host, path: '/release' });
-  const notes = await through(node, { host, path: '/notes' });
+  const page = await requestVia(node, { host, path: '/release' });
+  const notes = await requestVia(node, { host, path: '/notes' });
   return {
     containers,
     staging,
@@ -97,7 +100,12 @@ async function inspectNode(app: PublishedApp, node: NodeName) {
   };
 }
 
-function expectedOn(app: PublishedApp, node: NodeName, expected: Wanted | undefined, deployId: unknown) {
+function expectedOn(
+  app: PublishedApp,
+  node: NodeName,
+  expected: ExpectedState | undefined,
+  deployId: unknown,
+) {
   const isMaster = node === expected?.master;
   const hasDirectory = isMaster || (expected !== undefined && node === expected.slave);
   const hasData = isMaster && expected.notes !== undefined;
@@ -121,7 +129,7 @@ function expectedOn(app: PublishedApp, node: NodeName, expected: Wanted | undefi
  */
 async function expectSchedules(
   app: PublishedApp,
-  expected: Wanted | undefined,
+  expected: ExpectedState | undefined,
   volumes: readonly string[],
 ): Promise<void> {
   if (!expected) return expectNoSchedules(app);

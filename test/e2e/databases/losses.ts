@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { z } from 'zod';
 import * as lab from '../../../lab/lab.ts';
 import { identify } from '../../../src/app/identity.ts';
-import { seeded } from '../../support/gossip-simulation.ts';
+import { seededRandom } from '../../support/gossip-simulation.ts';
 import { FAULTS, type Fault } from '../moves.ts';
 import {
   covey,
@@ -16,8 +16,8 @@ import {
   must,
   NODES,
   type NodeName,
-  on,
   type PublishedApp,
+  runOn,
 } from '../support.ts';
 
 const SEED = Number(process.env.COVEY_SEED ?? Date.now() % 100_000);
@@ -62,16 +62,17 @@ const appSchema = z.object({
 });
 
 /** Transforms the example's Dockerfile for the members. */
-export type Recipe = (dockerfile: string) => string;
-export const onForky: Recipe = (dockerfile) => dockerfile.replace('debian:trixie', 'debian:forky');
+export type DockerfileTransform = (dockerfile: string) => string;
+export const onForky: DockerfileTransform = (dockerfile) =>
+  dockerfile.replace('debian:trixie', 'debian:forky');
 
 /**
  * Deploys a clustered database before the tests of a file and removes it afterwards. Also declares
  * the durability tests. Returns helpers that operate on the database.
  */
-export function clustered(
+export function useDatabaseCluster(
   { example, image, name, address: addressOf, client, durability }: Database,
-  initialTransform: Recipe = (dockerfile) => dockerfile,
+  initialTransform: DockerfileTransform = (dockerfile) => dockerfile,
 ) {
   let app: PublishedApp;
   let address = '';
@@ -113,7 +114,7 @@ export function clustered(
   /** Starts a client on a node that inserts rows until `end` is called. */
   async function startWriter(node: NodeName) {
     const image = await must(node, 'docker', 'inspect', '--format', '{{.Image}}', container());
-    await on(node, ['tee', '/run/writer.py'], {
+    await runOn(node, ['tee', '/run/writer.py'], {
       input: await readFile(new URL('writer.py', import.meta.url), 'utf8'),
     });
     await must(node, 'docker', 'rm', '-f', WRITER);
@@ -150,7 +151,7 @@ export function clustered(
     expect(acknowledged.filter((row) => !stored.has(row))).toEqual([]);
   }
 
-  async function publish(transform: Recipe): Promise<void> {
+  async function publish(transform: DockerfileTransform): Promise<void> {
     const directory = await mkdtemp(join(tmpdir(), 'covey-database-'));
     try {
       await cp(`examples/${example}`, directory, { recursive: true });
@@ -166,7 +167,7 @@ export function clustered(
   /** Runs a program in a member with `covey exec`, as an operator would, and returns its output. */
   async function exec(argv: readonly string[], input = ''): Promise<string> {
     const all = ['covey', 'exec', app.name, '--service', 'db', '--', ...argv];
-    const { exitCode, stdout, stderr } = await on('node1', all, { input });
+    const { exitCode, stdout, stderr } = await runOn('node1', all, { input });
     if (exitCode !== 0) throw new Error(`${argv.join(' ')} ended with ${exitCode}: ${stdout}${stderr}`);
     return stdout;
   }
@@ -185,8 +186,8 @@ export function clustered(
     await publish(initialTransform);
     await removeAll();
     const set = ['covey', 'secret', 'set', app.http, '--branch', 'master'];
-    expect(await on('node1', [...set, 'consul-token', '--consul', name])).toMatchObject({ exitCode: 0 });
-    expect(await on('node1', [...set, 'password'], { input: 'Sesame' })).toMatchObject({ exitCode: 0 });
+    expect(await runOn('node1', [...set, 'consul-token', '--consul', name])).toMatchObject({ exitCode: 0 });
+    expect(await runOn('node1', [...set, 'password'], { input: 'Sesame' })).toMatchObject({ exitCode: 0 });
     await deploy('node3', app.http, '--master', MASTER);
     await waitUntilHealthy();
     address = addressOf((await exec(['database', 'shop'])).trim());
@@ -213,7 +214,7 @@ export function clustered(
   };
 }
 
-type Cluster = ReturnType<typeof clustered>;
+type Cluster = ReturnType<typeof useDatabaseCluster>;
 
 /**
  * Injects a fault on the leader's node while another node inserts rows, and removes the fault once
@@ -250,7 +251,7 @@ async function surviveLeaderFault(
  * Declares a test that pauses the leader's container. Its machine still responds, so Consul must
  * wait for the lease to expire, and the member resumes in the belief that it is the leader.
  */
-export function outlastsHang(cluster: Cluster) {
+export function testHungLeader(cluster: Cluster) {
   it('loses no acknowledged row if the leader hangs and then resumes', {
     timeout: LONG_TIMEOUT_MS,
   }, async () => {
@@ -263,7 +264,7 @@ export function outlastsHang(cluster: Cluster) {
 }
 
 /** Declares a test that a redeploy under load loses no row. */
-export function outlastsDeploy({ app, waitUntilHealthy, startWriter, expectNothingLost }: Cluster) {
+export function testRollingDeploy({ app, waitUntilHealthy, startWriter, expectNothingLost }: Cluster) {
   it('a deploy replaces the members one by one, the leader last, and loses no row', {
     timeout: LONG_TIMEOUT_MS,
   }, async () => {
@@ -282,8 +283,8 @@ export function outlastsDeploy({ app, waitUntilHealthy, startWriter, expectNothi
 }
 
 /** Declares tests that no acknowledged row is lost when the leader's node fails. */
-export function losesNothing(cluster: Cluster) {
-  const random = seeded(SEED);
+export function testLeaderFaults(cluster: Cluster) {
+  const random = seededRandom(SEED);
   const pick = <T>(all: readonly T[]): T => all[Math.floor(random() * all.length)] as T;
 
   it.each(Array.from({ length: ROUNDS }, (_, round) => round + 1))(

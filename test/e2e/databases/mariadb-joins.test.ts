@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
-import { eventually, must, NODES, type NodeName, on } from '../support.ts';
-import { clustered, outlastsHang } from './losses.ts';
+import { eventually, must, NODES, type NodeName, runOn } from '../support.ts';
+import { testHungLeader, useDatabaseCluster } from './losses.ts';
 import { mariadb } from './mariadb.ts';
 
 const LONG_TIMEOUT_MS = 600_000;
 const JOINER = 'node3';
 const OTHERS = NODES.filter((node) => node !== JOINER);
 
-const cluster = clustered(mariadb);
+const cluster = useDatabaseCluster(mariadb);
 const { app, container, exec, waitUntilHealthy, startWriter } = cluster;
 
 const docker = (command: string) => must(JOINER, 'docker', command, container());
@@ -16,7 +16,7 @@ const volume = () => `/var/lib/buttervolume/volumes/${app().project}_data`;
 const startedAt = (node: NodeName) =>
   must(node, 'docker', 'inspect', '--format', '{{.State.StartedAt}}', container());
 const log = async () => {
-  const { stdout, stderr } = await on(JOINER, ['docker', 'logs', container()]);
+  const { stdout, stderr } = await runOn(JOINER, ['docker', 'logs', container()]);
   return stdout + stderr;
 };
 
@@ -47,12 +47,12 @@ it('a member with a fresh copy retries an interrupted upgrade of its tables with
   const interruptUpgrade = async () => {
     const sql = `SELECT concat('KILL QUERY ', id, ';') FROM information_schema.processlist WHERE db IN ('mysql', 'sys')`;
     const script = 'mariadb --skip-column-names --execute "$0" | mariadb';
-    await on(JOINER, ['docker', 'exec', container(), 'sh', '-c', script, sql]);
+    await runOn(JOINER, ['docker', 'exec', container(), 'sh', '-c', script, sql]);
     return log();
   };
   await eventually(interruptUpgrade, (output) => output.includes('Upgrade failed'));
   await eventually(
-    () => on(JOINER, ['test', '-s', `${volume()}/mariadb_upgrade_info`]),
+    () => runOn(JOINER, ['test', '-s', `${volume()}/mariadb_upgrade_info`]),
     ({ exitCode }) => exitCode === 0,
     LONG_TIMEOUT_MS,
     1_000,
@@ -70,7 +70,7 @@ it('a member rejoins even if its tables are missing the last transaction, as aft
   const savedState = await must(JOINER, 'cat', state);
   const ahead = savedState.replace(/(?<=^seqno: +)\d+/m, (seqno) => String(Number(seqno) + 1));
   expect(ahead).not.toBe(savedState);
-  await on(JOINER, ['tee', state], { input: ahead });
+  await runOn(JOINER, ['tee', state], { input: ahead });
   await docker('start');
   await waitUntilHealthy();
   await writer.end();
@@ -104,7 +104,7 @@ it('a leader whose MariaDB process crashes releases its Consul session immediate
   const sessions = () => must(leader, 'consul-api', 'session/list?consistent');
   expect(await sessions()).toContain(session);
   const before = await startedAt(leader);
-  await on(leader, ['docker', 'exec', container(), 'pkill', '-KILL', '--exact', 'mariadbd']);
+  await runOn(leader, ['docker', 'exec', container(), 'pkill', '-KILL', '--exact', 'mariadbd']);
   await eventually(
     () => startedAt(leader),
     (since) => since !== before,
@@ -124,4 +124,4 @@ it('two members that lost power at the same time rejoin the remaining member', a
   await expectSameRows();
 });
 
-outlastsHang(cluster);
+testHungLeader(cluster);

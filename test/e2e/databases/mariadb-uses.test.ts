@@ -15,9 +15,9 @@ import {
   must,
   NODES,
   type NodeName,
-  on,
+  runOn,
 } from '../support.ts';
-import { clustered, MASTER, type Recipe } from './losses.ts';
+import { type DockerfileTransform, MASTER, useDatabaseCluster } from './losses.ts';
 import { mariadb } from './mariadb.ts';
 
 const LONG_TIMEOUT_MS = 600_000;
@@ -26,7 +26,7 @@ const LONG_TIMEOUT_MS = 600_000;
  * Builds on Debian 12 with a newer openssl, because Debian 12's cannot set the start of a
  * certificate's validity.
  */
-const onBookworm: Recipe = (dockerfile) => `FROM debian:trixie-slim AS newer
+const onBookworm: DockerfileTransform = (dockerfile) => `FROM debian:trixie-slim AS newer
 RUN apt-get update && apt-get install -y --no-install-recommends openssl && mkdir /newer \\
  && ldd /usr/bin/openssl | awk '/\\// { print $(NF - 1) }' | xargs cp -Lt /newer /usr/bin/openssl
 ${dockerfile.replace('debian:trixie', 'debian:bookworm')}
@@ -35,12 +35,12 @@ RUN { echo '#!/bin/sh'; echo 'exec /newer/ld-linux* --library-path /newer /newer
  && chmod 755 /usr/local/bin/openssl
 `;
 
-const cluster = clustered(mariadb, onBookworm);
+const cluster = useDatabaseCluster(mariadb, onBookworm);
 const { app, container, exec, publish, query, waitForMemberStatus, waitUntilHealthy } = cluster;
 
 const docker = (command: string, ...nodes: NodeName[]) =>
   Promise.all(nodes.map((node) => must(node, 'docker', command, container())));
-const inMember = (node: NodeName, ...argv: string[]) => on(node, ['docker', 'exec', container(), ...argv]);
+const inMember = (node: NodeName, ...argv: string[]) => runOn(node, ['docker', 'exec', container(), ...argv]);
 /** Runs SQL as the superuser on a node's member, once that member has caught up with the others. */
 const queryAsRoot = (node: NodeName, sql: string) =>
   inMember(node, 'mariadb', '--skip-column-names', '--execute', `SET wsrep_sync_wait = 3; ${sql}`);
@@ -164,7 +164,7 @@ it('the backups app restores a database to a point in time', { timeout: LONG_TIM
   const backups = { ...identify(published.http, 'master'), ...published };
   const set = ['covey', 'secret', 'set', backups.http, 'db-password', '--branch', 'master', '--trim'];
   const input = await exec(['database', '--backups']);
-  expect(await on('node1', set, { input })).toMatchObject({ exitCode: 0 });
+  expect(await runOn('node1', set, { input })).toMatchObject({ exitCode: 0 });
   await deploy('node1', backups.http, '--master', 'node1', '--slave', 'node2');
 
   const dumpAt = (when: string) =>
@@ -225,7 +225,7 @@ it('WordPress uses the database from all nodes, and keeps serving when one node 
   await exec(['mariadb', '--execute', 'ALTER USER wordpress REQUIRE SSL']);
   for (const [name, input] of Object.entries(secrets)) {
     const set = ['covey', 'secret', 'set', blog.http, name, '--branch', 'master', '--trim'];
-    expect(await on('node1', set, { input })).toMatchObject({ exitCode: 0 });
+    expect(await runOn('node1', set, { input })).toMatchObject({ exitCode: 0 });
   }
   await deploy('node1', blog.http, '--master', 'node1', '--slave', 'node2');
   const site = await browser('wordpress.lab');

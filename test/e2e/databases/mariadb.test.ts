@@ -1,7 +1,7 @@
-import { clustered, losesNothing, outlastsDeploy } from './losses.ts';
+import { testLeaderFaults, testRollingDeploy, useDatabaseCluster } from './losses.ts';
 import { mariadb } from './mariadb.ts';
 
-const cluster = clustered(mariadb);
+const cluster = useDatabaseCluster(mariadb);
 
-outlastsDeploy(cluster);
-losesNothing(cluster);
+testRollingDeploy(cluster);
+testLeaderFaults(cluster);

@@ -4,8 +4,18 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import * as lab from '../../../lab/lab.ts';
 import { identify } from '../../../src/app/identity.ts';
-import { covey, deploy, destroy, dropSnapshots, eventually, must, NODES, on, through } from '../support.ts';
-import { clustered, MASTER, onForky, outlastsDeploy, outlastsHang } from './losses.ts';
+import {
+  covey,
+  deploy,
+  destroy,
+  dropSnapshots,
+  eventually,
+  must,
+  NODES,
+  requestVia,
+  runOn,
+} from '../support.ts';
+import { MASTER, onForky, testHungLeader, testRollingDeploy, useDatabaseCluster } from './losses.ts';
 import { postgres } from './postgres.ts';
 
 const LONG_TIMEOUT_MS = 600_000;
@@ -15,11 +25,11 @@ const BUILD_FAKE_PACKAGE = `mkdir -p /tmp/containerd/DEBIAN && cd /tmp
 printf 'Package: containerd\\nVersion: 99\\nArchitecture: all\\nMaintainer: lab <lab@lab>\\nDescription: none\\n' > containerd/DEBIAN/control
 dpkg-deb --build containerd containerd_99_all.deb`;
 
-const cluster = clustered(postgres);
+const cluster = useDatabaseCluster(postgres);
 const { app, exec, expectNothingLost, publish, query, removeAll, waitUntilHealthy, startWriter } = cluster;
 
-outlastsDeploy(cluster);
-outlastsHang(cluster);
+testRollingDeploy(cluster);
+testHungLeader(cluster);
 
 it('the cluster recovers automatically after all nodes lose power at once', {
   timeout: 2 * LONG_TIMEOUT_MS,
@@ -73,7 +83,8 @@ it('each node snapshots its member, and a snapshot can be restored only to anoth
 });
 
 it('members accept only TLS connections from each other', async () => {
-  const inMember = (...argv: string[]) => on('node1', ['docker', 'exec', `${app().project}-db-1`, ...argv]);
+  const inMember = (...argv: string[]) =>
+    runOn('node1', ['docker', 'exec', `${app().project}-db-1`, ...argv]);
   const health = '//node2.covey.internal:8008/health';
   const curl = ['curl', '--fail', '--cacert', '/run/postgresql/ca.crt'];
   expect(await inMember(...curl, `https:${health}`)).toMatchObject({ exitCode: 0 });
@@ -113,7 +124,7 @@ it('while a member is down, every action that would break the majority is reject
     // Simulate an upgrade of Docker, with dpkg replaced by a no-op.
     const install = ['apt-get', 'install', '--yes', '--reinstall', '--option', 'Dir::Bin::dpkg=/bin/true'];
     const upgrade = (...prefix: string[]) =>
-      on(leader, [...prefix, ...install, '/tmp/containerd_99_all.deb']);
+      runOn(leader, [...prefix, ...install, '/tmp/containerd_99_all.deb']);
     await must(leader, 'sh', '-ec', BUILD_FAKE_PACKAGE);
     const reason = {
       stderr: expect.stringContaining('runs one of the last 2 healthy members of service db'),
@@ -121,7 +132,7 @@ it('while a member is down, every action that would break the majority is reject
     expect(await upgrade()).toMatchObject({ exitCode: 100, ...reason });
     expect(await upgrade('env', 'COVEY_GUARD=off')).toMatchObject({ exitCode: 0 });
     // Run the hooks as molly-guard does before a reboot.
-    expect(await on(leader, ['run-parts', '--exit-on-error', '/etc/molly-guard/run.d'])).toMatchObject({
+    expect(await runOn(leader, ['run-parts', '--exit-on-error', '/etc/molly-guard/run.d'])).toMatchObject({
       exitCode: 1,
       ...reason,
     });
@@ -129,7 +140,7 @@ it('while a member is down, every action that would break the majority is reject
     await lab.start(stoppedNode);
   }
   await waitUntilHealthy();
-  expect(await on(leader, ['covey-guard'])).toMatchObject({ exitCode: 0, stderr: '' });
+  expect(await runOn(leader, ['covey-guard'])).toMatchObject({ exitCode: 0, stderr: '' });
 });
 
 it('an app on all nodes uses the database, and keeps working when the leader’s node is lost', {
@@ -144,9 +155,9 @@ it('an app on all nodes uses the database, and keeps working when the leader’s
   const guestbook = { ...identify(published.http, 'master'), ...published };
   const set = ['covey', 'secret', 'set', guestbook.http, 'DATABASE', '--branch', 'master', '--trim'];
   const input = await exec(['database', 'guestbook']);
-  expect(await on('node1', set, { input })).toMatchObject({ exitCode: 0 });
+  expect(await runOn('node1', set, { input })).toMatchObject({ exitCode: 0 });
   await deploy('node1', guestbook.http, '--master', 'node1');
-  const postNote = (node: string, text: string) => through(node, { host, path: '/notes', form: { text } });
+  const postNote = (node: string, text: string) => requestVia(node, { host, path: '/notes', form: { text } });
   for (const node of NODES) expect(await postNote(node, `by ${node}`)).toMatchObject({ status: 201 });
   const leader = await waitUntilHealthy();
   const [other = 'node1'] = NODES.filter((node) => node !== leader);
@@ -163,7 +174,7 @@ it('an app on all nodes uses the database, and keeps working when the leader’s
   }
   await waitUntilHealthy();
   const { body } = await eventually(
-    () => through(leader, { host, path: '/notes' }),
+    () => requestVia(leader, { host, path: '/notes' }),
     ({ status }) => status === 200,
     LONG_TIMEOUT_MS,
   );
@@ -177,7 +188,7 @@ it('the backups app restores a database to a point in time', { timeout: LONG_TIM
   const backups = { ...identify(published.http, 'master'), ...published };
   const set = ['covey', 'secret', 'set', backups.http, 'database-url', '--branch', 'master', '--trim'];
   const input = await exec(['database', '--backups']);
-  expect(await on('node1', set, { input })).toMatchObject({ exitCode: 0 });
+  expect(await runOn('node1', set, { input })).toMatchObject({ exitCode: 0 });
   await deploy('node1', backups.http, '--master', 'node1', '--slave', 'node2');
 
   const now = async () =>

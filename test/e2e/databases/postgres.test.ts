@@ -1,4 +1,4 @@
-import { clustered, losesNothing } from './losses.ts';
+import { testLeaderFaults, useDatabaseCluster } from './losses.ts';
 import { postgres } from './postgres.ts';
 
-losesNothing(clustered(postgres));
+testLeaderFaults(useDatabaseCluster(postgres));

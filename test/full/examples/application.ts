@@ -7,7 +7,7 @@ import { covey, type NodeName, type PublishedApp } from '../../e2e/support.ts';
 import type { Browser } from './browser.ts';
 
 /** A page that a user has published on a site. */
-export interface Writing {
+export interface PublishedPage {
   text: string;
   /** The path of the page that contains the text and the picture. */
   page: string;
@@ -26,7 +26,7 @@ export interface Application {
   /** Logs in as the site's administrator. */
   logIn(site: Browser, node: NodeName): Promise<void>;
   /** Publishes a page with a picture. Requires a login. */
-  write(site: Browser, node: NodeName, text: string): Promise<Writing>;
+  write(site: Browser, node: NodeName, text: string): Promise<PublishedPage>;
 }
 
 /** A PNG image of one pixel. */

@@ -1,14 +1,18 @@
 import * as lab from '../../../lab/lab.ts';
-import { type Page, type Visit, visit } from '../../../lab/visitor.ts';
+import { type Page, requestSite, type SiteRequest } from '../../../lab/visitor.ts';
 import { NODES, type NodeName, rootCertificate } from '../../e2e/support.ts';
 
 /** An HTTPS client for one site that stores the site's cookies. */
 export interface Browser {
   host: string;
   /** Sends one request through a node and returns any response. Does not follow redirects. */
-  visit(node: NodeName, path: string, request?: Pick<Visit, 'form' | 'body' | 'headers'>): Promise<Page>;
+  visit(
+    node: NodeName,
+    path: string,
+    request?: Pick<SiteRequest, 'form' | 'body' | 'headers'>,
+  ): Promise<Page>;
   /** Like `visit`, but throws if the status is 400 or higher. */
-  ask(node: NodeName, path: string, request?: Pick<Visit, 'form' | 'body' | 'headers'>): Promise<Page>;
+  ask(node: NodeName, path: string, request?: Pick<SiteRequest, 'form' | 'body' | 'headers'>): Promise<Page>;
 }
 
 /** Returns a browser that trusts only the CAs of the lab's machines. */
@@ -18,7 +22,7 @@ export async function browser(host: string): Promise<Browser> {
 
   const open: Browser['visit'] = async (node, path, { headers, ...request } = {}) => {
     const cookie = [...cookies].map(([name, value]) => `${name}=${value}`).join('; ');
-    const page = await visit({
+    const page = await requestSite({
       via: await lab.address(node),
       host,
       path,

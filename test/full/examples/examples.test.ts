@@ -7,7 +7,7 @@ import {
   type PublishedApp,
   record,
 } from '../../e2e/support.ts';
-import { publishExample, RETIRED, remove, run, type Writing } from './application.ts';
+import { type PublishedPage, publishExample, RETIRED, remove, run } from './application.ts';
 import { type Browser, browser } from './browser.ts';
 import { mediawiki } from './mediawiki.ts';
 import { wordpress } from './wordpress.ts';
@@ -19,7 +19,7 @@ describe.each([wordpress, mediawiki])('the example $name', ({ name, updated, set
   let staging: PublishedApp;
   let site: Browser;
   /** All pages that the site must serve. */
-  const written: Writing[] = [];
+  const written: PublishedPage[] = [];
 
   beforeAll(async () => {
     staging = await publishExample(name, 'staging', STAGING_HOST);
@@ -39,7 +39,7 @@ describe.each([wordpress, mediawiki])('the example $name', ({ name, updated, set
     run('deploy', app.http, 'master', '--master', master, ...options);
 
   /** Checks that each page and its picture are served through every node. */
-  async function expectAll(client: Browser, pages: readonly Writing[]): Promise<void> {
+  async function expectAll(client: Browser, pages: readonly PublishedPage[]): Promise<void> {
     for (const node of NODES)
       for (const { text, page, picture } of pages) {
         const { status, body } = await client.visit(node, page);

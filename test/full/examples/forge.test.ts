@@ -13,10 +13,10 @@ import {
   eventually,
   must,
   NODES,
-  on,
   type PublishedApp,
+  requestVia,
   rootCertificate,
-  through,
+  runOn,
 } from '../../e2e/support.ts';
 
 const FORGE = 'forge.lab';
@@ -50,7 +50,7 @@ async function commit(files: Record<string, string>, text: string): Promise<void
 }
 
 const push = () => git('push', '--quiet', url, 'master');
-const release = async () => (await through('node3', { host: SHOP, path: '/release' })).body;
+const release = async () => (await requestVia('node3', { host: SHOP, path: '/release' })).body;
 const forgeCommand = (...args: string[]) =>
   must('node3', 'covey', 'exec', forge.name, '--service', 'git', '--', 'forge', ...args);
 
@@ -65,7 +65,7 @@ beforeAll(async () => {
   stack.defer(() => dropSnapshots(forge));
   stack.defer(() => destroy(forge.http));
   const secret = ['covey', 'secret', 'set', published.http, 'users', '--branch', 'master'];
-  expect((await on('node1', secret, { input: 'anna:Sesame\n' })).exitCode).toBe(0);
+  expect((await runOn('node1', secret, { input: 'anna:Sesame\n' })).exitCode).toBe(0);
   const deploy = ['covey', 'deploy', published.http, 'master', '--master', 'node1', '--slave', 'node2'];
   await must('node3', ...deploy);
 
@@ -84,7 +84,7 @@ beforeAll(async () => {
   await writeFile(join(directory, 'known_hosts'), `${hostKeys}\n`);
   for (const node of NODES)
     expect(
-      (await on(node, ['tee', '-a', '/etc/covey/ssh/known_hosts'], { input: `${hostKeys}\n` })).exitCode,
+      (await runOn(node, ['tee', '-a', '/etc/covey/ssh/known_hosts'], { input: `${hostKeys}\n` })).exitCode,
     ).toBe(0);
   shop = identify(url, 'master');
   stack.defer(() => dropSnapshots(shop));
@@ -107,11 +107,11 @@ it('a push is deployed, with its base image from the forge’s registry', async 
       `grep -q ${REGISTRY} /etc/hosts || echo ${address} ${REGISTRY} >> /etc/hosts`,
     );
     await must(node, 'mkdir', '-p', `/etc/docker/certs.d/${REGISTRY}`);
-    await on(node, ['tee', `/etc/docker/certs.d/${REGISTRY}/ca.crt`], { input: root });
+    await runOn(node, ['tee', `/etc/docker/certs.d/${REGISTRY}/ca.crt`], { input: root });
   }
   const login = ['docker', '--config', LOGIN, 'login', '--username', 'anna', '--password-stdin', REGISTRY];
   await eventually(
-    () => on('node1', login, { input: 'Sesame' }),
+    () => runOn('node1', login, { input: 'Sesame' }),
     ({ exitCode }) => exitCode === 0,
   );
   stack.defer(async () => void (await must('node1', 'rm', '-f', `${LOGIN}/config.json`)));
@@ -188,9 +188,9 @@ it('no acknowledged push is lost while the forge moves', async () => {
 it('the forge lists its repositories only after a login, and serves clones over HTTPS', async () => {
   const ca = await rootCertificate('node2');
   const request = { host: FORGE, ca };
-  expect((await through('node3', request)).status).toBe(401);
+  expect((await requestVia('node3', request)).status).toBe(401);
   const authorization = `Basic ${Buffer.from('anna:Sesame').toString('base64')}`;
-  const page = await through('node3', { ...request, headers: { authorization } });
+  const page = await requestVia('node3', { ...request, headers: { authorization } });
   expect([page.status, page.body]).toEqual([200, expect.stringContaining('shop.git')]);
   await writeFile(join(directory, 'root.pem'), ca);
   const resolveOption = ['-c', `http.curloptResolve=${FORGE}:443:${await lab.address('node3')}`];

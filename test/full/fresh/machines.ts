@@ -3,7 +3,7 @@ import { chmod, copyFile, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { copyInto, engineOptions, mustExec } from '../../../lab/containers.ts';
 import { docker, inspect } from '../../../lab/docker.ts';
-import { build, folderDigest } from '../../../lab/host/build.ts';
+import { build, directoryDigest } from '../../../lab/host/build.ts';
 import { ensureDocker, hostMtu } from '../../../lab/host/engine.ts';
 import { ensureImages } from '../../../lab/host/images.ts';
 import { pipe, run, until } from '../../../lab/run.ts';
@@ -148,7 +148,7 @@ async function machineImage(debian: string, context: string): Promise<string> {
   await mkdir(context);
   for (const name of ['Dockerfile', 'boot.sh']) await copyFile(join(source, name), join(context, name));
   await copyFile(join(root, 'lab/images/machine/lib.sh'), join(context, 'lib.sh'));
-  await build({ tag, recipe: await folderDigest(context), context, args: { DEBIAN: debian } });
+  await build({ tag, recipe: await directoryDigest(context), context, args: { DEBIAN: debian } });
   return tag;
 }
 

@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { afterEach, expect, it } from 'vitest';
-import { startLoad } from '../../../src/drill/load.ts';
-import { lanesOf } from '../../../src/drill/look.ts';
-import type { Sample } from '../../../src/drill/report.ts';
-import { carriedRate } from '../../integration/proxy/carried-rate.ts';
-import { HOST, type HoldNodes, holdNodes, names } from '../../integration/proxy/hold-nodes.ts';
+import { startDrillLoad } from '../../../src/drill/load.ts';
+import { openDrillLanes } from '../../../src/drill/look.ts';
+import type { DrillSample } from '../../../src/drill/report.ts';
+import { sustainableRate } from '../../integration/proxy/carried-rate.ts';
+import { HOST, type HoldNodes, names, startHoldNodes } from '../../integration/proxy/hold-nodes.ts';
 
 /**
  * Requests per second across three nodes and all connection types, if the host can sustain them.
@@ -30,7 +30,7 @@ it('no request of a continuous load fails during a redeploy, a move and the move
   const signal = AbortSignal.timeout(150_000);
   // As on a real node, Caddy's old servers stay up this long after a reload, and ask clients with
   // an open connection to reconnect.
-  cluster = await holdNodes({ leaving: 500 });
+  cluster = await startHoldNodes({ leaving: 500 });
   await cluster.apply(...names);
   const targets = names.flatMap((node) =>
     (['http', 'https'] as const).map((scheme) => {
@@ -42,7 +42,7 @@ it('no request of a continuous load fails during a redeploy, a move and the move
   await expect
     .poll(
       async () => {
-        const lanes = await lanesOf(targets, { signal, probeIntervalMs: 0 });
+        const lanes = await openDrillLanes(targets, { signal, probeIntervalMs: 0 });
         for (const { client: asker } of lanes) asker.close();
         return lanes.length;
       },
@@ -57,11 +57,11 @@ it('no request of a continuous load fails during a redeploy, a move and the move
     .toBe('done');
   await cluster.hold(warmUpHold, 'returned');
   await cluster.end();
-  const rate = await carriedRate(targets, REQUESTS_PER_SECOND, signal);
-  const samples: Sample[] = [];
-  const load = startLoad(
+  const rate = await sustainableRate(targets, REQUESTS_PER_SECOND, signal);
+  const samples: DrillSample[] = [];
+  const load = startDrillLoad(
     {
-      lanes: await lanesOf(targets, { signal }),
+      lanes: await openDrillLanes(targets, { signal }),
       rate,
       onSample: (sample) => samples.push(sample),
     },

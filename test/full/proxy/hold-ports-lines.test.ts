@@ -1,7 +1,7 @@
 import { createConnection } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import { type Lookup, serveNames } from '../../../src/proxy/haproxy/dns.ts';
-import { type HoldNodes, holdNodes, type Name } from '../../integration/proxy/hold-nodes.ts';
+import { type DnsLookup, serveContainerDns } from '../../../src/proxy/haproxy/dns.ts';
+import { type HoldNodes, type Name, startHoldNodes } from '../../integration/proxy/hold-nodes.ts';
 import { openWire, type Wire } from '../../integration/proxy/streams.ts';
 
 const TCP = 2222;
@@ -15,8 +15,8 @@ afterEach(async () => {
   await cluster.dispose();
 });
 
-const startCluster = async (options: Parameters<typeof holdNodes>[0]) => {
-  cluster = await holdNodes({ tcp: TCP, ...options });
+const startCluster = async (options: Parameters<typeof startHoldNodes>[0]) => {
+  cluster = await startHoldNodes({ tcp: TCP, ...options });
   await cluster.serving();
 };
 
@@ -117,9 +117,9 @@ describe('custom HAProxy lines of a port with held connections', () => {
   ] as const)(
     'reject no connection while HAProxy resolves the container’s name, %s',
     async (_, hold) => {
-      const resolveToApp = (): ReturnType<Lookup> => [cluster.apps.n1.host];
+      const resolveToApp = (): ReturnType<DnsLookup> => [cluster.apps.n1.host];
       let lookup = resolveToApp;
-      const names = await serveNames({ host: '0.0.0.0', port: 0 }, (name) =>
+      const names = await serveContainerDns({ host: '0.0.0.0', port: 0 }, (name) =>
         name === 'held-web-1' ? lookup() : 'none',
       );
       disposals.push(names.close);
@@ -144,9 +144,9 @@ describe('custom HAProxy lines of a port with held connections', () => {
   );
 
   it('release held connections only after HAProxy has resolved the container’s name', async () => {
-    const resolveToApp = (): ReturnType<Lookup> => [cluster.apps.n1.host];
+    const resolveToApp = (): ReturnType<DnsLookup> => [cluster.apps.n1.host];
     let lookup = resolveToApp;
-    const names = await serveNames({ host: '0.0.0.0', port: 0 }, (name) =>
+    const names = await serveContainerDns({ host: '0.0.0.0', port: 0 }, (name) =>
       name === 'held-web-1' ? lookup() : 'none',
     );
     disposals.push(names.close);

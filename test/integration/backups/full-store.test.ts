@@ -2,7 +2,7 @@ import { readdir, rm, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { aptInstall } from '../../../lab/host/apt.ts';
-import { run } from '../../../src/lib/command.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { startSshd } from '../../support/sshd.ts';
 import { fillUp, mountSmallDisk, repositoryAt, resticFixture, restServer, signal } from './stores.ts';
 
@@ -65,7 +65,7 @@ it('frees space in a full store that an earlier version created without a reserv
 it('restores from a read-only mount, and rejects a backup to it without retrying', async () => {
   const { repository, disk, backUp, expectRestore } = await onSmallDisk('directory');
   const backup = await backUp(repository);
-  await run('mount', ['-o', 'remount,ro', disk]);
+  await runCommand('mount', ['-o', 'remount,ro', disk]);
   await expectRestore(repository, backup);
   await expect(backUp(repository)).rejects.toMatchObject({
     code: 'denied',
@@ -111,7 +111,7 @@ it('restores a sparse file without allocating its holes', async () => {
   const { root, restic, source } = await resticFixture();
   const repository = repositoryAt(join(root, 'repository'));
   await restic.create(repository, signal);
-  await run('truncate', ['-s', '32M', join(source.folder, 'data/disk.img')]);
+  await runCommand('truncate', ['-s', '32M', join(source.folder, 'data/disk.img')]);
   const { id } = await restic.save(repository, source, { signal });
   await restic.load(repository, { id, include: ['/data'], into: join(root, 'back') }, { signal });
   const { size, blocks } = await stat(join(root, 'back/data/disk.img'));
@@ -125,6 +125,6 @@ it('stores no device numbers, which differ in each BTRFS snapshot', async () => 
   await restic.create(repository, signal);
   const { id } = await restic.save(repository, source, { signal });
   const env = { RESTIC_REPOSITORY: repository.url, RESTIC_PASSWORD: repository.password };
-  const { stdout } = await run('restic', ['cat', 'tree', '--no-cache', id], { env });
+  const { stdout } = await runCommand('restic', ['cat', 'tree', '--no-cache', id], { env });
   expect(JSON.parse(stdout).nodes).toEqual([expect.not.objectContaining({ device_id: expect.anything() })]);
 });

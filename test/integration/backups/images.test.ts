@@ -6,7 +6,7 @@ import { pipeline } from 'node:stream/promises';
 import { gzipSync } from 'node:zlib';
 import { extract } from 'tar-stream';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { createBackupImages, unusedImages } from '../../../src/backups/images.ts';
+import { createBackupImages, unusedImageBackups } from '../../../src/backups/images.ts';
 import { createRestic } from '../../../src/backups/restic.ts';
 import type { ImageLayers } from '../../../src/docker/images/images.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
@@ -173,13 +173,13 @@ it('reports an image backup as unused only if no backup needs it and its grace p
   );
   const snapshots = await list();
   const backup = { id: 'backup', at: Date.now(), host: 'n1', paths: [], tags: [APP, 'cluster:c', ...tags] };
-  expect(unusedImages(snapshots, store.settings)).toEqual([]);
+  expect(unusedImageBackups(snapshots, store.settings)).toEqual([]);
   const later = Date.now() + 9 * 86_400_000;
   const now = Date.now;
   Date.now = () => later;
   try {
-    expect(unusedImages([...snapshots, backup], store.settings)).toEqual([]);
-    expect(unusedImages(snapshots, store.settings)).toEqual([snapshots[0]?.id]);
+    expect(unusedImageBackups([...snapshots, backup], store.settings)).toEqual([]);
+    expect(unusedImageBackups(snapshots, store.settings)).toEqual([snapshots[0]?.id]);
   } finally {
     Date.now = now;
   }

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { run } from '../../../src/lib/command.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { PASSWORD, repositoryAt, resticFixture, restServer, signal } from './stores.ts';
 
 const env = { RESTIC_PASSWORD: PASSWORD };
@@ -31,7 +31,8 @@ async function start(options: Parameters<typeof resticFixture>[0] = {}) {
   };
   const locks = () => readdir(join(directory, 'locks'));
   /** Runs restic as an operator would, on the directory behind the server. */
-  const operator = (...args: string[]) => run('restic', ['--no-cache', '-r', directory, ...args], { env });
+  const operator = (...args: string[]) =>
+    runCommand('restic', ['--no-cache', '-r', directory, ...args], { env });
   const lockHolderPid = async (): Promise<number> =>
     JSON.parse((await operator('cat', 'lock', '--no-lock', ...(await locks()))).stdout).pid;
   return { ...fixture, directory, repository, backup, suspend, locks, operator, lockHolderPid };
@@ -60,7 +61,9 @@ it('holds a lock that `restic unlock` in another container with this host name k
   const upload = suspend('POST', '/data/');
   const saving = backUp(repository);
   await upload.reached;
-  await run('unshare', [...OTHER_CONTAINER, 'restic', 'unlock', '--no-cache', '-r', directory], { env });
+  await runCommand('unshare', [...OTHER_CONTAINER, 'restic', 'unlock', '--no-cache', '-r', directory], {
+    env,
+  });
   const left = await locks();
   upload.resume();
   await saving;
@@ -105,9 +108,9 @@ it('finishes a restore without a lock although a prune repacks its data meanwhil
   const { root, restic, repository, source, backup, backUp, expectRestore, operator, directory } =
     await start();
   // Two files share a pack, and only one of them stays in use.
-  await run('dd', ['if=/dev/urandom', `of=${source.folder}/data/other`, 'bs=100k', 'count=1']);
+  await runCommand('dd', ['if=/dev/urandom', `of=${source.folder}/data/other`, 'bs=100k', 'count=1']);
   const old = await backUp(repository);
-  await run('rm', [join(root, 'source/data/other')]);
+  await runCommand('rm', [join(root, 'source/data/other')]);
   const { id } = await restic.save(repository, source, { signal });
   const readOnly = await restServer(directory);
   let pruning: Promise<unknown> | undefined;

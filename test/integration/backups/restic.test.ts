@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { aptInstall } from '../../../lab/host/apt.ts';
 import { createRestic, type Repository } from '../../../src/backups/restic.ts';
-import { run } from '../../../src/lib/command.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { freePort } from '../../support/free-port.ts';
 import { installRestic } from '../../support/restic.ts';
 import { startS3 } from '../../support/s3.ts';
@@ -177,12 +177,12 @@ describe('restic errors', () => {
   it('reports a full store in a backup, and a full target in a restore', async () => {
     const targetDir = join(directory, `small${count}`);
     await mkdir(targetDir);
-    await run('mount', ['-t', 'tmpfs', '-o', 'size=2M', 'tmpfs', targetDir]);
+    await runCommand('mount', ['-t', 'tmpfs', '-o', 'size=2M', 'tmpfs', targetDir]);
     try {
       const repository = repositoryAt(join(targetDir, 'repo'));
       await restic().create(repository, signal);
       const big = join(directory, 'data/volumes/shop_db/big');
-      await run('dd', ['if=/dev/urandom', `of=${big}`, 'bs=1M', 'count=24', 'status=none']);
+      await runCommand('dd', ['if=/dev/urandom', `of=${big}`, 'bs=1M', 'count=24', 'status=none']);
       const saved = restic().save(repository, saveInput(), { signal: AbortSignal.timeout(100_000) });
       await expect(saved).rejects.toMatchObject({
         code: 'unavailable',
@@ -198,7 +198,7 @@ describe('restic errors', () => {
       await truncate(big);
       expect(await restic().list(repository, signal)).toEqual([]);
     } finally {
-      await run('umount', [targetDir]);
+      await runCommand('umount', [targetDir]);
     }
   });
 });

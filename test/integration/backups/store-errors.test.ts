@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { run } from '../../../src/lib/command.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { startS3 } from '../../support/s3.ts';
 import { listen, repositoryAt, resticFixture, signal } from './stores.ts';
 
@@ -40,7 +40,7 @@ it('names RESTIC_CACERT if the certificate of the store is not trusted', async (
   const { root, restic } = await resticFixture();
   const [key, cert] = [join(root, 'key.pem'), join(root, 'cert.pem')];
   const request = ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-keyout', key, '-out', cert];
-  await run('openssl', [...request, '-subj', '/CN=store', '-addext', 'subjectAltName=IP:127.0.0.1']);
+  await runCommand('openssl', [...request, '-subj', '/CN=store', '-addext', 'subjectAltName=IP:127.0.0.1']);
   const tls = { key: await readFile(key), cert: await readFile(cert) };
   const port = await listen(createTlsServer(tls, (_, response) => response.writeHead(404).end()));
   const url = `rest:https://127.0.0.1:${port}/`;

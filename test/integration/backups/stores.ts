@@ -8,8 +8,8 @@ import { dirname, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished } from 'vitest';
 import { createRestic, type Repository } from '../../../src/backups/restic.ts';
-import { run } from '../../../src/lib/command.ts';
-import { ifThere } from '../../../src/lib/files.ts';
+import { runCommand } from '../../../src/lib/command.ts';
+import { ifExists } from '../../../src/lib/files.ts';
 import { installRestic } from '../../support/restic.ts';
 
 export const { signal } = new AbortController();
@@ -35,15 +35,15 @@ export async function listen(server: Server): Promise<number> {
 /** Writes into a directory until its file system has no free block. */
 export async function fillUp(directory: string): Promise<void> {
   const filler = join(directory, `filler-${randomBytes(4).toString('hex')}`);
-  const { stderr } = await run('dd', ['if=/dev/zero', `of=${filler}`, 'bs=4k'], { accept: [1] });
+  const { stderr } = await runCommand('dd', ['if=/dev/zero', `of=${filler}`, 'bs=4k'], { accept: [1] });
   expect(stderr).toContain('No space left');
 }
 
 /** Mounts a file system of this size on a new directory, until the test ends. */
 export async function mountSmallDisk(directory: string, size: string): Promise<void> {
   await mkdir(directory, { recursive: true });
-  await run('mount', ['-t', 'tmpfs', '-o', `size=${size}`, 'tmpfs', directory]);
-  onTestFinished(async () => void (await run('umount', [directory])));
+  await runCommand('mount', ['-t', 'tmpfs', '-o', `size=${size}`, 'tmpfs', directory]);
+  onTestFinished(async () => void (await runCommand('umount', [directory])));
 }
 
 /** A temporary directory and a restic driver, with shortcuts to back up and restore random data. */
@@ -93,14 +93,14 @@ export async function restServer(directory: string) {
     if (method === 'DELETE') await rm(file, { force: true });
     if (method === 'POST' || method === 'DELETE') return response.end();
     if (path.endsWith('/')) {
-      const entries = (await ifThere(readdir(file, { recursive: true, withFileTypes: true }))) ?? [];
+      const entries = (await ifExists(readdir(file, { recursive: true, withFileTypes: true }))) ?? [];
       const files = entries
         .filter((entry) => entry.isFile())
         .map(async ({ name, parentPath }) => ({ name, size: (await stat(join(parentPath, name))).size }));
       response.setHeader('content-type', 'application/vnd.x.restic.rest.v2');
       return response.end(JSON.stringify(await Promise.all(files)));
     }
-    const content = await ifThere(readFile(file));
+    const content = await ifExists(readFile(file));
     if (content === undefined) return response.writeHead(404).end();
     const [, from = '0', to] = /bytes=(\d+)-(\d*)/.exec(headers.range ?? '') ?? [];
     const part = content.subarray(Number(from), to ? Number(to) + 1 : undefined);

@@ -4,27 +4,32 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { createKv } from '../../../src/consul/kv.ts';
-import { bindUser } from '../../../src/handlers/access/bindings.ts';
-import { guard } from '../../../src/handlers/access/guard.ts';
-import { addToken, removeToken, tokens } from '../../../src/handlers/access/tokens.ts';
-import { removeUser, setUser, users, whoAmI } from '../../../src/handlers/access/users.ts';
-import { apps } from '../../../src/handlers/status/apps.ts';
+import { bindUserHandler } from '../../../src/handlers/access/bindings.ts';
+import { guardClusterHandlers } from '../../../src/handlers/access/guard.ts';
+import { makeTokenHandler, removeTokenHandler, tokensHandler } from '../../../src/handlers/access/tokens.ts';
+import {
+  removeUserHandler,
+  setUserHandler,
+  usersHandler,
+  whoAmIHandler,
+} from '../../../src/handlers/access/users.ts';
+import { appsHandler } from '../../../src/handlers/status/apps.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { type NodeAccess, startAccess } from '../../../src/peer/access.ts';
 import { clusterMethods } from '../../../src/rpc/proto.ts';
-import type { Served } from '../../../src/rpc/server.ts';
+import type { RpcServer } from '../../../src/rpc/server.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
 import { until } from '../../support/consul.ts';
-import { memoryOf } from '../../support/memory.ts';
+import { fakeMemory } from '../../support/memory.ts';
 import { consul, kv, useConsul } from '../../support/one-consul.ts';
-import { own, records } from '../../support/tenants.ts';
+import { ownApp, records } from '../../support/tenants.ts';
 import { handlersWith, logger, startServer } from '../peer/support.ts';
-import { at, certificates, covey, useCertificates } from './runs.ts';
+import { certificates, covey, peerArgs, useCertificates } from './runs.ts';
 
 useCertificates();
 useConsul();
 
-const memory = memoryOf({
+const memory = fakeMemory({
   nodes: [{ name: 'n1' }, { name: 'n2' }],
   records: Object.fromEntries(Object.entries(records).map(([name, each]) => [name, JSON.stringify(each)])),
 });
@@ -51,22 +56,22 @@ async function startNode(stateDir?: string, client = consul.client) {
 /** The number of Watch calls that have started. */
 let watchCount = 0;
 
-async function serve(access: NodeAccess): Promise<Served> {
+async function serve(access: NodeAccess): Promise<RpcServer> {
   const members = async () => memory.members().map((member) => ({ ...member }));
   const ca = await readFile(join(certificates.dir('alice'), 'ca.pem'), 'utf8');
   const deps = { kv, memory, logger, members, authority: () => ca };
   const { Cluster } = handlersWith({
     Cluster: {
-      Users: users(deps),
-      SetUser: setUser(deps),
-      RemoveUser: removeUser(deps),
-      WhoAmI: whoAmI(deps),
+      Users: usersHandler(deps),
+      SetUser: setUserHandler(deps),
+      RemoveUser: removeUserHandler(deps),
+      WhoAmI: whoAmIHandler(deps),
 
-      BindUser: bindUser(deps),
-      Tokens: tokens(deps),
-      MakeToken: addToken(deps),
-      RemoveToken: removeToken(deps),
-      Apps: apps(deps),
+      BindUser: bindUserHandler(deps),
+      Tokens: tokensHandler(deps),
+      MakeToken: makeTokenHandler(deps),
+      RemoveToken: removeTokenHandler(deps),
+      Apps: appsHandler(deps),
       async *Watch(_, { signal }) {
         watchCount += 1;
         yield { kind: 'watch.begun', at: 1 };
@@ -75,7 +80,7 @@ async function serve(access: NodeAccess): Promise<Served> {
       },
     },
   });
-  const guarded = guard(Cluster, { kv, memory, methods: clusterMethods });
+  const guarded = guardClusterHandlers(Cluster, { kv, memory, methods: clusterMethods });
   const served = await startServer(node1, { Cluster: guarded }, access);
   onTestFinished(() => served.stop(0));
   return served;
@@ -99,7 +104,7 @@ const tenant = [
 /** Starts a node, and returns functions that run the CLI against it. */
 async function startCli() {
   const { access } = await startNode();
-  const node = at(await serve(access));
+  const node = peerArgs(await serve(access));
   const run = async (args: string[], caller: string | Record<string, string> = 'alice') => {
     const env = typeof caller === 'string' ? as(caller) : caller;
     const { stdout, stderr, exitCode } = await covey([...args, ...node], env);
@@ -134,7 +139,7 @@ test('an admin creates, changes and blocks users', async () => {
 test('a tenant sees only their own apps, and a denied call names the required role', async () => {
   await put('agency', agency);
   const { run, outputOf } = await startCli();
-  expect(JSON.parse(await outputOf(['apps', '--json'], 'agency')).apps).toMatchObject([{ name: own }]);
+  expect(JSON.parse(await outputOf(['apps', '--json'], 'agency')).apps).toMatchObject([{ name: ownApp }]);
   expect(await outputOf(['whoami'], 'agency')).toMatch(
     /^agency: tenant\n +repositories +git.example.com.agency/,
   );
@@ -199,7 +204,7 @@ test('a blocked or removed user is denied access', async () => {
   await outputOf(['user', 'unblock', 'agency']);
   await until(() => isAccepted(access, 'agency'));
   expect(await outputOf(['user', 'remove', 'agency'])).toContain(
-    `Their apps keep running, and operators must now manage them: ${own}`,
+    `Their apps keep running, and operators must now manage them: ${ownApp}`,
   );
   expect(await kv.list('covey/tokens/')).toEqual([]);
   expect(await outputOf(['user', 'list'])).toContain('No users');
@@ -223,7 +228,7 @@ describe('revocation', () => {
     two.access.onRightsChanged(() => {
       notifications += 1;
     });
-    const node = at(await serve(access));
+    const node = peerArgs(await serve(access));
     await covey(['user', 'add', 'ci', '--role', 'viewer', ...node]);
     const { stdout: text } = await covey(['token', 'add', 'ci', ...node]);
     const acceptsToken = ({ recognise }: NodeAccess) => {

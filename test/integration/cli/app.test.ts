@@ -1,18 +1,25 @@
 import { describe, expect, test } from 'vitest';
-import { noApp } from '../../../src/cluster/records.ts';
+import { appNotFoundError } from '../../../src/cluster/records.ts';
 import type { App } from '../../../src/generated/covey/v1/App.ts';
 import type { AppReply } from '../../../src/generated/covey/v1/AppReply.ts';
 import type { DeployRequest__Output as DeployRequest } from '../../../src/generated/covey/v1/DeployRequest.ts';
 import { programCommit } from '../../../src/lib/commit.ts';
 import { version } from '../../../src/lib/version.ts';
-import { at, covey, messages, shop, start, useCertificates } from './runs.ts';
+import {
+  covey,
+  deployProgress,
+  peerArgs,
+  shopRepoAndBranch,
+  startFakePeer,
+  useCertificates,
+} from './runs.ts';
 
 useCertificates();
 
 const name = 'shop_master.ddb14';
 const record: App = {
   name,
-  repo: shop[0],
+  repo: shopRepoAndBranch[0],
   branch: 'master',
   master: 'node1',
   slave: 'node2',
@@ -50,16 +57,16 @@ describe('covey app', () => {
   };
 
   const startPeerWithApp = (overrides: AppReply = {}) =>
-    start({
+    startFakePeer({
       App: async ({ app }) => {
         if (app === name) return { ...reply, ...overrides };
-        throw noApp(app);
+        throw appNotFoundError(app);
       },
     });
 
   test('prints the record, containers, volumes and releases', async () => {
     const served = await startPeerWithApp();
-    const { stdout, stderr, exitCode } = await covey(['app', name, ...at(served)]);
+    const { stdout, stderr, exitCode } = await covey(['app', name, ...peerArgs(served)]);
     expect({ stderr, exitCode }).toEqual({ stderr: '', exitCode: 0 });
     expect(stdout.split('\n')).toEqual([
       'shop_master.ddb14',
@@ -92,7 +99,7 @@ describe('covey app', () => {
     const { stdout } = await covey([
       'app',
       name,
-      ...at(await startPeerWithApp({ app: { ...record, unreplicated } })),
+      ...peerArgs(await startPeerWithApp({ app: { ...record, unreplicated } })),
     ]);
     expect(stdout).toContain(
       '\n  local data  shop_cache web:/srv/box (not replicated, and not moved with the app)\n',
@@ -108,7 +115,7 @@ describe('covey app', () => {
     const { stdout } = await covey([
       'app',
       name,
-      ...at(await startPeerWithApp({ app: { ...record, balanced } })),
+      ...peerArgs(await startPeerWithApp({ app: { ...record, balanced } })),
     ]);
     expect(stdout.split('\n\n')[1]?.split('\n')).toEqual([
       'NODE   RUNS  STATE',
@@ -120,11 +127,11 @@ describe('covey app', () => {
   test('shows the operation that holds the lock, and its caller', async () => {
     const since = Date.UTC(2026, 2, 1, 10);
     const lock = { operation: 'deploy', node: 'node2', by: 'bob', since };
-    const held = await covey(['app', name, ...at(await startPeerWithApp({ lock }))]);
+    const held = await covey(['app', name, ...peerArgs(await startPeerWithApp({ lock }))]);
     expect(held.stdout).toContain(
       '\n  locked      deploy by bob, coordinated by node2 since 2026-03-01T10:00:00Z\n',
     );
-    const foreign = await covey(['app', name, ...at(await startPeerWithApp({ lock: {} }))]);
+    const foreign = await covey(['app', name, ...peerArgs(await startPeerWithApp({ lock: {} }))]);
     expect(foreign.stdout).toContain(
       '\n  locked      by a client that is not a peer; inspect the key under `lock/`',
     );
@@ -145,7 +152,7 @@ describe('covey app', () => {
         { reason: 'slave-unreachable', severity: 'error', message: 'node2 is unreachable.' },
       ],
     });
-    const { stdout, exitCode } = await covey(['app', name, ...at(served)]);
+    const { stdout, exitCode } = await covey(['app', name, ...peerArgs(served)]);
     expect(exitCode).toBe(1);
     expect(stdout).toContain('  slave       node2 (unreachable)');
     expect(stdout).toMatch(/\nid-1 .* runs {3}\? {7}\?\n/);
@@ -156,7 +163,7 @@ describe('covey app', () => {
       '    Deploy it.',
       '  node2 is unreachable.',
     ]);
-    const json = await covey(['app', name, '--json', ...at(served)]);
+    const json = await covey(['app', name, '--json', ...peerArgs(served)]);
     expect(json.exitCode).toBe(1);
     expect(JSON.parse(json.stdout)).toMatchObject({
       app: record,
@@ -181,7 +188,7 @@ describe('covey app', () => {
     const app = { name, error: 'not JSON', generation: 7 };
     const emptyState = { nodes: [], volumes: [], releases: [], releasesKnown: false, lastOperation: null };
     const served = await startPeerWithApp({ app, ...emptyState, problems: ['not JSON'] });
-    const { stdout, exitCode } = await covey(['app', name, ...at(served)]);
+    const { stdout, exitCode } = await covey(['app', name, ...peerArgs(served)]);
     expect(exitCode).toBe(1);
     expect(stdout).toMatch(/^shop_master\.ddb14\n {2}state {7}error\n {2}generation {2}7\n/);
     expect(stdout).toMatch(/shop-web-1 {2}running \(healthy\)\n\nProblems:\n {2}not JSON$/);
@@ -189,7 +196,7 @@ describe('covey app', () => {
 
   test('exits with 66 for an unknown app', async () => {
     const served = await startPeerWithApp();
-    expect(await covey(['app', 'nope', ...at(served)])).toMatchObject({
+    expect(await covey(['app', 'nope', ...peerArgs(served)])).toMatchObject({
       exitCode: 66,
       stdout: '',
       stderr: 'covey: There is no app nope.\nRun `covey apps` to list the apps.',
@@ -200,14 +207,14 @@ describe('covey app', () => {
 describe('covey move', () => {
   async function startMovePeer(app: App = record) {
     const requests: DeployRequest[] = [];
-    const served = await start({
+    const served = await startFakePeer({
       Apps: async () => ({ apps: [app] }),
       async *Deploy(request) {
         requests.push(request);
-        yield* request.planOnly ? messages.slice(0, 1) : messages;
+        yield* request.planOnly ? deployProgress.slice(0, 1) : deployProgress;
       },
     });
-    return { requests, move: (...args: string[]) => covey(['move', name, ...args, ...at(served)]) };
+    return { requests, move: (...args: string[]) => covey(['move', name, ...args, ...peerArgs(served)]) };
   }
 
   test('deploys the recorded repository and branch to the new master, with all options', async () => {
@@ -225,7 +232,7 @@ describe('covey move', () => {
     expect(stdout).toContain('shop_master.ddb14: done, deploy id-1');
     expect(requests).toEqual([
       {
-        repo: shop[0],
+        repo: shopRepoAndBranch[0],
         branch: 'master',
         master: 'node3',
         slave: 'node2',
@@ -286,8 +293,8 @@ test('covey version prints the version of each peer, and succeeds without a clus
     { name: 'n2' },
     { name: 'old', version: '0.1.0' },
   ];
-  const served = await start({ Nodes: async () => ({ nodes }) });
-  expect(await covey(['version', ...at(served)])).toMatchObject({
+  const served = await startFakePeer({ Nodes: async () => ({ nodes }) });
+  expect(await covey(['version', ...peerArgs(served)])).toMatchObject({
     exitCode: 0,
     stdout: expect.stringMatching(/^covey .+\nnode1 {2}1.2.3 \(0123abcd\)\nn2 {5}unreachable\nold {4}0.1.0$/),
   });

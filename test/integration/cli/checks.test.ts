@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { at, certificates, covey, start, useCertificates } from './runs.ts';
+import { certificates, covey, peerArgs, startFakePeer, useCertificates } from './runs.ts';
 
 useCertificates();
 
@@ -24,13 +24,13 @@ describe('covey doctor', () => {
   test('prints a row for each check, and exits with 1 for an error but not for a warning', async () => {
     const requests: unknown[] = [];
     const findings = [okFinding];
-    const served = await start({
+    const served = await startFakePeer({
       Doctor: async (request) => {
         requests.push(request);
         return { findings };
       },
     });
-    const healthy = await covey(['doctor', ...at(served)]);
+    const healthy = await covey(['doctor', ...peerArgs(served)]);
     expect(healthy).toMatchObject({ exitCode: 0, stderr: '' });
     expect(healthy.stdout.split('\n')).toEqual([
       'NODE   CHECK  STATE  FOUND',
@@ -39,9 +39,9 @@ describe('covey doctor', () => {
       'All is well.',
     ]);
     findings.push(warningFinding);
-    expect(await covey(['doctor', 'node1', ...at(served)])).toMatchObject({ exitCode: 0 });
+    expect(await covey(['doctor', 'node1', ...peerArgs(served)])).toMatchObject({ exitCode: 0 });
     findings.push(errorFinding, errorFinding);
-    const unhealthy = await covey(['doctor', '--all', ...at(served)]);
+    const unhealthy = await covey(['doctor', '--all', ...peerArgs(served)]);
     expect(unhealthy.exitCode).toBe(1);
     expect(unhealthy.stdout.split('\n')).toEqual([
       'NODE   CHECK        STATE    FOUND',
@@ -52,7 +52,7 @@ describe('covey doctor', () => {
       '',
       '2 errors, 1 warning.',
     ]);
-    const json = await covey(['doctor', '--json', ...at(served)]);
+    const json = await covey(['doctor', '--json', ...peerArgs(served)]);
     expect(json.exitCode).toBe(1);
     const defaults = { app: '', reason: '', subject: '' };
     expect(JSON.parse(json.stdout)).toEqual({ findings: findings.map((each) => ({ ...defaults, ...each })) });
@@ -67,8 +67,8 @@ describe('covey doctor', () => {
 
 describe('covey health', () => {
   test('checks every specified peer, and fails if one is not serving', async () => {
-    const [one, two] = [await start({}), await start({})];
-    const both = ['health', ...at(one), ...at(two)];
+    const [one, two] = [await startFakePeer({}), await startFakePeer({})];
+    const both = ['health', ...peerArgs(one), ...peerArgs(two)];
     expect(await covey(both)).toMatchObject({
       exitCode: 0,
       stdout: `127.0.0.1:${one.port}  SERVING\n127.0.0.1:${two.port}  SERVING`,
@@ -81,8 +81,10 @@ describe('covey health', () => {
   });
 
   test("uses the node's certificate if there is no operator certificate", async () => {
-    const served = await start({});
-    expect(await covey(['health', '--tls-dir', certificates.dir('node1'), ...at(served)])).toMatchObject({
+    const served = await startFakePeer({});
+    expect(
+      await covey(['health', '--tls-dir', certificates.dir('node1'), ...peerArgs(served)]),
+    ).toMatchObject({
       exitCode: 0,
     });
   });

@@ -6,16 +6,20 @@ import { gunzipSync } from 'node:zlib';
 import { execa } from 'execa';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { aptInstall } from '../../../lab/host/apt.ts';
-import { authorityDir, makeAuthority, openAuthority } from '../../../src/cli/cluster/authority.ts';
-import { nodeFiles } from '../../../src/cli/cluster/files.ts';
-import { membersOf, reachedBy, untilWell } from '../../../src/cli/cluster/join.ts';
-import { waysTo } from '../../../src/cli/cluster/set-up.ts';
-import { destinationOf, machineAt } from '../../../src/cli/cluster/ssh.ts';
+import { clusterCaDir, createClusterCa, openClusterCa } from '../../../src/cli/cluster/authority.ts';
+import { archiveNodeFiles } from '../../../src/cli/cluster/files.ts';
+import {
+  fetchClusterNodes,
+  findReachableAddress,
+  waitUntilNodeHealthy,
+} from '../../../src/cli/cluster/join.ts';
+import { listCandidateAddresses } from '../../../src/cli/cluster/set-up.ts';
+import { createSshMachine, resolveSshHost } from '../../../src/cli/cluster/ssh.ts';
 import { initCa } from '../../../src/rpc/ca.ts';
 import { type Sshd, startSshd } from '../../support/sshd.ts';
-import { silentPort } from '../peer/silent-port.ts';
+import { unresponsivePort } from '../peer/silent-port.ts';
 import { createCleanup } from '../peer/support.ts';
-import { certificates, start, useCertificates } from './runs.ts';
+import { certificates, startFakePeer, useCertificates } from './runs.ts';
 
 useCertificates();
 
@@ -47,8 +51,8 @@ describe('commands over SSH', () => {
 
   it('receive their arguments and input unchanged, and report their output and failure', async () => {
     await useSshConfig(await readFile(sshd.config, 'utf8'));
-    expect(await destinationOf('root@bench', signal)).toBe('127.0.0.1');
-    const machine = machineAt('root@bench');
+    expect(await resolveSshHost('root@bench', signal)).toBe('127.0.0.1');
+    const machine = createSshMachine('root@bench');
     const argv = ['sh', '-c', 'printf "%s|" "$@"; cat', 'sh', "it's", '$HOME *', 'two\nlines'];
     expect(await machine.run(argv, { label: 'it', signal, input: 'the input' })).toBe(
       "it's|$HOME *|two\nlines|the input",
@@ -65,7 +69,7 @@ describe('commands over SSH', () => {
 
   it('fail with a hint if the client key is rejected or the host key is unknown', async () => {
     const settings = await readFile(sshd.config, 'utf8');
-    const connect = () => machineAt('root@bench').run(['true'], { label: 'it', signal });
+    const connect = () => createSshMachine('root@bench').run(['true'], { label: 'it', signal });
     await useSshConfig(settings.replace(/IdentityFile .*/, 'IdentityFile /dev/null\n  IdentitiesOnly yes'));
     await expect(connect()).rejects.toMatchObject({
       hint: expect.stringContaining('ssh-copy-id root@bench'),
@@ -79,7 +83,7 @@ describe('commands over SSH', () => {
   it('fail with a hint to resume if the connection is lost', async () => {
     await useSshConfig(await readFile(sshd.config, 'utf8'));
     // Kill the sshd process that serves this connection.
-    const interrupted = machineAt('root@bench').run(['sh', '-c', 'kill -9 $PPID; sleep 60'], {
+    const interrupted = createSshMachine('root@bench').run(['sh', '-c', 'kill -9 $PPID; sleep 60'], {
       label: 'it',
       signal,
     });
@@ -96,11 +100,11 @@ describe('the cluster CA', () => {
 
   it('can be reopened after its creation, and issues join bundles with the same gossip key', async () => {
     vi.stubEnv('HOME', directory);
-    const dir = authorityDir('office');
+    const dir = clusterCaDir('office');
     expect(dir).toBe(join(directory, '.covey/authorities/office'));
-    expect(await openAuthority(dir)).toBeUndefined();
-    const ca = await makeAuthority(dir, '10.0.0.1', 'internal');
-    const { digest, firstNodeAddress: first } = (await openAuthority(dir)) ?? {};
+    expect(await openClusterCa(dir)).toBeUndefined();
+    const ca = await createClusterCa(dir, '10.0.0.1', 'internal');
+    const { digest, firstNodeAddress: first } = (await openClusterCa(dir)) ?? {};
     expect({ digest, first }).toEqual({ digest: ca.digest, first: '10.0.0.1' });
 
     const firstBundle = await ca.bundle(nodeAt('a', '10.0.0.1'), []);
@@ -117,23 +121,23 @@ describe('the cluster CA', () => {
 
   it('does not overwrite an existing CA key', async () => {
     vi.stubEnv('HOME', directory);
-    const dir = authorityDir('club');
+    const dir = clusterCaDir('club');
     const { key } = await initCa({ dir });
     const before = await readFile(key, 'utf8');
-    await makeAuthority(dir, '10.0.0.1', '');
+    await createClusterCa(dir, '10.0.0.1', '');
     expect(await readFile(key, 'utf8')).toBe(before);
   });
 
   it('requires a valid cluster name and a home directory', () => {
-    expect(() => authorityDir('../x')).toThrow('"../x" is not a valid cluster name.');
+    expect(() => clusterCaDir('../x')).toThrow('"../x" is not a valid cluster name.');
     vi.stubEnv('HOME', '');
-    expect(() => authorityDir('office')).toThrow('Cannot locate the directory for saved clusters');
+    expect(() => clusterCaDir('office')).toThrow('Cannot locate the directory for saved clusters');
   });
 });
 
 it('the archive for a node contains the package, and its digest depends only on the files', async () => {
   const root = join(directory, 'package');
-  await expect(nodeFiles(root)).rejects.toThrow(`${root} contains no built package.`);
+  await expect(archiveNodeFiles(root)).rejects.toThrow(`${root} contains no built package.`);
   const manifest = await readFile('package.json', 'utf8');
   const packageFiles: string[] = JSON.parse(manifest).files.map((each: string) => each.replaceAll('**', 'a'));
   const files = [
@@ -148,14 +152,14 @@ it('the archive for a node contains the package, and its digest depends only on 
     await writeFile(join(root, path), path);
   }
   await writeFile(join(root, 'package.json'), manifest);
-  const { archive, digest } = await nodeFiles(root);
+  const { archive, digest } = await archiveNodeFiles(root);
   const text = gunzipSync(archive).toString();
   // The manifest contains some of these paths too, but only a tar entry's name ends in a NUL.
   for (const path of paths) expect(text).toContain(`${path}\0`);
   expect(text).not.toContain('complete.ts');
-  expect((await nodeFiles(root)).digest).toBe(digest);
+  expect((await archiveNodeFiles(root)).digest).toBe(digest);
   await writeFile(join(root, 'dist/peer.js'), 'changed');
-  expect((await nodeFiles(root)).digest).not.toBe(digest);
+  expect((await archiveNodeFiles(root)).digest).not.toBe(digest);
 });
 
 describe('join.sh', () => {
@@ -196,24 +200,26 @@ describe('the connection to a node', () => {
   it('waits until the doctor reports no errors', async () => {
     const states = ['error', 'error', 'warning'];
     const Doctor = async () => ({ findings: [{ ...finding, state: states.shift() ?? 'ok' }] });
-    const { port } = await start({ Doctor });
+    const { port } = await startFakePeer({ Doctor });
     const alice = await operator('dave');
-    await untilWell(node, alice, signal, { port });
+    await waitUntilNodeHealthy(node, alice, signal, { port });
     expect(states).toEqual([]);
   });
 
   it('reports why a node stays unhealthy or unreachable', async () => {
-    const served = await start({ Doctor: async () => ({ findings: [{ ...finding, state: 'error' }] }) });
+    const served = await startFakePeer({
+      Doctor: async () => ({ findings: [{ ...finding, state: 'error' }] }),
+    });
     const alice = await operator('erin');
     const options = { port: served.port, patience: 1 };
-    await expect(untilWell(node, alice, signal, options)).rejects.toMatchObject({
+    await expect(waitUntilNodeHealthy(node, alice, signal, options)).rejects.toMatchObject({
       message: 'node1 is running but unhealthy:\n  consul: no leader. Fix: wait',
     });
     await served.stop(0);
-    await expect(untilWell(node, alice, signal, options)).rejects.toThrow(
+    await expect(waitUntilNodeHealthy(node, alice, signal, options)).rejects.toThrow(
       `Cannot reach node1 at 127.0.0.1:${served.port}: `,
     );
-    await expect(membersOf([`127.0.0.1:${served.port}`], alice, signal)).rejects.toThrow(
+    await expect(fetchClusterNodes([`127.0.0.1:${served.port}`], alice, signal)).rejects.toThrow(
       'Cannot reach any node of the cluster',
     );
   });
@@ -221,21 +227,23 @@ describe('the connection to a node', () => {
   it('selects the first reachable address, even before the peer runs', async () => {
     const cleanup = createCleanup();
     try {
-      const port = await silentPort(cleanup);
-      expect(await reachedBy(['127.0.0.1'], { port, timeoutMs: 200 })).toBeUndefined();
+      const port = await unresponsivePort(cleanup);
+      expect(await findReachableAddress(['127.0.0.1'], { port, timeoutMs: 200 })).toBeUndefined();
       // Nothing listens on 127.0.0.2, but a refused connection shows that the address is reachable.
-      expect(await reachedBy(['127.0.0.1', '127.0.0.2'], { port, timeoutMs: 200 })).toBe('127.0.0.2');
+      expect(await findReachableAddress(['127.0.0.1', '127.0.0.2'], { port, timeoutMs: 200 })).toBe(
+        '127.0.0.2',
+      );
     } finally {
       await cleanup.run();
     }
   });
 
   it('includes both addresses in the certificate if the CLI and the nodes use different ones', async () => {
-    expect(await waysTo('10.0.0.1', '127.0.0.2')).toEqual(['10.0.0.1', '127.0.0.2']);
-    expect(await waysTo('10.0.0.1', '10.0.0.1')).toEqual(['10.0.0.1']);
-    expect(await waysTo('10.0.0.1', 'bench.invalid')).toEqual(['10.0.0.1']);
+    expect(await listCandidateAddresses('10.0.0.1', '127.0.0.2')).toEqual(['10.0.0.1', '127.0.0.2']);
+    expect(await listCandidateAddresses('10.0.0.1', '10.0.0.1')).toEqual(['10.0.0.1']);
+    expect(await listCandidateAddresses('10.0.0.1', 'bench.invalid')).toEqual(['10.0.0.1']);
     vi.stubEnv('HOME', directory);
-    const ca = await makeAuthority(authorityDir('nat'), '10.0.0.1', '');
+    const ca = await createClusterCa(clusterCaDir('nat'), '10.0.0.1', '');
     const bundle = await ca.bundle({ name: 'a', address: '10.0.0.1', cliAddress: '203.0.113.1' }, []);
     const [, certificate = ''] = /^== node[.]pem\n(.+?\n-----END CERTIFICATE-----)/ms.exec(bundle) ?? [];
     const { subjectAltName } = new X509Certificate(certificate);
@@ -245,8 +253,8 @@ describe('the connection to a node', () => {
   it('lists the nodes that have not left the cluster', async () => {
     const member = (name: string, state: string) => ({ name, address: `10.0.0.${name}`, state });
     const nodes = [member('1', 'alive'), member('2', 'failed'), member('3', 'left')];
-    const { port } = await start({ Nodes: async () => ({ nodes }) });
-    expect(await membersOf([`127.0.0.1:${port}`], await operator('frank'), signal)).toEqual([
+    const { port } = await startFakePeer({ Nodes: async () => ({ nodes }) });
+    expect(await fetchClusterNodes([`127.0.0.1:${port}`], await operator('frank'), signal)).toEqual([
       { name: '1', address: '10.0.0.1', isAlive: true },
       { name: '2', address: '10.0.0.2', isAlive: false },
     ]);

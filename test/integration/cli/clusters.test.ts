@@ -1,8 +1,8 @@
 import { mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { beforeEach, describe, expect, test, vi } from 'vitest';
 import { preferPeer, saveCluster } from '../../../src/cli/clusters.ts';
-import type { Served } from '../../../src/rpc/server.ts';
-import { certificates, covey, start, useCertificates } from './runs.ts';
+import type { RpcServer } from '../../../src/rpc/server.ts';
+import { certificates, covey, startFakePeer, useCertificates } from './runs.ts';
 
 useCertificates();
 
@@ -13,7 +13,7 @@ beforeEach(async () => {
   vi.stubEnv('HOME', home);
 });
 
-const addressOf = ({ port }: Served) => `127.0.0.1:${port}`;
+const addressOf = ({ port }: RpcServer) => `127.0.0.1:${port}`;
 
 /** Returns alice's certificate, key and CA certificate as PEM. */
 async function aliceKeys() {
@@ -22,8 +22,8 @@ async function aliceKeys() {
 }
 
 /** Starts and saves a cluster of one peer, whose only app is named after the cluster. */
-async function startSavedCluster(name: string): Promise<Served> {
-  const served = await start({ Apps: async () => ({ apps: [{ name: `app-of-${name}` }] }) });
+async function startSavedCluster(name: string): Promise<RpcServer> {
+  const served = await startFakePeer({ Apps: async () => ({ apps: [{ name: `app-of-${name}` }] }) });
   await saveCluster({ name, peers: [addressOf(served)], keys: await aliceKeys() });
   return served;
 }
@@ -56,9 +56,9 @@ describe('saved clusters', () => {
   });
 
   test('an unreachable peer is skipped, and the one that responds is tried first next time', async () => {
-    const stopped = await start({});
+    const stopped = await startFakePeer({});
     await stopped.stop(0);
-    const served = await start({ Apps: async () => ({ apps: [{ name: 'shop' }] }) });
+    const served = await startFakePeer({ Apps: async () => ({ apps: [{ name: 'shop' }] }) });
     const peers = [addressOf(stopped), addressOf(served)];
     await saveCluster({ name: 'office', peers, keys: await aliceKeys() });
     expect(await runCli(['apps'])).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('shop') });

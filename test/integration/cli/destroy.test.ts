@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { at, covey, start, useCertificates } from './runs.ts';
+import { covey, peerArgs, startFakePeer, useCertificates } from './runs.ts';
 
 useCertificates();
 
@@ -8,14 +8,14 @@ const cart = { ...shop, name: 'shop_cart.ddb14', branch: 'cart' };
 
 async function destroy(...args: string[]) {
   const destroyed: string[] = [];
-  const served = await start({
+  const served = await startFakePeer({
     Apps: async () => ({ apps: [shop, cart] }),
     async *Destroy({ repo, branch }) {
       destroyed.push(`${repo} ${branch}`);
       yield { outcome: { app: cart.name } };
     },
   });
-  return { ...(await covey(['destroy', ...args, '--yes', ...at(served)])), destroyed };
+  return { ...(await covey(['destroy', ...args, '--yes', ...peerArgs(served)])), destroyed };
 }
 
 it.each([[[cart.name]], [[cart.repo, 'cart']]])('covey destroy %j removes that app', async (args) => {
@@ -30,13 +30,13 @@ it.each([
   ['', true],
   ['n2', false],
 ])("covey preview with the slave %j warns that it runs on the live app's node: %s", async (slave, warns) => {
-  const served = await start({
+  const served = await startFakePeer({
     Apps: async () => ({ apps: [{ ...shop, slave }] }),
     async *Deploy() {
       yield { outcome: { app: cart.name } };
     },
     Follow: async () => ({}),
   });
-  const { stdout, exitCode } = await covey(['preview', shop.name, 'cart', ...at(served)]);
+  const { stdout, exitCode } = await covey(['preview', shop.name, 'cart', ...peerArgs(served)]);
   expect([exitCode, stdout.includes(`runs on n1, the master of shop,`)]).toEqual([0, warns]);
 });

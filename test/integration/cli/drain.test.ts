@@ -4,7 +4,15 @@ import type { App } from '../../../src/generated/covey/v1/App.ts';
 import type { DeployRequest__Output as DeployRequest } from '../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Node } from '../../../src/generated/covey/v1/Node.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { at, certificates, covey, main, messages, start, useCertificates } from './runs.ts';
+import {
+  certificates,
+  cliPath,
+  covey,
+  deployProgress,
+  peerArgs,
+  startFakePeer,
+  useCertificates,
+} from './runs.ts';
 
 useCertificates();
 
@@ -28,7 +36,7 @@ const all = [
 async function startDrainPeer(fails: string[] = [], initialApps: App[] = all) {
   const apps = initialApps.map((each) => ({ ...each }));
   const requests: DeployRequest[] = [];
-  const served = await start({
+  const served = await startFakePeer({
     Apps: async () => ({ apps }),
     Nodes: async () => ({ nodes }),
     async *Deploy(request) {
@@ -39,10 +47,10 @@ async function startDrainPeer(fails: string[] = [], initialApps: App[] = all) {
       // Another user moves wiki in the meantime.
       if (moved?.name === 'blog')
         Object.assign(apps.find(({ name }) => name === 'wiki') ?? {}, { master: 'node2' });
-      yield* messages;
+      yield* deployProgress;
     },
   });
-  const args = ['drain', 'node1', ...at(served)];
+  const args = ['drain', 'node1', ...peerArgs(served)];
   return { requests, args, drain: (...extraArgs: string[]) => covey([...args, ...extraArgs]) };
 }
 
@@ -118,7 +126,7 @@ describe('covey drain', () => {
         { app: 'shop', code: 'unavailable', message: 'no way to git' },
       ],
     });
-    expect(lines.slice(0, -1)).toHaveLength(2 * messages.length);
+    expect(lines.slice(0, -1)).toHaveLength(2 * deployProgress.length);
   });
 
   test('lists the services that stay on the node, in the plan and in the summary', async () => {
@@ -171,7 +179,7 @@ describe('covey drain', () => {
 
   test('prints the plan and asks for confirmation on a terminal', async () => {
     const { requests, args } = await startDrainPeer();
-    const command = [process.execPath, main, ...args].join(' ');
+    const command = [process.execPath, cliPath, ...args].join(' ');
     const onTerminal = (input: string) =>
       execa('script', ['-qec', command, '/dev/null'], {
         input,
@@ -188,7 +196,7 @@ describe('covey drain', () => {
     const requests: DeployRequest[] = [];
     const started = Promise.withResolvers<void>();
     const cancelled = Promise.withResolvers<unknown>();
-    const served = await start({
+    const served = await startFakePeer({
       Apps: async () => ({ apps: all }),
       Nodes: async () => ({ nodes }),
       async *Deploy(request, { signal }) {
@@ -198,7 +206,7 @@ describe('covey drain', () => {
         await cancelled.promise;
       },
     });
-    const running = covey(['drain', 'node1', '--yes', ...at(served)]);
+    const running = covey(['drain', 'node1', '--yes', ...peerArgs(served)]);
     await started.promise;
     running.kill('SIGINT');
     expect(await cancelled.promise).toMatchObject({ code: 'cancelled' });

@@ -9,7 +9,7 @@ import type { App } from '../../../src/generated/covey/v1/App.ts';
 import type { DeployRequest__Output as DeployRequest } from '../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Node } from '../../../src/generated/covey/v1/Node.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { certificates, plan, start } from './runs.ts';
+import { certificates, plan, startFakePeer } from './runs.ts';
 
 export const shop = (overrides: App = {}): App => ({
   name: 'shop',
@@ -47,7 +47,7 @@ export async function startCluster(
 ) {
   const nodes = await Promise.all(['node1', 'node2', 'node3'].map(startNode));
   const requests: DeployRequest[] = [];
-  const served = await start({
+  const served = await startFakePeer({
     Apps: async () => ({ apps: [app] }),
     Nodes: async () => ({
       nodes: nodes.map(({ name, address }): Node => ({ name, address, state: 'alive', version: '1' })),
@@ -71,7 +71,7 @@ export async function startCluster(
   };
 }
 
-export const broken = (): never => {
+export const failDeploy = (): never => {
   throw new CoveyError('unavailable', 'no way to node2', { hint: 'Look at the cable.' });
 };
 

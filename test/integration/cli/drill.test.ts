@@ -1,7 +1,7 @@
 import { execa } from 'execa';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { broken, shop, startCluster } from './drill-nodes.ts';
-import { at, certificates, covey, main, useCertificates } from './runs.ts';
+import { failDeploy, shop, startCluster } from './drill-nodes.ts';
+import { certificates, cliPath, covey, peerArgs, useCertificates } from './runs.ts';
 
 useCertificates();
 
@@ -14,7 +14,7 @@ afterEach(async () => {
 /** Starts a cluster, and returns a function that runs a drill of its app. */
 async function startDrillCluster(...clusterArgs: Parameters<typeof startCluster>) {
   cluster = await startCluster(...clusterArgs);
-  const args = ['drill', 'shop', ...at(cluster.served)];
+  const args = ['drill', 'shop', ...peerArgs(cluster.served)];
   return { ...cluster, args, drill: (...extraArgs: string[]) => covey([...args, ...extraArgs]) };
 }
 
@@ -90,7 +90,7 @@ describe('covey drill', () => {
 
   test('stops after a failed move, and does not move the app back', async () => {
     const { deploys, drill } = await startDrillCluster(shop(), async (deployNumber) =>
-      deployNumber === 2 ? broken() : undefined,
+      deployNumber === 2 ? failDeploy() : undefined,
     );
     const { stdout, stderr, exitCode } = await drill('--yes');
     expect({ exitCode, stderr }).toEqual({
@@ -103,7 +103,7 @@ describe('covey drill', () => {
 
   test('retries the move back if it fails', async () => {
     const { deploys, drill } = await startDrillCluster(shop(), async (deployNumber) =>
-      deployNumber === 3 ? broken() : undefined,
+      deployNumber === 3 ? failDeploy() : undefined,
     );
     const { stdout, stderr, exitCode } = await drill('--yes');
     expect({ exitCode, stderr }).toEqual({
@@ -117,7 +117,7 @@ describe('covey drill', () => {
   test('prints the command to move the app back if the retry fails too', async () => {
     const app = shop({ slave: '' });
     const { drill } = await startDrillCluster(app, async (deployNumber) =>
-      deployNumber >= 3 ? broken() : undefined,
+      deployNumber >= 3 ? failDeploy() : undefined,
     );
     const { stderr, exitCode } = await drill('--yes', '--json');
     expect(exitCode).toBe(69);
@@ -207,7 +207,7 @@ describe('covey drill', () => {
   test('prints the plan and asks for confirmation on a terminal', async () => {
     const { requests, args, drill } = await startDrillCluster();
     expect(await drill()).toMatchObject({ exitCode: 65 });
-    const command = [process.execPath, main, ...args].join(' ');
+    const command = [process.execPath, cliPath, ...args].join(' ');
     const { stdout } = await execa('script', ['-qec', command, '/dev/null'], {
       input: 'n\n',
       env: { COVEY_TLS_DIR: certificates.dir('alice'), TERM: 'dumb' },

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import type { EventRequest__Output as EventRequest } from '../../../src/generated/covey/v1/EventRequest.ts';
 import type { FiredEvent } from '../../../src/generated/covey/v1/FiredEvent.ts';
-import { event } from '../../../src/handlers/nodes/event.ts';
+import { eventHandler } from '../../../src/handlers/nodes/event.ts';
 import { logger } from '../peer/support.ts';
-import { at, covey, start, useCertificates } from './runs.ts';
+import { covey, peerArgs, startFakePeer, useCertificates } from './runs.ts';
 
 useCertificates();
 
@@ -22,14 +22,14 @@ const since = Date.UTC(2026, 2, 1, 9);
 /** Starts a peer that reports these states after an event was fired. */
 async function startEventPeer(...states: Partial<FiredEvent>[]) {
   const requests: EventRequest[] = [];
-  const served = await start({
+  const served = await startFakePeer({
     async *Event(request) {
       requests.push(request);
       yield fired;
       for (const state of request.wait ? states : []) yield { ...fired, ...state };
     },
   });
-  return { requests, run: (...args: string[]) => covey(['event', ...args, ...at(served)]) };
+  return { requests, run: (...args: string[]) => covey(['event', ...args, ...peerArgs(served)]) };
 }
 
 test('prints the ID of the fired event, as consul event does', async () => {
@@ -70,8 +70,8 @@ test('lists recent events with their results, and notes if the peer ignores even
     { ...fired, state: 'failed', since, errorMessage: 'node1 is\u001b[1m dead.' },
     { id: 'e-2', state: 'queued', node: 'node1', since: since + 1_500 },
   ];
-  const served = await start({ Events: async () => ({ events, enabled: false }) });
-  const listed = await covey(['event', ...at(served)]);
+  const served = await startFakePeer({ Events: async () => ({ events, enabled: false }) });
+  const listed = await covey(['event', ...peerArgs(served)]);
   expect(listed).toMatchObject({ exitCode: 0, stderr: '' });
   expect(listed.stdout.split('\n')).toEqual([
     'SINCE                 EVENT    APP                STATE            ID',
@@ -80,8 +80,8 @@ test('lists recent events with their results, and notes if the peer ignores even
     '2026-03-01T09:00:01Z  ?        ?                  queued           e-2',
     'The peer that responded does not act on events, because its `events` setting is false.',
   ]);
-  const none = await start({ Events: async ({ limit }) => ({ enabled: limit === 5 }) });
-  expect(await covey(['event', '--list', '--limit', '5', ...at(none)])).toMatchObject({
+  const none = await startFakePeer({ Events: async ({ limit }) => ({ enabled: limit === 5 }) });
+  expect(await covey(['event', '--list', '--limit', '5', ...peerArgs(none)])).toMatchObject({
     stdout: 'No recent events.',
   });
 });
@@ -99,8 +99,8 @@ test.each([
 
 test('rejects an invalid payload with the reason, and fires nothing', async () => {
   const events = { enabled: true, fire: () => expect.unreachable(), list: async () => [], async *watch() {} };
-  const served = await start({ Event: event({ node: 'node1', logger, events }) });
-  expect(await covey(['event', 'destroy', '{"repo": "x"}', ...at(served)])).toMatchObject({
+  const served = await startFakePeer({ Event: eventHandler({ node: 'node1', logger, events }) });
+  expect(await covey(['event', 'destroy', '{"repo": "x"}', ...peerArgs(served)])).toMatchObject({
     exitCode: 65,
     stdout: '',
     stderr:

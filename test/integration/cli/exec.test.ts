@@ -3,7 +3,7 @@ import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import type { ExecInput__Output as ExecInput } from '../../../src/generated/covey/v1/ExecInput.ts';
 import type { ExecOutput } from '../../../src/generated/covey/v1/ExecOutput.ts';
-import { at, certificates, covey, main, start, useCertificates } from './runs.ts';
+import { certificates, cliPath, covey, peerArgs, startFakePeer, useCertificates } from './runs.ts';
 
 useCertificates();
 
@@ -12,7 +12,7 @@ const bytes = (text: string) => Buffer.from(text);
 /** Starts a peer whose command sends `first`, echoes its input and exits with 7. */
 async function startEchoPeer(first: ExecOutput[] = []) {
   const inputs: ExecInput[] = [];
-  const served = await start({
+  const served = await startFakePeer({
     async *Exec(requests) {
       yield* first;
       for await (const input of requests) {
@@ -23,7 +23,7 @@ async function startEchoPeer(first: ExecOutput[] = []) {
       yield { exitCode: 7 };
     },
   });
-  return { inputs, peer: at(served) };
+  return { inputs, peer: peerArgs(served) };
 }
 
 const execaOptions = (overrides: object) => ({
@@ -53,7 +53,7 @@ test('passes through the input, output, error output and exit status of the comm
   const input = Buffer.from([...bytes('one\n'), 0xff, 0x00]);
   const done = await execa(
     process.execPath,
-    [main, 'exec', 'shop', ...options, ...peer, '--', 'ls', '-l', '--json'],
+    [cliPath, 'exec', 'shop', ...options, ...peer, '--', 'ls', '-l', '--json'],
     { ...execaOptions({ input }), encoding: 'buffer' },
   );
   expect(done.exitCode).toBe(7);
@@ -73,12 +73,12 @@ test('passes through the input, output, error output and exit status of the comm
 });
 
 test('exits when the command does, even if standard input is still open', async () => {
-  const served = await start({
+  const served = await startFakePeer({
     async *Exec() {
       yield { exitCode: 0 };
     },
   });
-  const running = execa(process.execPath, [main, 'exec', 'shop', ...at(served), '--', 'true'], {
+  const running = execa(process.execPath, [cliPath, 'exec', 'shop', ...peerArgs(served), '--', 'true'], {
     ...execaOptions({}),
     stdin: 'pipe',
   });
@@ -112,7 +112,7 @@ test('--tty fails if standard input is not a terminal', async () => {
 
 test('--tty puts the terminal in raw mode while the command runs, and restores it afterwards', async () => {
   const { peer, inputs } = await startEchoPeer([{ stdout: bytes('begun') }]);
-  const command = [process.execPath, main, 'exec', 'shop', '--tty', ...peer, '--', 'sh'].join(' ');
+  const command = [process.execPath, cliPath, 'exec', 'shop', '--tty', ...peer, '--', 'sh'].join(' ');
   const script = `stty rows 33 cols 111; stty -g; ${command}; echo "ended $?"; stty -g`;
   const running = execa('script', ['-qec', script, '/dev/null'], { ...execaOptions({}), stdin: 'pipe' });
   let output = '';
@@ -131,14 +131,14 @@ test('--tty puts the terminal in raw mode while the command runs, and restores i
 
 test('without --tty, Ctrl-C cancels the command on the peer and covey exits with 130', async () => {
   const cancelled = Promise.withResolvers<void>();
-  const served = await start({
+  const served = await startFakePeer({
     async *Exec(_, { signal }) {
       yield { stdout: bytes('begun') };
       await new Promise((resolve) => signal.addEventListener('abort', resolve));
       cancelled.resolve();
     },
   });
-  const running = execa(process.execPath, [main, 'exec', 'shop', ...at(served), '--', 'sh'], {
+  const running = execa(process.execPath, [cliPath, 'exec', 'shop', ...peerArgs(served), '--', 'sh'], {
     ...execaOptions({}),
     stdin: 'pipe',
   });

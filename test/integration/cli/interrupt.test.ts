@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { PastOperation } from '../../../src/generated/covey/v1/PastOperation.ts';
-import { at, covey, plan, start, useCertificates } from './runs.ts';
+import { covey, peerArgs, plan, startFakePeer, useCertificates } from './runs.ts';
 
 useCertificates();
 
@@ -18,7 +18,7 @@ test.each([
   ],
 ])('Ctrl-C waits for the operation to finish and reports its result: %j', async (result, message) => {
   const operations: PastOperation[] = [{ app, operation: 'deploy', id: 'before', outcome: 'done' }];
-  const served = await start({
+  const served = await startFakePeer({
     Apps: async () => ({ apps: [{ name: app, repo: 'r', branch: 'b', master: 'node1' }] }),
     async *Deploy({ requestId }, { signal }) {
       yield { plan };
@@ -28,7 +28,7 @@ test.each([
     },
     History: async () => ({ operations }),
   });
-  const running = covey(['move', app, '--to', 'node2', ...at(served)]);
+  const running = covey(['move', app, '--to', 'node2', ...peerArgs(served)]);
   for await (const line of running) if (line.startsWith('Plan:')) running.kill('SIGINT');
   const { exitCode, stderr } = await running.catch((error) => error);
   expect(exitCode).toBe(130);
@@ -41,7 +41,7 @@ test.each([
 
 test('Ctrl-C identifies a restore without a request ID by the lock that it holds', async () => {
   const operations: PastOperation[] = [{ app, operation: 'restore', id: 'before', outcome: 'done' }];
-  const served = await start({
+  const served = await startFakePeer({
     async *Restore(_, { signal }) {
       yield { plan: { ...plan, operation: 'restore' } };
       await new Promise((resolve) => signal.addEventListener('abort', resolve));
@@ -50,7 +50,7 @@ test('Ctrl-C identifies a restore without a request ID by the lock that it holds
     App: async () => ({ lock: { operation: 'restore', requestId: 'own' } }),
     History: async () => ({ operations }),
   });
-  const running = covey(['restore', app, '--yes', ...at(served)]);
+  const running = covey(['restore', app, '--yes', ...peerArgs(served)]);
   for await (const line of running) if (line.startsWith('Plan:')) running.kill('SIGINT');
   const { exitCode, stderr } = await running.catch((error) => error);
   expect({ exitCode, end: stderr.split('\n')[1] }).toEqual({

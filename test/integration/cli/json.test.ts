@@ -4,8 +4,8 @@ import { cliPage } from '../../../docs/generate/cli-page.ts';
 import { commandNames } from '../../../src/cli/verbs.ts';
 import { programCommit } from '../../../src/lib/commit.ts';
 import { version } from '../../../src/lib/version.ts';
-import { at, certificates, covey, messages, start, useCertificates } from './runs.ts';
-import { asking, done, expectErrorAsJson } from './verbs.ts';
+import { certificates, covey, deployProgress, peerArgs, startFakePeer, useCertificates } from './runs.ts';
+import { commandCases, deployOutcome, expectErrorAsJson } from './verbs.ts';
 
 useCertificates();
 const page = await cliPage();
@@ -27,7 +27,7 @@ const testedSeparately = [
 ];
 
 test('every command has a JSON test', () => {
-  expect([...Object.keys(asking), ...testedSeparately].sort()).toEqual(commandNames.toSorted());
+  expect([...Object.keys(commandCases), ...testedSeparately].sort()).toEqual(commandNames.toSorted());
 });
 
 /** Parses each line as JSON. */
@@ -38,13 +38,13 @@ function expectDescribed(command: string, document: unknown): void {
   expect(page).toContain(`- \`${command}\`: \`{${Object.keys(document as object).join(', ')}}\``);
 }
 
-describe.each(Object.entries(asking))('%s --json', (command, { args, handlers, lastLine }) => {
+describe.each(Object.entries(commandCases))('%s --json', (command, { args, handlers, lastLine }) => {
   test('prints the result as its last line', async () => {
-    const served = await start(handlers);
-    const { stdout, stderr, exitCode } = await covey([command, ...args, '--json', ...at(served)]);
+    const served = await startFakePeer(handlers);
+    const { stdout, stderr, exitCode } = await covey([command, ...args, '--json', ...peerArgs(served)]);
     expect({ stderr, exitCode }).toEqual({ stderr: '', exitCode: 0 });
     expect(lines(stdout).at(-1)).toMatchObject(lastLine);
-    expect(lines(stdout)).toHaveLength(lastLine === done ? messages.length : 1);
+    expect(lines(stdout)).toHaveLength(lastLine === deployOutcome ? deployProgress.length : 1);
     if (['drain', 'drill', 'maintenance'].includes(command)) expectDescribed(command, lines(stdout)[0]);
   });
 });
@@ -56,9 +56,14 @@ describe.each(Object.entries(asking))('%s --json', (command, { args, handlers, l
 test.each(['status', 'watch', 'deploy', 'drain'])('%s --json prints an error as JSON', expectErrorAsJson);
 
 test('health --json prints all peers in one document, and fails if one is unreachable', async () => {
-  const [one, stopped] = [await start({}), await start({})];
+  const [one, stopped] = [await startFakePeer({}), await startFakePeer({})];
   await stopped.stop(0);
-  const { stdout, stderr, exitCode } = await covey(['health', '--json', ...at(stopped), ...at(one)]);
+  const { stdout, stderr, exitCode } = await covey([
+    'health',
+    '--json',
+    ...peerArgs(stopped),
+    ...peerArgs(one),
+  ]);
   expect(lines(stdout)).toEqual([
     {
       peers: [
@@ -100,16 +105,16 @@ test('ca root prints the root certificate from a peer', async () => {
     node: 'node1',
     since: '2026-03-01T10:00:00.000Z',
   };
-  const served = await start({ RootCertificate: async () => root });
-  const { stdout, exitCode } = await covey(['ca', 'root', '--json', ...at(served)]);
+  const served = await startFakePeer({ RootCertificate: async () => root });
+  const { stdout, exitCode } = await covey(['ca', 'root', '--json', ...peerArgs(served)]);
   expect([lines(stdout), exitCode]).toEqual([[root], 0]);
-  expect(await covey(['ca', 'root', ...at(served)])).toMatchObject({ stdout: 'PEM', exitCode: 0 });
-  const refused = await covey(['ca', 'root', ...at(await start({}))]);
+  expect(await covey(['ca', 'root', ...peerArgs(served)])).toMatchObject({ stdout: 'PEM', exitCode: 0 });
+  const refused = await covey(['ca', 'root', ...peerArgs(await startFakePeer({}))]);
   expect(refused).toMatchObject({ stdout: '', exitCode: 72 });
 });
 
 test('ui --json prints its URL while it is running', async () => {
-  const running = covey(['ui', '--url', '--json', ...at(await start({}))]);
+  const running = covey(['ui', '--url', '--json', ...peerArgs(await startFakePeer({}))]);
   const first = await running[Symbol.asyncIterator]().next();
   expect(JSON.parse(String(first.value))).toEqual({ url: expect.stringMatching(/^http:\/\/127/) });
   expectDescribed('ui', JSON.parse(String(first.value)));
@@ -129,8 +134,8 @@ test('completion --json and version --json print JSON documents', async () => {
   expectDescribed('completion', lines(stdout)[0]);
   const commit = programCommit();
   const nodes = [{ name: 'node1', version: '1.2.3', commit: '0123abcd' }];
-  const served = await start({ Nodes: async () => ({ nodes }) });
-  const withCluster = await covey(['version', '--json', ...at(served)]);
+  const served = await startFakePeer({ Nodes: async () => ({ nodes }) });
+  const withCluster = await covey(['version', '--json', ...peerArgs(served)]);
   expect(lines(withCluster.stdout)).toEqual([{ version, commit, nodes }]);
   expectDescribed('version', lines(withCluster.stdout)[0]);
   const withoutCluster = await covey(['version', '--json', '--tls-dir', '/nowhere']);

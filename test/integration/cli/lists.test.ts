@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { at, covey, start, useCertificates } from './runs.ts';
+import { covey, peerArgs, startFakePeer, useCertificates } from './runs.ts';
 
 useCertificates();
 
@@ -15,13 +15,13 @@ describe('list commands', () => {
       },
       { name: 'blog', master: 'node2', error: 'not JSON' },
     ];
-    const served = await start({ Apps: async () => ({ apps }) });
-    expect((await covey(['apps', ...at(served)])).stdout.split('\n')).toEqual([
+    const served = await startFakePeer({ Apps: async () => ({ apps }) });
+    expect((await covey(['apps', ...peerArgs(served)])).stdout.split('\n')).toEqual([
       'APP   MASTER  SLAVE  STATE            DEPLOYED    URLS',
       'shop  node1   node2  live             2026-01-01  https://a https://b',
       'blog  node2   -      error: not JSON',
     ]);
-    const json = JSON.parse((await covey(['apps', '--json', ...at(served)])).stdout);
+    const json = JSON.parse((await covey(['apps', '--json', ...peerArgs(served)])).stdout);
     expect(json).toMatchObject({ apps });
   });
 
@@ -32,8 +32,8 @@ describe('list commands', () => {
       { name: 'shop', ...common, volumes: ['shop_db'] },
       { name: 'wiki', ...common, slave: '' },
     ];
-    const served = await start({ Apps: async () => ({ apps }) });
-    expect((await covey(['apps', ...at(served)])).stdout.split('\n').slice(1)).toEqual([
+    const served = await startFakePeer({ Apps: async () => ({ apps }) });
+    expect((await covey(['apps', ...peerArgs(served)])).stdout.split('\n').slice(1)).toEqual([
       'blog  node1   node2 (no data)       live',
       'shop  node1   node2 (not all data)  live',
       'wiki  node1   -                     live',
@@ -47,13 +47,13 @@ describe('list commands', () => {
       { name: 'shop', master: 'node1', balanced },
       { name: 'blog', master: 'node2', slave: 'node1' },
     ];
-    const served = await start({ Apps: async () => ({ apps }) });
-    expect((await covey(['apps', ...at(served)])).stdout.split('\n')).toEqual([
+    const served = await startFakePeer({ Apps: async () => ({ apps }) });
+    expect((await covey(['apps', ...peerArgs(served)])).stdout.split('\n')).toEqual([
       'APP   MASTER  SLAVE  NODES                                     STATE  DEPLOYED  URLS',
       'shop  node1   -      node1, node2 (down), node3 (unreachable)  live',
       'blog  node2   node1  -                                         live',
     ]);
-    const json = JSON.parse((await covey(['apps', '--json', ...at(served)])).stdout);
+    const json = JSON.parse((await covey(['apps', '--json', ...peerArgs(served)])).stdout);
     expect(json.apps[0].balanced).toMatchObject(balanced);
   });
 
@@ -80,8 +80,8 @@ describe('list commands', () => {
       },
       { name: 'node2', address: '10.0.0.2', state: 'failed', version: '1.2.3', silent: true },
     ];
-    const served = await start({ Nodes: async () => ({ nodes }) });
-    expect((await covey(['nodes', ...at(served)])).stdout.split('\n')).toEqual([
+    const served = await startFakePeer({ Nodes: async () => ({ nodes }) });
+    expect((await covey(['nodes', ...peerArgs(served)])).stdout.split('\n')).toEqual([
       'NODE   ADDRESS   STATE   VERSION      MASTER OF  SLAVE OF  SERVICES OF  LOAD       MEMORY FREE     DISK FREE',
       'node1  10.0.0.1  alive   1.2.3        2          1         3            0.50 of 2  3.0 of 4.0 GiB  12.3 of 50.0 GiB',
       'node2  10.0.0.2  failed  unreachable  0          0         0            -          -               -',
@@ -90,7 +90,7 @@ describe('list commands', () => {
 
   test('history sends its limit, and exits with 1 if a history is unreadable', async () => {
     const requests: object[] = [];
-    const served = await start({
+    const served = await startFakePeer({
       History: async (request) => {
         requests.push(request);
         const row = { app: 'shop', operation: 'deploy', by: 'alice', ended: 1, outcome: 'done' };
@@ -100,16 +100,16 @@ describe('list commands', () => {
         };
       },
     });
-    const all = await covey(['history', ...at(served)]);
+    const all = await covey(['history', ...peerArgs(served)]);
     expect(all).toMatchObject({ exitCode: 1, stderr: '' });
     expect(all.stdout).toContain('warning: The history in x cannot be read.');
-    const one = await covey(['history', 'shop', '--limit', '5', ...at(served)]);
+    const one = await covey(['history', 'shop', '--limit', '5', ...peerArgs(served)]);
     expect(one).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('1970-01-01T00:00:00Z  shop') });
     expect(requests).toEqual([
       { app: '', limit: 0 },
       { app: 'shop', limit: 5 },
     ]);
-    expect(await covey(['history', '--limit', '0', ...at(served)])).toMatchObject({
+    expect(await covey(['history', '--limit', '0', ...peerArgs(served)])).toMatchObject({
       exitCode: 64,
       stderr: expect.stringContaining('Expected a positive integer.'),
     });
@@ -127,7 +127,7 @@ describe('list commands', () => {
       snapshots: 3,
       remove: ['a@b'],
     };
-    const served = await start({
+    const served = await startFakePeer({
       Volumes: async ({ app, retention }) => {
         requests.push(app);
         return {
@@ -136,21 +136,21 @@ describe('list commands', () => {
         };
       },
     });
-    const text = await covey(['volumes', ...at(served)]);
+    const text = await covey(['volumes', ...peerArgs(served)]);
     expect(text).toMatchObject({ exitCode: 0, stderr: '' });
     expect(text.stdout.split('\n')).toEqual([
       'VOLUME   APP   MASTER  SLAVE  LAST SNAPSHOT         LAST REPLICATED       LAG   EVERY',
       'shop_db  shop  node1   node2  2026-01-02T03:04:05Z  2026-01-02T03:04:05Z  35 s  1 h',
     ]);
-    const { stdout } = await covey(['volumes', 'shop', '--json', ...at(served)]);
+    const { stdout } = await covey(['volumes', 'shop', '--json', ...peerArgs(served)]);
     expect(JSON.parse(stdout)).toMatchObject({ volumes: [{ ...row, lastSnapshotAt: moment, diverged: [] }] });
-    const dry = await covey(['volumes', 'shop', '--retention', ...at(served)]);
+    const dry = await covey(['volumes', 'shop', '--retention', ...peerArgs(served)]);
     expect(dry.stdout.split('\n')).toEqual([
       'VOLUME   NODE   RETENTION  SNAPSHOTS  TO REMOVE',
       'shop_db  node1  1h:1d      3          1',
       'node1 would remove a@b',
     ]);
-    const json = await covey(['volumes', '--retention', '--json', ...at(served)]);
+    const json = await covey(['volumes', '--retention', '--json', ...peerArgs(served)]);
     expect(JSON.parse(json.stdout)).toMatchObject({ retention: [{ ...purge, held: '' }] });
     expect(requests).toEqual(['', 'shop', 'shop', '']);
   });
@@ -166,8 +166,8 @@ describe('list commands', () => {
     ];
     const problems: string[] = [];
     const notices: string[] = [];
-    const served = await start({ Status: async () => ({ nodes, problems, notices }) });
-    const healthy = await covey(['status', ...at(served)]);
+    const served = await startFakePeer({ Status: async () => ({ nodes, problems, notices }) });
+    const healthy = await covey(['status', ...peerArgs(served)]);
     expect(healthy).toMatchObject({ exitCode: 0, stderr: '' });
     expect(healthy.stdout.split('\n')).toEqual([
       'NODE   PEER         GENERATION',
@@ -181,11 +181,11 @@ describe('list commands', () => {
       'All is well.',
     ]);
     notices.push('node3 keeps data');
-    const withNotice = await covey(['status', ...at(served)]);
+    const withNotice = await covey(['status', ...peerArgs(served)]);
     expect(withNotice.exitCode).toBe(0);
     expect(withNotice.stdout).toMatch(/\n\nNotices:\n {2}node3 keeps data\n\nAll is well\.$/);
     problems.push('node2 does not answer');
-    const withProblem = await covey(['status', ...at(served)]);
+    const withProblem = await covey(['status', ...peerArgs(served)]);
     expect(withProblem.exitCode).toBe(1);
     expect(withProblem.stdout).toMatch(/Problems:\n {2}node2 does not answer$/);
   });
@@ -198,8 +198,8 @@ test('status prints a row for each node of an app that runs on several nodes', a
     { ...on, node: 'node2', state: 'down', faults: ['web is exited', 'api does not run'] },
     { ...on, node: 'node3', state: 'unknown' },
   ];
-  const served = await start({ Status: async () => ({ balanced, problems: ['shop is down'] }) });
-  const { stdout, exitCode } = await covey(['status', ...at(served)]);
+  const served = await startFakePeer({ Status: async () => ({ balanced, problems: ['shop is down'] }) });
+  const { stdout, exitCode } = await covey(['status', ...peerArgs(served)]);
   expect(exitCode).toBe(1);
   expect(stdout.split('\n\n')[2]?.split('\n')).toEqual([
     'APP   NODE   RUNS     STATE',
@@ -218,14 +218,14 @@ describe('covey render', () => {
 
   test('prints the rejected parts, then each file', async () => {
     const requests: unknown[] = [];
-    const served = await start({
+    const served = await startFakePeer({
       Render: async (request) => {
         requests.push(request);
         return { node: 'node1', files, refused };
       },
     });
     const options = ['--app', 'shop', '--node', 'node1'];
-    const { stdout, exitCode } = await covey(['render', ...options, ...at(served)]);
+    const { stdout, exitCode } = await covey(['render', ...options, ...peerArgs(served)]);
     expect(exitCode).toBe(0);
     expect(stdout).toBe(`rejected on node1: shop (caddy): Caddyfile:3: no such directive
 
@@ -235,7 +235,7 @@ global
 
 == Caddyfile
 # app shop`);
-    const json = JSON.parse((await covey(['render', '--json', ...at(served)])).stdout);
+    const json = JSON.parse((await covey(['render', '--json', ...peerArgs(served)])).stdout);
     expect(json).toMatchObject({ node: 'node1', files, refused, differs: false });
     expect(requests).toEqual([
       { app: 'shop', node: 'node1', diff: false },
@@ -245,11 +245,11 @@ global
 
   test('--diff prints nothing if there are no differences, and otherwise exits with 1', async () => {
     const reply = { node: 'node1', differs: false, files: [] as typeof files };
-    const served = await start({ Render: async () => reply });
-    expect(await covey(['render', '--diff', ...at(served)])).toMatchObject({ exitCode: 0, stdout: '' });
+    const served = await startFakePeer({ Render: async () => reply });
+    expect(await covey(['render', '--diff', ...peerArgs(served)])).toMatchObject({ exitCode: 0, stdout: '' });
     reply.differs = true;
     reply.files = [{ name: 'Caddyfile', text: '--- live/Caddyfile\n' }];
-    expect(await covey(['render', '--diff', ...at(served)])).toMatchObject({
+    expect(await covey(['render', '--diff', ...peerArgs(served)])).toMatchObject({
       exitCode: 1,
       stdout: '--- live/Caddyfile',
     });

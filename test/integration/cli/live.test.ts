@@ -3,7 +3,16 @@ import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { at, certificates, main, messages, plan, shop, start, useCertificates } from './runs.ts';
+import {
+  certificates,
+  cliPath,
+  deployProgress,
+  peerArgs,
+  plan,
+  shopRepoAndBranch,
+  startFakePeer,
+  useCertificates,
+} from './runs.ts';
 
 useCertificates();
 
@@ -19,8 +28,16 @@ async function onTerminal(
   deploy: () => AsyncGenerator<Progress, void>,
   size = 'rows 24 cols 100',
 ): Promise<string> {
-  const served = await start({ Deploy: deploy });
-  const covey = [process.execPath, main, 'deploy', ...shop, '--master', 'node1', ...at(served)].join(' ');
+  const served = await startFakePeer({ Deploy: deploy });
+  const covey = [
+    process.execPath,
+    cliPath,
+    'deploy',
+    ...shopRepoAndBranch,
+    '--master',
+    'node1',
+    ...peerArgs(served),
+  ].join(' ');
   const { stdout } = await execa('script', ['-qec', `stty ${size}; ${covey}`, '/dev/null'], {
     env: { PATH: '/usr/bin:/bin', COVEY_TLS_DIR: certificates.dir('alice'), ...env },
     extendEnv: false,
@@ -41,7 +58,7 @@ const remainingLines = (written: string): string[] =>
 
 test('a terminal shows the running steps and keeps the finished ones', async () => {
   const written = await onTerminal({ TERM: 'xterm' }, async function* () {
-    yield* messages;
+    yield* deployProgress;
   });
   expect(written).toMatch(RUNNING);
   expect(written).toContain('0 of 2 steps done');
@@ -62,7 +79,7 @@ test('a terminal shows the running steps and keeps the finished ones', async () 
 test('steps that ran before the plan do not count toward its progress', async () => {
   const written = await onTerminal({ TERM: 'xterm' }, async function* () {
     yield { step: { id: 'fetch@node1', node: 'node1', title: 'fetch', state: 'DONE', percent: -1 } };
-    yield* messages;
+    yield* deployProgress;
   });
   expect(written).toContain('0 of 2 steps done');
   expect(written).not.toContain('1 of 2 steps done');
@@ -70,7 +87,7 @@ test('steps that ran before the plan do not count toward its progress', async ()
 
 test('after a failure, the running steps are erased and the cursor is shown before the error', async () => {
   const written = await onTerminal({ TERM: 'xterm' }, async function* () {
-    yield* messages.slice(0, 2);
+    yield* deployProgress.slice(0, 2);
     throw new CoveyError('failed', 'no space is left');
   });
   const positions = [
@@ -88,7 +105,7 @@ test('a plan that is taller than the terminal is printed in full', async () => {
   const steps = Array.from({ length: 40 }, (_, index) => ({ ...step, id: `${index}` }));
   const written = await onTerminal({ TERM: 'xterm' }, async function* () {
     yield { plan: { ...plan, steps } };
-    yield* messages.slice(1);
+    yield* deployProgress.slice(1);
   });
   const numbers = remainingLines(written).flatMap(
     (line) => /^ +(\d+) {2}node1 {2}look$/.exec(line)?.[1] ?? [],
@@ -101,7 +118,7 @@ test.each([
   ['of unknown size', { TERM: 'xterm' }, 'rows 0 cols 0'],
 ])('a terminal that is %s gets plain lines', async (_, env, size) => {
   const deploy = async function* () {
-    yield* messages;
+    yield* deployProgress;
   };
   const written = await onTerminal(env, deploy, size);
   expect(written).not.toContain('\u001b');

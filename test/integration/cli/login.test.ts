@@ -3,12 +3,12 @@ import { readdir, readFile, rm, stat } from 'node:fs/promises';
 import { execa } from 'execa';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { saveCluster } from '../../../src/cli/clusters.ts';
-import { whoAmI } from '../../../src/handlers/access/users.ts';
+import { whoAmIHandler } from '../../../src/handlers/access/users.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
-import { memoryOf } from '../../support/memory.ts';
+import { fakeMemory } from '../../support/memory.ts';
 import { createCertificates, createCleanup, startServer } from '../peer/support.ts';
-import { createPeople, type People } from '../rpc/tokens.ts';
-import { certificates, main, useCertificates } from './runs.ts';
+import { createTestUsers, type TestUsers } from '../rpc/tokens.ts';
+import { certificates, cliPath, useCertificates } from './runs.ts';
 
 useCertificates();
 const cleanup = createCleanup();
@@ -16,7 +16,7 @@ afterEach(() => cleanup.run());
 
 let home: string;
 let node: TlsMaterial;
-let people: People;
+let people: TestUsers;
 let token: string;
 beforeEach(async () => {
   home = certificates.dir('home');
@@ -24,7 +24,7 @@ beforeEach(async () => {
   vi.stubEnv('HOME', home);
   await rm(certificates.dir('node5'), { recursive: true, force: true });
   node = await certificates.of('node5');
-  people = createPeople(node.ca);
+  people = createTestUsers(node.ca);
   token = people.tokenFor({ name: 'bob', role: 'viewer' });
 });
 
@@ -33,7 +33,7 @@ async function startPeer(tls = node): Promise<string> {
   const Apps = async (_: unknown, { caller }: { caller: { name: string } }) => ({
     apps: [{ name: `app-of-${caller.name}` }],
   });
-  const WhoAmI = whoAmI({ memory: memoryOf({}) });
+  const WhoAmI = whoAmIHandler({ memory: fakeMemory({}) });
   const served = await startServer(tls, { Cluster: { Apps, WhoAmI } }, people.admission);
   cleanup.add(() => served.stop(0));
   return `127.0.0.1:${served.port}`;
@@ -41,7 +41,7 @@ async function startPeer(tls = node): Promise<string> {
 
 /** Runs the CLI as on a laptop without any certificate. */
 function runCli(args: string[], { input = '', ...env }: Record<string, string> = {}) {
-  return execa(process.execPath, [main, ...args], {
+  return execa(process.execPath, [cliPath, ...args], {
     env: { PATH: '/usr/bin:/bin', HOME: home, ...env },
     extendEnv: false,
     reject: false,
@@ -90,7 +90,7 @@ describe('covey login', () => {
 
   test('does not echo the token at its prompt', async () => {
     const peer = await startPeer();
-    const command = `${process.execPath} ${main} login ${peer}`;
+    const command = `${process.execPath} ${cliPath} login ${peer}`;
     const env = { PATH: '/usr/bin:/bin', HOME: home, TERM: 'dumb' };
     const running = execa('script', ['-qec', command, '/dev/null'], {
       env,
@@ -109,7 +109,7 @@ describe('covey login', () => {
     ['Ctrl-C', '\u0003'],
     ['Ctrl-D', '\u0004'],
   ])('exits with 130 on %s at the prompt', async (_, key) => {
-    const command = `${process.execPath} ${main} login 127.0.0.1:1`;
+    const command = `${process.execPath} ${cliPath} login 127.0.0.1:1`;
     const env = { PATH: '/usr/bin:/bin', HOME: home, TERM: 'dumb' };
     const options = { env, extendEnv: false, timeout: 20_000, reject: false };
     const running = execa('script', ['-qec', command, '/dev/null'], options);
@@ -141,7 +141,7 @@ describe('covey login', () => {
     ['a truncated token', () => token.slice(3), 65, 'The token is incomplete or is not a covey token.'],
     [
       'a token that is no longer valid',
-      () => createPeople(node.ca).tokenFor({ name: 'bob', role: 'viewer' }),
+      () => createTestUsers(node.ca).tokenFor({ name: 'bob', role: 'viewer' }),
       ...([77, 'rejected the token.'] as const),
     ],
   ])('rejects %s and saves nothing', async (_, input, exitCode, message) => {

@@ -3,7 +3,7 @@ import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import type { LogsEvent } from '../../../src/generated/covey/v1/LogsEvent.ts';
 import type { LogsRequest__Output } from '../../../src/generated/covey/v1/LogsRequest.ts';
-import { at, certificates, covey, main, start, useCertificates } from './runs.ts';
+import { certificates, cliPath, covey, peerArgs, startFakePeer, useCertificates } from './runs.ts';
 
 useCertificates();
 
@@ -28,13 +28,13 @@ const events = [
 /** Starts a peer that streams these events and records its requests. */
 async function startLogsPeer(replies = events) {
   const requests: LogsRequest__Output[] = [];
-  const served = await start({
+  const served = await startFakePeer({
     async *Logs(request) {
       requests.push(request);
       yield* replies;
     },
   });
-  return { requests, peer: at(served) };
+  return { requests, peer: peerArgs(served) };
 }
 
 test('prints each line unchanged to standard output, prefixed with its service', async () => {
@@ -85,7 +85,7 @@ test('sends all options, and prints timestamps with -t', async () => {
 
 test('passes bytes through unchanged if the output is not a terminal', async () => {
   const { peer } = await startLogsPeer([event('web', '', { line: Buffer.from([0xff, 0x00, 0x41]) })]);
-  const { stdout } = await execa(process.execPath, [main, 'logs', 'shop', ...peer], {
+  const { stdout } = await execa(process.execPath, [cliPath, 'logs', 'shop', ...peer], {
     env: { PATH: '/usr/bin:/bin', COVEY_TLS_DIR: certificates.dir('alice') },
     encoding: 'buffer',
     stdin: 'ignore',
@@ -96,7 +96,7 @@ test('passes bytes through unchanged if the output is not a terminal', async () 
 
 test('colours the services and removes control sequences on a terminal', async () => {
   const { peer } = await startLogsPeer();
-  const command = [process.execPath, main, 'logs', 'shop', ...peer].join(' ');
+  const command = [process.execPath, cliPath, 'logs', 'shop', ...peer].join(' ');
   const onTerminal = (env: Record<string, string>) =>
     execa('script', ['-qec', command, '/dev/null'], {
       env: { PATH: '/usr/bin:/bin', COVEY_TLS_DIR: certificates.dir('alice'), TERM: 'xterm', ...env },
@@ -111,14 +111,14 @@ test('colours the services and removes control sequences on a terminal', async (
 
 test('Ctrl-C stops --follow without an error, and cancels the call on the peer', async () => {
   const cancelled = Promise.withResolvers<void>();
-  const served = await start({
+  const served = await startFakePeer({
     async *Logs(_, { signal }) {
       yield event('web', 'one');
       await new Promise((resolve) => signal.addEventListener('abort', resolve));
       cancelled.resolve();
     },
   });
-  const following = covey(['logs', 'shop', '--follow', ...at(served)]);
+  const following = covey(['logs', 'shop', '--follow', ...peerArgs(served)]);
   await once(following.stdout, 'data');
   following.kill('SIGINT');
   expect(await following).toMatchObject({ exitCode: 130, stdout: 'web | one', stderr: '' });

@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest';
 import type { MigrateRequest__Output as MigrateRequest } from '../../../src/generated/covey/v1/MigrateRequest.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { at, covey, plan, start, useCertificates } from './runs.ts';
+import { covey, peerArgs, plan, startFakePeer, useCertificates } from './runs.ts';
 
 useCertificates();
 
 describe('covey migrate', () => {
   async function startMigratePeer() {
     const requests: MigrateRequest[] = [];
-    const served = await start({
+    const served = await startFakePeer({
       async *Migrate(request) {
         requests.push(request);
         yield { plan: { ...plan, operation: 'migrate', warnings: ['q_db gets what p_db holds.'] } };
@@ -30,7 +30,7 @@ describe('covey migrate', () => {
   test('sends all options, and prints the safety snapshot', async () => {
     const { served, requests } = await startMigratePeer();
     const options = ['--no-update', '--wait', '--yes', '--request-id', 'r1'];
-    const { stdout, exitCode } = await covey(['migrate', 'p', 'q', ...options, ...at(served)]);
+    const { stdout, exitCode } = await covey(['migrate', 'p', 'q', ...options, ...peerArgs(served)]);
     expect([exitCode, stdout.split('\n').at(-1)]).toEqual([0, 'saved snapshot q_db@x@+before-migrate']);
     expect(requests).toEqual([{ ...baseRequest, noUpdate: true, wait: true, requestId: 'r1' }]);
   });
@@ -38,7 +38,7 @@ describe('covey migrate', () => {
   test('accepts REPO#BRANCH for both apps, and prints the plan with --plan', async () => {
     const { served, requests } = await startMigratePeer();
     const apps = ['https://h/shop.git#p', 'https://h/shop.git#feature/q#1'];
-    const { stdout } = await covey(['migrate', ...apps, '--plan', ...at(served)]);
+    const { stdout } = await covey(['migrate', ...apps, '--plan', ...peerArgs(served)]);
     expect(stdout).toContain('warning: q_db gets what p_db holds.');
     const refOf = (branch: string) => ({ name: '', repo: 'https://h/shop.git', branch });
     const source = refOf('p');
@@ -48,7 +48,7 @@ describe('covey migrate', () => {
 
   test('fails without a terminal unless --yes is passed', async () => {
     const { served, requests } = await startMigratePeer();
-    expect(await covey(['migrate', 'p', 'q', ...at(served)])).toMatchObject({
+    expect(await covey(['migrate', 'p', 'q', ...peerArgs(served)])).toMatchObject({
       exitCode: 65,
       stderr: expect.stringMatching(/Cannot ask for confirmation/),
     });
@@ -58,7 +58,7 @@ describe('covey migrate', () => {
 
 test('if copying the data fails, a preview still follows its branch and the hint shows how to copy it', async () => {
   const calls: string[] = [];
-  const served = await start({
+  const served = await startFakePeer({
     Apps: async () => ({
       apps: [{ name: 'shop', repo: 'r', branch: 'b', master: 'n', volumes: ['shop_db'] }],
     }),
@@ -76,7 +76,7 @@ test('if copying the data fails, a preview still follows its branch and the hint
       throw new CoveyError('locked', 'shop is being deployed');
     },
   });
-  const { exitCode, stderr } = await covey(['preview', 'shop', 'cart', ...at(served)]);
+  const { exitCode, stderr } = await covey(['preview', 'shop', 'cart', ...peerArgs(served)]);
   expect(calls).toEqual(['Deploy', 'Follow shop_cart.11111', 'Migrate']);
   expect(stderr).toContain(
     'Preview shop_cart.11111 is running, but copying the data of shop failed: shop is being deployed',

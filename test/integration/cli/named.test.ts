@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { at, covey, plan, start, useCertificates } from './runs.ts';
+import { covey, peerArgs, plan, startFakePeer, useCertificates } from './runs.ts';
 
 useCertificates();
 
@@ -14,7 +14,7 @@ const apps = [
 /** Starts a peer that records which apps the commands request. */
 async function startRecordingPeer() {
   const requested: string[] = [];
-  const served = await start({
+  const served = await startFakePeer({
     Apps: async () => ({ apps }),
     async *Logs({ app }) {
       requested.push(app);
@@ -33,7 +33,7 @@ async function startRecordingPeer() {
       return {};
     },
   });
-  return { requested, run: (...args: string[]) => covey([...args, ...at(served)]) };
+  return { requested, run: (...args: string[]) => covey([...args, ...peerArgs(served)]) };
 }
 
 test.each([

@@ -2,8 +2,8 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { knownPeers } from '../../../src/cli/options.ts';
-import { silentPort } from '../peer/silent-port.ts';
+import { loadCachedPeers } from '../../../src/cli/options.ts';
+import { unresponsivePort } from '../peer/silent-port.ts';
 import { createCleanup, startServer } from '../peer/support.ts';
 import { certificates, covey, useCertificates } from './runs.ts';
 
@@ -48,13 +48,13 @@ test('the CLI exits promptly after it falls back from a machine that does not re
   const tls = await certificates.of('node3');
   const served = await startServer(tls, { Cluster: { Apps: async () => ({ apps: [] }) } });
   cleanup.add(() => served.stop(0));
-  const off = `127.0.0.1:${await silentPort(cleanup)}`;
+  const off = `127.0.0.1:${await unresponsivePort(cleanup)}`;
   const result = await covey(['apps', '--peer', off, '--peer', `127.0.0.1:${served.port}`]);
   expect(result).toMatchObject({ exitCode: 0, stdout: 'No apps.', timedOut: false });
 });
 
 test('there are no cached peers if the cache file is missing or unreadable', async () => {
-  expect(await knownPeers(state)).toEqual([]);
+  expect(await loadCachedPeers(state)).toEqual([]);
   await writeFile(join(state, 'routes.json'), '{"members": [{"name"');
-  expect(await knownPeers(state)).toEqual([]);
+  expect(await loadCachedPeers(state)).toEqual([]);
 });

@@ -5,9 +5,9 @@ import { execa } from 'execa';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { PushInput__Output as PushInput } from '../../../src/generated/covey/v1/PushInput.ts';
 import type { PushThere } from '../../../src/generated/covey/v1/PushThere.ts';
-import { run } from '../../../src/lib/command.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { at, certificates, main, start, useCertificates } from './runs.ts';
+import { certificates, cliPath, peerArgs, startFakePeer, useCertificates } from './runs.ts';
 
 useCertificates();
 
@@ -19,7 +19,7 @@ afterEach(() => rm(directory, { recursive: true }));
 
 const git = async (...args: string[]) => {
   const identity = ['-c', 'user.name=a', '-c', 'user.email=a@example.com'];
-  return (await run('git', [...identity, ...args], { cwd: directory })).stdout.trim();
+  return (await runCommand('git', [...identity, ...args], { cwd: directory })).stdout.trim();
 };
 
 async function commit(text = 'one'): Promise<string> {
@@ -31,17 +31,11 @@ async function commit(text = 'one'): Promise<string> {
 }
 
 /** Starts a peer that has the commit in `there` and accepts at most `maxBytes`. */
-async function startPushPeer({
-  there = {},
-  maxBytes = 1e9,
-}: {
-  there?: PushThere;
-  maxBytes?: number;
-} = {}) {
+async function startPushPeer({ there = {}, maxBytes = 1e9 }: { there?: PushThere; maxBytes?: number } = {}) {
   const requests: PushInput['start'][] = [];
   const deployed: string[] = [];
   let bytes = 0;
-  const served = await start({
+  const served = await startFakePeer({
     Push: async function* (inputs) {
       for await (const { start: first, pack } of inputs) {
         if (first) requests.push(first);
@@ -58,7 +52,7 @@ async function startPushPeer({
     },
   });
   const push = (cwd: string, ...args: string[]) =>
-    execa(process.execPath, [main, 'push', ...args, ...at(served)], {
+    execa(process.execPath, [cliPath, 'push', ...args, ...peerArgs(served)], {
       cwd,
       env: { PATH: '/usr/bin:/bin', HOME: directory, COVEY_TLS_DIR: certificates.dir('alice') },
       extendEnv: false,
@@ -165,7 +159,7 @@ it('requires --name if no name can be derived from the directory', async () => {
   const { push, requests } = await startPushPeer();
   await commit();
   const odd = join(directory, '___');
-  await run('git', ['clone', '-q', directory, odd]);
+  await runCommand('git', ['clone', '-q', directory, odd]);
   const { stderr } = await push(odd);
   expect(stderr).toBe(
     `covey: Cannot derive an app name from the directory ${odd}.\nSpecify a name with \`--name NAME\`.`,

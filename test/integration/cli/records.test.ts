@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { DisputedRecord } from '../../../src/generated/covey/v1/DisputedRecord.ts';
-import { at, covey, start, useCertificates } from './runs.ts';
+import { covey, peerArgs, startFakePeer, useCertificates } from './runs.ts';
 
 useCertificates();
 
@@ -17,14 +17,14 @@ const conflicts: DisputedRecord[] = [
 /** Starts a peer that has these conflicts and records the requests to resolve them. */
 async function startRecordsPeer(records = conflicts) {
   const requests: unknown[] = [];
-  const served = await start({
+  const served = await startFakePeer({
     Records: async () => ({ records }),
     SettleRecords: async ({ apps, accept }) => {
       requests.push({ apps, accept });
       return { records: records.filter(({ app = '' }) => apps.includes(app)) };
     },
   });
-  return { requests, run: (...args: string[]) => covey(['records', ...args, ...at(served)]) };
+  return { requests, run: (...args: string[]) => covey(['records', ...args, ...peerArgs(served)]) };
 }
 
 test('lists the conflicts, and exits with 1 only if there are any', async () => {

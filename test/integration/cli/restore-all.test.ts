@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { RestoreRequest__Output as RestoreRequest } from '../../../src/generated/covey/v1/RestoreRequest.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { at, covey, start, useCertificates } from './runs.ts';
+import { covey, peerArgs, startFakePeer, useCertificates } from './runs.ts';
 
 useCertificates();
 
@@ -21,7 +21,7 @@ const backup = (app: string, node: string) => ({
  */
 async function startCluster() {
   const requests: Pick<RestoreRequest, 'app' | 'master' | 'fromBackup' | 'at'>[] = [];
-  const served = await start({
+  const served = await startFakePeer({
     Apps: async () => ({ apps: [{ name: 'wiki', master: 'n2' }] }),
     Nodes: async () => ({
       nodes: [
@@ -42,7 +42,7 @@ async function startCluster() {
       yield { outcome: { app, generation: 7 } };
     },
   });
-  return { peer: at(served), requests };
+  return { peer: peerArgs(served), requests };
 }
 
 test('restores all missing apps, even if one of them fails', async () => {
@@ -81,7 +81,7 @@ test("--at selects the backup, and the plan shows that backup's time", async () 
 test('--consul restores the planned backup, and replaces differing entries only with --overwrite', async () => {
   const requests: { id: string; planOnly: boolean; overwrite: boolean }[] = [];
   const part = { kind: 'user', name: 'anna', differs: true, about: 'viewer' };
-  const served = await start({
+  const served = await startFakePeer({
     RestoreCluster: async ({ id, planOnly, overwrite }) => {
       requests.push({ id, planOnly, overwrite });
       const parts = [part, { ...part, name: 'bob', differs: false }, { kind: 'app', name: 'shop' }];
@@ -89,7 +89,7 @@ test('--consul restores the planned backup, and replaces differing entries only 
     },
   });
   const restore = (...args: string[]) =>
-    covey(['restore', '--consul', '--from-backup', '--yes', ...args, ...at(served)]);
+    covey(['restore', '--consul', '--from-backup', '--yes', ...args, ...peerArgs(served)]);
   const { stdout } = await restore();
   expect(stdout).toMatch(/user +anna +stays +viewer\nuser +bob +will be restored +viewer\n/);
   expect(stdout).toContain('are not changed. Pass `--overwrite` to replace them.');

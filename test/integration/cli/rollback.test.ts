@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import type { RollbackRequest__Output as RollbackRequest } from '../../../src/generated/covey/v1/RollbackRequest.ts';
-import type { Handlers } from '../../../src/rpc/handler.ts';
+import type { RpcHandlers } from '../../../src/rpc/handler.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
 import { createCertificates, createCleanup, startServer } from '../peer/support.ts';
 
@@ -22,7 +22,7 @@ const cleanup = createCleanup();
 afterEach(() => cleanup.run());
 
 /** Starts a fake peer, and returns the CLI arguments that connect to it. */
-async function startPeer(Cluster: Partial<Handlers['Cluster']>): Promise<string[]> {
+async function startPeer(Cluster: Partial<RpcHandlers['Cluster']>): Promise<string[]> {
   const served = await startServer(node1, { Cluster });
   cleanup.add(() => served.stop(0));
   return ['--peer', `127.0.0.1:${served.port}`];

@@ -2,17 +2,17 @@ import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
 import { afterAll, afterEach, beforeAll, vi } from 'vitest';
 import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
-import type { Handlers } from '../../../src/rpc/handler.ts';
-import type { Served } from '../../../src/rpc/server.ts';
+import type { RpcHandlers } from '../../../src/rpc/handler.ts';
+import type { RpcServer } from '../../../src/rpc/server.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
 import { createCertificates, createCleanup, startServer } from '../peer/support.ts';
 
-export const main = fileURLToPath(new URL('../../../bin/covey', import.meta.url));
+export const cliPath = fileURLToPath(new URL('../../../bin/covey', import.meta.url));
 export let certificates: Awaited<ReturnType<typeof createCertificates>>;
 let node1: TlsMaterial;
 const cleanup = createCleanup();
 
-export async function start(Cluster: Partial<Handlers['Cluster']>): Promise<Served> {
+export async function startFakePeer(Cluster: Partial<RpcHandlers['Cluster']>): Promise<RpcServer> {
   const served = await startServer(node1, { Cluster });
   cleanup.add(() => served.stop(0));
   return served;
@@ -20,7 +20,7 @@ export async function start(Cluster: Partial<Handlers['Cluster']>): Promise<Serv
 
 /** Runs the CLI as alice, without inheriting any variable from the test's environment. */
 export function covey(args: string[], env: Record<string, string> = {}) {
-  return execa(process.execPath, [main, ...args], {
+  return execa(process.execPath, [cliPath, ...args], {
     env: { PATH: '/usr/bin:/bin', COVEY_TLS_DIR: certificates.dir('alice'), ...env },
     extendEnv: false,
     reject: false,
@@ -29,8 +29,8 @@ export function covey(args: string[], env: Record<string, string> = {}) {
   });
 }
 
-export const at = (served: Served) => ['--peer', `127.0.0.1:${served.port}`];
-export const shop = ['https://git.example.com/shop', 'master'];
+export const peerArgs = (served: RpcServer) => ['--peer', `127.0.0.1:${served.port}`];
+export const shopRepoAndBranch = ['https://git.example.com/shop', 'master'];
 
 export const plan = {
   app: 'shop_master.ddb14',
@@ -41,7 +41,7 @@ export const plan = {
   ],
 };
 
-export const messages: Progress[] = [
+export const deployProgress: Progress[] = [
   { plan },
   {
     step: {

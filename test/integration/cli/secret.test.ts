@@ -1,7 +1,7 @@
 import { execa } from 'execa';
 import { expect, it } from 'vitest';
 import type { SetSecretRequest__Output as SetSecretRequest } from '../../../src/generated/covey/v1/SetSecretRequest.ts';
-import { at, certificates, main, start, useCertificates } from './runs.ts';
+import { certificates, cliPath, peerArgs, startFakePeer, useCertificates } from './runs.ts';
 
 useCertificates();
 
@@ -11,7 +11,7 @@ const VALUE = 'correct horse\n';
 /** Starts a peer that records the SetSecret requests. */
 async function startSecretPeer() {
   const requests: SetSecretRequest[] = [];
-  const served = await start({
+  const served = await startFakePeer({
     SetSecret: async (request) => {
       requests.push(request);
       return { app, services: ['web', 'db'], repo: 'https://git.example.com/shop', branch: 'master' };
@@ -25,7 +25,7 @@ async function startSecretPeer() {
     env: { PATH: '/usr/bin:/bin', COVEY_TLS_DIR: certificates.dir('alice') },
   });
   const set = (input: string | Uint8Array, ...args: string[]) =>
-    execa(process.execPath, [main, 'secret', 'set', ...args, ...at(served)], settings(input));
+    execa(process.execPath, [cliPath, 'secret', 'set', ...args, ...peerArgs(served)], settings(input));
   return { requests, served, settings, set };
 }
 
@@ -72,7 +72,7 @@ it.each([
 
 it('prompts for the value on a terminal, and reads one line', async () => {
   const { requests, served, settings } = await startSecretPeer();
-  const command = [process.execPath, main, 'secret', 'set', app, 'key', ...at(served)].join(' ');
+  const command = [process.execPath, cliPath, 'secret', 'set', app, 'key', ...peerArgs(served)].join(' ');
   const { stdout, exitCode } = await execa(
     'script',
     ['-qec', command, '/dev/null'],

@@ -2,8 +2,8 @@ import { chmod, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { authorityDir, makeAuthority } from '../../../src/cli/cluster/authority.ts';
-import { secure } from '../../../src/cli/cluster/secure.ts';
+import { clusterCaDir, createClusterCa } from '../../../src/cli/cluster/authority.ts';
+import { secureCluster } from '../../../src/cli/cluster/secure.ts';
 import { saveCluster } from '../../../src/cli/clusters.ts';
 import { asCoveyError } from '../../../src/lib/errors.ts';
 
@@ -67,7 +67,7 @@ async function createMachines(...names: string[]): Promise<void> {
 }
 
 const secureMachines = (...names: string[]) =>
-  secure(
+  secureCluster(
     names.map((name) => `root@${name}`),
     { json: false },
     signal,
@@ -100,7 +100,7 @@ it("does not restart the next node's Consul until the previous one is healthy", 
   const findings = [CONSUL_OPEN, { check: 'consul', state: 'error', found: 'no leader' }];
   await writeFile(machinePath('a', 'after'), JSON.stringify({ findings }));
   const targets = ['root@a', 'root@b'];
-  await expect(secure(targets, { json: false, timeoutMs: 1 }, signal)).rejects.toMatchObject({
+  await expect(secureCluster(targets, { json: false, timeoutMs: 1 }, signal)).rejects.toMatchObject({
     code: 'timeout',
     message: 'Step "a ready" failed: Consul is still unhealthy after its restart:\n  consul: no leader',
   });
@@ -109,8 +109,8 @@ it("does not restart the next node's Consul until the previous one is healthy", 
 
 it('updates the locally stored settings for nodes that are added later', async () => {
   await createMachines('a');
-  const dir = authorityDir('office');
-  const ca = await makeAuthority(dir, '10.0.0.1', '');
+  const dir = clusterCaDir('office');
+  const ca = await createClusterCa(dir, '10.0.0.1', '');
   await saveCluster({ name: 'office', peers: ['10.0.0.1:7700'], keys: await ca.operator() });
   // Earlier versions did not store this setting.
   const before = (await readFile(join(dir, 'node.env'), 'utf8')).replace('CONSUL=closed\n', '');

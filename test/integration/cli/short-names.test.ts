@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import type { Handlers } from '../../../src/rpc/handler.ts';
-import { at, covey, start, useCertificates } from './runs.ts';
+import type { RpcHandlers } from '../../../src/rpc/handler.ts';
+import { covey, peerArgs, startFakePeer, useCertificates } from './runs.ts';
 import { appParameters } from './short-name-cases.ts';
 
 useCertificates();
@@ -34,7 +34,7 @@ async function run(line: string, deployed: ReturnType<typeof app>[], removed: st
     yield select(request.app);
   }
   const rows = removed.map((name) => ({ app: name }));
-  const handlers: Partial<Handlers['Cluster']> = {
+  const handlers: Partial<RpcHandlers['Cluster']> = {
     App: call,
     Follow: call,
     Maintenance: call,
@@ -75,7 +75,7 @@ async function run(line: string, deployed: ReturnType<typeof app>[], removed: st
       yield { exitCode: 0 };
     },
   };
-  const result = await covey([...line.split(' '), '--json', ...at(await start(handlers))]);
+  const result = await covey([...line.split(' '), '--json', ...peerArgs(await startFakePeer(handlers))]);
   // The plan of a drill sends no request about the app.
   if (line.startsWith('drill') && result.exitCode === 0) select(JSON.parse(result.stdout).app);
   return { exitCode: result.exitCode, stderr: result.stderr, selected };
@@ -130,7 +130,7 @@ describe('messages', () => {
   const full = message(shop.name, 'shopmasterddb14_data');
   const short = message('shop', 'data');
   const serve = () =>
-    start({
+    startFakePeer({
       Apps: async () => ({ apps: [shop] }),
       App: async () => ({ app: shop, problems: [full] }),
       async *Snapshot() {
@@ -146,7 +146,7 @@ describe('messages', () => {
     });
 
   test('have short names, except in the plan heading and the last progress line', async () => {
-    const { stdout } = await covey(['snapshot', shop.name, ...at(await serve())]);
+    const { stdout } = await covey(['snapshot', shop.name, ...peerArgs(await serve())]);
     for (const text of [
       `Plan: snapshot ${shop.name}\n`,
       'stop shop\n',
@@ -157,7 +157,7 @@ describe('messages', () => {
   });
 
   test('have short names in problems and errors', async () => {
-    const peer = at(await serve());
+    const peer = peerArgs(await serve());
     expect((await covey(['app', shop.name, ...peer])).stdout).toContain(short);
     expect(await covey(['releases', shop.name, ...peer])).toMatchObject({
       exitCode: 72,
@@ -166,7 +166,7 @@ describe('messages', () => {
   });
 
   test('keep the full names with --json', async () => {
-    const peer = at(await serve());
+    const peer = peerArgs(await serve());
     expect((await covey(['app', 'shop', '--json', ...peer])).stdout).toContain(full);
     expect((await covey(['releases', 'shop', '--json', ...peer])).stderr).toContain(full);
   });

@@ -1,7 +1,7 @@
 import { execa } from 'execa';
 import { describe, expect, test } from 'vitest';
 import type { RestoreRequest__Output as RestoreRequest } from '../../../src/generated/covey/v1/RestoreRequest.ts';
-import { at, certificates, covey, main, plan, start, useCertificates } from './runs.ts';
+import { certificates, cliPath, covey, peerArgs, plan, startFakePeer, useCertificates } from './runs.ts';
 
 useCertificates();
 
@@ -10,7 +10,7 @@ describe('snapshot commands', () => {
   const restorePlan = { ...plan, operation: 'restore', snapshots: chosen };
   async function startRestorePeer() {
     const requests: RestoreRequest[] = [];
-    const served = await start({
+    const served = await startFakePeer({
       async *Restore(request) {
         requests.push(request);
         yield { plan: restorePlan };
@@ -46,10 +46,10 @@ describe('snapshot commands', () => {
       '--wait',
       '--yes',
     ];
-    const { stdout, exitCode } = await covey(['restore', 'shop', ...options, ...at(served)]);
+    const { stdout, exitCode } = await covey(['restore', 'shop', ...options, ...peerArgs(served)]);
     expect(exitCode).toBe(0);
     expect(stdout.split('\n').at(-1)).toBe('saved snapshot shop_db@x@+before-restore');
-    await covey(['restore', 'shop', '--snapshot', 'a@1', '--snapshot', 'b@2', '--yes', ...at(served)]);
+    await covey(['restore', 'shop', '--snapshot', 'a@1', '--snapshot', 'b@2', '--yes', ...peerArgs(served)]);
     expect(requests).toEqual([
       { ...defaults, volumes: ['db', 'files'], at: '2h', to: 'rescue', wait: true },
       { ...defaults, snapshots: ['a@1', 'b@2'] },
@@ -58,13 +58,21 @@ describe('snapshot commands', () => {
 
   test('restore asks for confirmation, and then requests exactly the planned snapshots', async () => {
     const { served, requests } = await startRestorePeer();
-    expect(await covey(['restore', 'shop', ...at(served)])).toMatchObject({
+    expect(await covey(['restore', 'shop', ...peerArgs(served)])).toMatchObject({
       exitCode: 65,
       stderr: expect.stringMatching(/Cannot ask for confirmation/),
     });
-    await covey(['restore', 'shop', '--plan', ...at(served)]);
+    await covey(['restore', 'shop', '--plan', ...peerArgs(served)]);
     expect(requests.splice(0)).toEqual([{ ...defaults, planOnly: true }]);
-    const command = [process.execPath, main, 'restore', 'shop', '--volume', 'db', ...at(served)].join(' ');
+    const command = [
+      process.execPath,
+      cliPath,
+      'restore',
+      'shop',
+      '--volume',
+      'db',
+      ...peerArgs(served),
+    ].join(' ');
     const onTerminal = (input: string) =>
       execa('script', ['-qec', command, '/dev/null'], {
         env: { PATH: '/usr/bin:/bin', COVEY_TLS_DIR: certificates.dir('alice') },
@@ -84,7 +92,7 @@ describe('snapshot commands', () => {
 
   test('snapshot and clone send their options', async () => {
     const requests: unknown[] = [];
-    const served = await start({
+    const served = await startFakePeer({
       async *Snapshot(request) {
         requests.push(request);
         yield { outcome: { app: 'shop', generation: 7, snapshots: ['shop_db@x', 'shop_files@x'] } };
@@ -94,7 +102,7 @@ describe('snapshot commands', () => {
         yield { outcome: { app: 'shop', generation: 7 } };
       },
     });
-    const text = await covey(['snapshot', 'shop', ...at(served)]);
+    const text = await covey(['snapshot', 'shop', ...peerArgs(served)]);
     expect(text.stdout.split('\n').slice(1)).toEqual([
       'saved snapshot shop_db@x',
       'saved snapshot shop_files@x',
@@ -107,10 +115,10 @@ describe('snapshot commands', () => {
       '--stop',
       '--plan',
       '--json',
-      ...at(served),
+      ...peerArgs(served),
     ]);
     expect(JSON.parse(json.stdout)).toMatchObject({ outcome: { snapshots: ['shop_db@x', 'shop_files@x'] } });
-    await covey(['clone', 'shop', '--volume', 'db', '--to', 'trial', ...at(served)]);
+    await covey(['clone', 'shop', '--volume', 'db', '--to', 'trial', ...peerArgs(served)]);
     const common = { app: 'shop', wait: false, planOnly: false };
     expect(requests).toEqual([
       { ...common, volumes: [], stop: false },
@@ -129,20 +137,20 @@ describe('snapshot commands', () => {
       newest: true,
     };
     const problems: string[] = [];
-    const served = await start({
+    const served = await startFakePeer({
       Snapshots: async (request) => {
         requests.push(request);
         return { snapshots: [{ ...row, kind: 'plain' }], problems };
       },
     });
-    const reachable = await covey(['snapshots', 'shop', ...at(served)]);
+    const reachable = await covey(['snapshots', 'shop', ...peerArgs(served)]);
     expect(reachable).toMatchObject({ exitCode: 0, stderr: '' });
     expect(reachable.stdout.split('\n')).toEqual([
       'NODE   VOLUME   SNAPSHOT   DATE                  KIND',
       'node1  shop_db  shop_db@x  2026-03-01T00:00:00Z  plain, newest',
     ]);
     problems.push('node2: it is not alive');
-    const unreachable = await covey(['snapshots', 'shop', '--node', 'node2', '--json', ...at(served)]);
+    const unreachable = await covey(['snapshots', 'shop', '--node', 'node2', '--json', ...peerArgs(served)]);
     expect(unreachable.exitCode).toBe(1);
     expect(JSON.parse(unreachable.stdout)).toMatchObject({ snapshots: [row], problems });
     expect(requests).toEqual([

@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import type { Handlers } from '../../../src/rpc/handler.ts';
-import { at, covey, messages, plan, start, useCertificates } from './runs.ts';
+import type { RpcHandlers } from '../../../src/rpc/handler.ts';
+import { covey, deployProgress, peerArgs, plan, startFakePeer, useCertificates } from './runs.ts';
 
 useCertificates();
 
@@ -21,9 +21,9 @@ interface Operation {
 /**
  * Runs `covey ui` against a fake peer, and returns functions that call its API as a browser does.
  */
-async function startUi(Cluster: Partial<Handlers['Cluster']>, extraArgs: string[] = []) {
-  const served = await start({ async *Watch() {}, ...Cluster });
-  const running = covey(['ui', '--url', ...at(served), ...extraArgs]);
+async function startUi(Cluster: Partial<RpcHandlers['Cluster']>, extraArgs: string[] = []) {
+  const served = await startFakePeer({ async *Watch() {}, ...Cluster });
+  const running = covey(['ui', '--url', ...peerArgs(served), ...extraArgs]);
   onTestFinished(() => void running.kill('SIGKILL'));
   const address = new URL(String((await running[Symbol.asyncIterator]().next()).value));
   const key = address.hash.slice(1);
@@ -114,13 +114,13 @@ test('rejects API requests without the key, and requests for another host name',
 });
 
 test('opens the browser with a page that only the user can read, not with the key', async () => {
-  const served = await start({ async *Watch() {} });
+  const served = await startFakePeer({ async *Watch() {} });
   const home = await mkdtemp(join(tmpdir(), 'covey-home-'));
   onTestFinished(() => rm(home, { recursive: true }));
   // Like a browser that stays open: covey must neither wait for it nor stop it.
   const browser = '#!/bin/sh\necho "$@ $$" >$HOME/asked.new; mv $HOME/asked.new $HOME/asked; exec sleep 60\n';
   await writeFile(join(home, 'xdg-open'), browser, { mode: 0o755 });
-  const running = covey(['ui', ...at(served)], { HOME: home, PATH: `${home}:/usr/bin:/bin` });
+  const running = covey(['ui', ...peerArgs(served)], { HOME: home, PATH: `${home}:/usr/bin:/bin` });
   onTestFinished(() => void running.kill('SIGKILL'));
   const address = String((await running[Symbol.asyncIterator]().next()).value);
   const page = join(home, `covey-ui-${new URL(address).port}.html`);
@@ -156,9 +156,9 @@ test.each([
     },
     async *Deploy({ requestId }) {
       receivedId = requestId;
-      yield messages[0] ?? {};
+      yield deployProgress[0] ?? {};
       await resume.promise;
-      yield* messages.slice(1);
+      yield* deployProgress.slice(1);
     },
   });
   const [{ reply }] = await lines('begin', { method: 'Deploy', request: { repo: 'r', branch: 'b' } });
@@ -187,7 +187,7 @@ test.each([
 test('cancels an operation on request, and lists it with its error until it is dismissed', async () => {
   const { lines, until, idsOf } = await startUi({
     async *Deploy(_, { signal }) {
-      yield messages[0] ?? {};
+      yield deployProgress[0] ?? {};
       await new Promise((resolve) => signal.addEventListener('abort', resolve));
     },
   });
@@ -206,8 +206,8 @@ test('cancels an operation on request, and lists it with its error until it is d
 });
 
 test('switches to another peer if the current one stops', async () => {
-  const other = await start({ Apps: async () => ({ apps: [{ name: 'by-the-other' }] }) });
-  const { lines, served } = await startUi({ Apps: async () => ({ apps: [] }) }, at(other));
+  const other = await startFakePeer({ Apps: async () => ({ apps: [{ name: 'by-the-other' }] }) });
+  const { lines, served } = await startUi({ Apps: async () => ({ apps: [] }) }, peerArgs(other));
   expect(await lines('Apps', {})).toMatchObject([{ reply: { apps: [] } }]);
   await served.stop(0);
   await expect
@@ -217,12 +217,14 @@ test('switches to another peer if the current one stops', async () => {
 
 test('reports a port that is in use or invalid', async () => {
   const { address, served } = await startUi({});
-  const { exitCode, stderr } = await covey(['ui', '--url', '--port', address.port, ...at(served)]);
+  const { exitCode, stderr } = await covey(['ui', '--url', '--port', address.port, ...peerArgs(served)]);
   expect({ exitCode, stderr }).toEqual({
     exitCode: 69,
     stderr: expect.stringContaining(`Cannot serve the web UI at 127.0.0.1:${address.port}: `),
   });
-  expect((await covey(['ui', '--port', '0', ...at(served)])).stderr).toContain('"0" is not a valid port');
+  expect((await covey(['ui', '--port', '0', ...peerArgs(served)])).stderr).toContain(
+    '"0" is not a valid port',
+  );
 });
 
 test("follows another user's operation by its ID until it fails", async () => {
@@ -230,7 +232,7 @@ test("follows another user's operation by its ID until it fails", async () => {
   const { lines } = await startUi({
     async *Steps(request) {
       requests.push(request);
-      yield* messages;
+      yield* deployProgress;
       throw new CoveyError('failed', 'The build fails');
     },
   });

@@ -1,27 +1,37 @@
 import { expect } from 'vitest';
-import type { Handlers } from '../../../src/rpc/handler.ts';
-import { at, covey, messages, plan, shop, start } from './runs.ts';
+import type { RpcHandlers } from '../../../src/rpc/handler.ts';
+import { covey, deployProgress, peerArgs, plan, shopRepoAndBranch, startFakePeer } from './runs.ts';
 
 /** A command's arguments, the fake peer's handlers, and the expected last line of JSON output. */
 interface Case {
   readonly args: readonly string[];
-  readonly handlers: Partial<Handlers['Cluster']>;
+  readonly handlers: Partial<RpcHandlers['Cluster']>;
   readonly lastLine: object;
 }
 
 async function* operation() {
-  yield* messages;
+  yield* deployProgress;
 }
-export const done = { outcome: { app: plan.app, deployId: 'id-1', generation: 42, silentNodes: ['node3'] } };
+export const deployOutcome = {
+  outcome: { app: plan.app, deployId: 'id-1', generation: 42, silentNodes: ['node3'] },
+};
 
 /** A test case for each command that calls a peer. */
-export const asking: Record<string, Case> = {
-  deploy: { args: [...shop, '--master', 'node1'], handlers: { Deploy: operation }, lastLine: done },
-  destroy: { args: [...shop, '--yes'], handlers: { Destroy: operation }, lastLine: done },
+export const commandCases: Record<string, Case> = {
+  deploy: {
+    args: [...shopRepoAndBranch, '--master', 'node1'],
+    handlers: { Deploy: operation },
+    lastLine: deployOutcome,
+  },
+  destroy: {
+    args: [...shopRepoAndBranch, '--yes'],
+    handlers: { Destroy: operation },
+    lastLine: deployOutcome,
+  },
   move: {
     args: ['shop', '--to', 'node2'],
     handlers: { Apps: async () => ({ apps: [{ name: 'shop', master: 'node1' }] }), Deploy: operation },
-    lastLine: done,
+    lastLine: deployOutcome,
   },
   drain: {
     args: ['n', '--yes'],
@@ -54,7 +64,7 @@ export const asking: Record<string, Case> = {
   update: {
     args: ['shop'],
     handlers: { Apps: async () => ({ apps: [{ name: 'shop', repo: 'r', branch: 'b' }] }), Deploy: operation },
-    lastLine: done,
+    lastLine: deployOutcome,
   },
   follow: {
     args: ['shop', '--webhook'],
@@ -68,15 +78,15 @@ export const asking: Record<string, Case> = {
       Deploy: operation,
       Follow: async () => ({}),
     },
-    lastLine: done,
+    lastLine: deployOutcome,
   },
   secret: {
     args: ['list', 'shop'],
     handlers: { Secrets: async () => ({ app: 'shop', secrets: [{ name: 'key', changed: 1, by: 'alice' }] }) },
     lastLine: { app: 'shop', secrets: [{ name: 'key', changed: 1, by: 'alice', services: [] }] },
   },
-  backup: { args: ['shop'], handlers: { Backup: operation }, lastLine: done },
-  verify: { args: ['shop'], handlers: { ProveBackup: operation }, lastLine: done },
+  backup: { args: ['shop'], handlers: { Backup: operation }, lastLine: deployOutcome },
+  verify: { args: ['shop'], handlers: { ProveBackup: operation }, lastLine: deployOutcome },
   backups: {
     args: [],
     handlers: { Backups: async () => ({ backups: [{ app: 'shop', id: 'a', at: 1, node: 'n' }] }) },
@@ -110,7 +120,14 @@ export const asking: Record<string, Case> = {
         yield { kind: 'node.back', at: 1, node: 'node2', text: 'node2 is back', details: { a: 'b' } };
       },
     },
-    lastLine: { kind: 'node.back', at: 1, app: '', node: 'node2', text: 'node2 is back', details: { a: 'b' } },
+    lastLine: {
+      kind: 'node.back',
+      at: 1,
+      app: '',
+      node: 'node2',
+      text: 'node2 is back',
+      details: { a: 'b' },
+    },
   },
   logs: {
     args: ['shop'],
@@ -119,7 +136,14 @@ export const asking: Record<string, Case> = {
         yield { service: 'web', container: 'shop-web-1', stream: 'STDERR', line: Buffer.from('oh') };
       },
     },
-    lastLine: { service: 'web', container: 'shop-web-1', stream: 'STDERR', time: '', line: 'oh', partial: false },
+    lastLine: {
+      service: 'web',
+      container: 'shop-web-1',
+      stream: 'STDERR',
+      time: '',
+      line: 'oh',
+      partial: false,
+    },
   },
   exec: {
     args: ['shop', 'ls'],
@@ -145,11 +169,19 @@ export const asking: Record<string, Case> = {
     handlers: { Snapshots: async () => ({}) },
     lastLine: { snapshots: [], problems: [] },
   },
-  snapshot: { args: ['shop'], handlers: { Snapshot: operation }, lastLine: done },
-  restore: { args: ['shop', '--yes'], handlers: { Restore: operation }, lastLine: done },
-  clone: { args: ['shop', '--volume', 'db', '--to', 'x'], handlers: { Clone: operation }, lastLine: done },
-  migrate: { args: ['p', 'q', '--yes'], handlers: { Migrate: operation }, lastLine: done },
-  releases: { args: ['shop'], handlers: { Releases: async () => ({}) }, lastLine: { releases: [], problem: '' } },
+  snapshot: { args: ['shop'], handlers: { Snapshot: operation }, lastLine: deployOutcome },
+  restore: { args: ['shop', '--yes'], handlers: { Restore: operation }, lastLine: deployOutcome },
+  clone: {
+    args: ['shop', '--volume', 'db', '--to', 'x'],
+    handlers: { Clone: operation },
+    lastLine: deployOutcome,
+  },
+  migrate: { args: ['p', 'q', '--yes'], handlers: { Migrate: operation }, lastLine: deployOutcome },
+  releases: {
+    args: ['shop'],
+    handlers: { Releases: async () => ({}) },
+    lastLine: { releases: [], problem: '' },
+  },
   history: { args: [], handlers: { History: async () => ({}) }, lastLine: { operations: [], problems: [] } },
   event: {
     args: ['destroy', '{"repo":"r"}'],
@@ -161,7 +193,7 @@ export const asking: Record<string, Case> = {
     lastLine: { id: 'e-1', name: 'destroy', state: 'fired', apps: [] },
   },
   records: { args: [], handlers: { Records: async () => ({}) }, lastLine: { records: [] } },
-  rollback: { args: ['shop', '--yes'], handlers: { Rollback: operation }, lastLine: done },
+  rollback: { args: ['shop', '--yes'], handlers: { Rollback: operation }, lastLine: deployOutcome },
   render: { args: [], handlers: { Render: async () => ({ node: 'n' }) }, lastLine: { node: 'n', files: [] } },
   doctor: { args: [], handlers: { Doctor: async () => ({}) }, lastLine: { findings: [] } },
   whoami: {
@@ -179,9 +211,9 @@ export const asking: Record<string, Case> = {
 
 /** Asserts that a command prints a JSON error and exits with 72 if the peer rejects the call. */
 export async function expectErrorAsJson(command: string): Promise<void> {
-  const served = await start({});
-  const args = asking[command]?.args ?? [];
-  const { stdout, stderr, exitCode } = await covey([command, ...args, '--json', ...at(served)]);
+  const served = await startFakePeer({});
+  const args = commandCases[command]?.args ?? [];
+  const { stdout, stderr, exitCode } = await covey([command, ...args, '--json', ...peerArgs(served)]);
   expect({ stdout, exitCode }).toEqual({ stdout: '', exitCode: 72 });
   expect(JSON.parse(stderr)).toEqual({ error: { code: 'refused', message: 'not in this test' } });
 }

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { expect, test } from 'vitest';
 import type { Occurrence } from '../../../src/generated/covey/v1/Occurrence.ts';
 import type { WatchRequest__Output } from '../../../src/generated/covey/v1/WatchRequest.ts';
-import { at, covey, start, useCertificates } from './runs.ts';
+import { covey, peerArgs, startFakePeer, useCertificates } from './runs.ts';
 
 useCertificates();
 
@@ -18,7 +18,7 @@ const lost: Occurrence = {
 /** Starts a peer that sends one event, keeps the stream open, and records its requests. */
 async function startWatchPeer() {
   const requests: WatchRequest__Output[] = [];
-  const served = await start({
+  const served = await startFakePeer({
     async *Watch(request, { signal }) {
       requests.push(request);
       yield lost;
@@ -31,7 +31,7 @@ async function startWatchPeer() {
 test('prints one line per event, without control sequences, until Ctrl-C', async () => {
   const { served, requests } = await startWatchPeer();
   const args = ['shop', '--node', 'node3', '--kind', 'node', '--kind', 'app.gone'];
-  const watching = covey(['watch', ...args, ...at(served)]);
+  const watching = covey(['watch', ...args, ...peerArgs(served)]);
   await once(watching.stdout, 'data');
   watching.kill('SIGINT');
   expect(await watching).toMatchObject({
@@ -44,7 +44,7 @@ test('prints one line per event, without control sequences, until Ctrl-C', async
 
 test('--json prints each event as a JSON document', async () => {
   const { served } = await startWatchPeer();
-  const watching = covey(['watch', '--json', ...at(served)]);
+  const watching = covey(['watch', '--json', ...peerArgs(served)]);
   await once(watching.stdout, 'data');
   watching.kill('SIGINT');
   expect(JSON.parse((await watching).stdout)).toEqual({ ...lost, app: '' });
@@ -52,7 +52,7 @@ test('--json prints each event as a JSON document', async () => {
 
 test('exits with 69 if the peer stops', async () => {
   const { served } = await startWatchPeer();
-  const watching = covey(['watch', ...at(served)]);
+  const watching = covey(['watch', ...peerArgs(served)]);
   await once(watching.stdout, 'data');
   await served.stop(0);
   const { exitCode, stderr } = await watching;

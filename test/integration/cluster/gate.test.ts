@@ -2,12 +2,12 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, vi } from 'vitest';
-import { formatKnown, nextRevision } from '../../../src/app/known.ts';
-import { followSources } from '../../../src/cluster/follow.ts';
-import { createGate, withKnown } from '../../../src/cluster/gate.ts';
-import type { Sources } from '../../../src/cluster/view.ts';
+import { formatLastKnown, nextRevision } from '../../../src/app/known.ts';
+import { watchSources } from '../../../src/cluster/follow.ts';
+import { createRecordGate, withLastKnownRecords } from '../../../src/cluster/gate.ts';
+import type { ViewSources } from '../../../src/cluster/view.ts';
 import { createLocks } from '../../../src/consul/lock.ts';
-import { createMembers } from '../../../src/consul/members.ts';
+import { createConsulMembers } from '../../../src/consul/members.ts';
 import { openFences } from '../../../src/engine/guards/fences.ts';
 import { restoreKnownRecord } from '../../../src/engine/operations/known-record.ts';
 import { setMaintained } from '../../../src/handlers/apps/maintenance.ts';
@@ -24,10 +24,10 @@ const record = (master: string, revision = nextRevision(Date.now(), undefined)) 
   JSON.stringify({ repo_url: 'r', branch: 'b', master, revision });
 
 /** Simulates a node that watches Consul through the gate. */
-function node(remembered?: Sources): { now(): string; sources(): Sources | undefined } {
-  const gate = createGate({ kv, logger, signal }, remembered);
-  let newest: Sources | undefined;
-  void followSources({ kv, members: createMembers(consul.client), logger }, signal, (inConsul) => {
+function node(remembered?: ViewSources): { now(): string; sources(): ViewSources | undefined } {
+  const gate = createRecordGate({ kv, logger, signal }, remembered);
+  let newest: ViewSources | undefined;
+  void watchSources({ kv, members: createConsulMembers(consul.client), logger }, signal, (inConsul) => {
     newest = gate(inConsul);
   });
   const masters = () => newest?.apps.map(({ key, value }) => `${key.slice(4)}@${JSON.parse(value).master}`);
@@ -62,7 +62,7 @@ it('keeps the last known records after a Consul restore and after their deletion
   // One of the other nodes was offline during the move, and one is new.
   const all = [first, node(outdatedSources), node()];
   await expectRecords(all, 'blog@n1,shop@n2,wiki@n1 disputed: shop');
-  const deciding = withKnown(kv, undefined, first.sources);
+  const deciding = withLastKnownRecords(kv, undefined, first.sources);
   await setMaintained(deciding, 'wiki', '{}', signal);
   const maintained = ['maintenance/shop', 'maintenance/wiki'];
   await vi.waitFor(
@@ -73,7 +73,7 @@ it('keeps the last known records after a Consul restore and after their deletion
   await kv.remove('app/blog');
   await kv.remove('app/shop');
   await expectRecords(all, 'blog@n1,shop@n2,wiki@n1 disputed: blog,shop');
-  const known = withKnown(kv);
+  const known = withLastKnownRecords(kv);
   await vi.waitFor(async () => expect(await known.list('app/')).toHaveLength(3), 20_000);
 
   const holder = { node: 'n1', operation: 'deploy', requestId: 'r', since: '' };
@@ -84,7 +84,7 @@ it('keeps the last known records after a Consul restore and after their deletion
   await expectRecords(all, 'blog@n1,shop@n2,wiki@n1 disputed: blog');
   await lock.release();
   await kv.transaction([
-    { op: 'set', key: 'covey/known/blog', value: formatKnown({ destroyed: Number.MAX_SAFE_INTEGER }) },
+    { op: 'set', key: 'covey/known/blog', value: formatLastKnown({ destroyed: Number.MAX_SAFE_INTEGER }) },
   ]);
   await expectRecords(all, 'shop@n2,wiki@n1 disputed: ');
 }, 120_000);

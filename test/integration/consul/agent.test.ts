@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createMembers, type Member } from '../../../src/consul/members.ts';
-import { createRegistration, fromServiceJson } from '../../../src/consul/registration.ts';
+import { createConsulMembers, type Member } from '../../../src/consul/members.ts';
+import { createServiceRegistry, parseServiceJson } from '../../../src/consul/registration.ts';
 import { startConsul, type TestConsul, until } from '../../support/consul.ts';
 
 let consul: TestConsul;
@@ -29,7 +29,7 @@ describe('service registration', () => {
   };
 
   it('registers checks that the agent runs, and replaces and deregisters them', async () => {
-    const { register, registered, deregister } = createRegistration(consul.client);
+    const { register, registered, deregister } = createServiceRegistry(consul.client);
     const spec = { id: 'foo_master.12345', name: 'foo_master.12345' };
     await register(
       {
@@ -54,8 +54,8 @@ describe('service registration', () => {
   });
 
   it('registers a service.json with its own ID and checks', async () => {
-    const { register, registered, deregister } = createRegistration(consul.client);
-    const definition = fromServiceJson(
+    const { register, registered, deregister } = createServiceRegistry(consul.client);
+    const definition = parseServiceJson(
       JSON.stringify({
         service: {
           name: 'own',
@@ -78,7 +78,7 @@ describe('service registration', () => {
   });
 
   it("reports the agent's reason for rejecting a definition", async () => {
-    const { register } = createRegistration(consul.client);
+    const { register } = createServiceRegistry(consul.client);
     const definition = {
       id: 'bad',
       name: 'bad',
@@ -93,7 +93,7 @@ describe('service registration', () => {
 
 describe('members', () => {
   it('lists this node and those that joined, including dead ones', async () => {
-    const { list, self, watch } = createMembers(consul.client);
+    const { list, self, watch } = createConsulMembers(consul.client);
     const [first] = await list();
     expect(first).toEqual({ name: 'node1', address: '127.0.0.1', state: 'alive', server: true });
     expect(await self()).toEqual(first);

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { createRegistration } from '../../../src/consul/registration.ts';
-import { register } from '../../../src/engine/actions/routes.ts';
+import { createServiceRegistry } from '../../../src/consul/registration.ts';
+import { registerStep } from '../../../src/engine/actions/routes.ts';
 import type { Action } from '../../../src/engine/plan.ts';
 import { startConsul, type TestConsul, until } from '../../support/consul.ts';
 import type { StepFakes } from '../../support/steps.ts';
@@ -23,7 +23,7 @@ beforeAll(async () => {
   await once(site, 'listening');
   url = `http://127.0.0.1:${(site.address() as AddressInfo).port}/`;
   deps = {
-    registration: createRegistration(consul.client),
+    registration: createServiceRegistry(consul.client),
     internalCertificates: true,
   } as StepFakes;
 }, 120_000);
@@ -32,8 +32,8 @@ afterAll(async () => {
   await consul?.stop();
 });
 beforeEach(async () => {
-  for (const { id } of await createRegistration(consul.client).registered())
-    await createRegistration(consul.client).deregister(id);
+  for (const { id } of await createServiceRegistry(consul.client).registered())
+    await createServiceRegistry(consul.client).deregister(id);
 });
 
 interface Check {
@@ -47,7 +47,7 @@ const checks = async (): Promise<Check[]> => {
   return Object.values(body as Record<string, Check>).toSorted((a, b) => (a.CheckID < b.CheckID ? -1 : 1));
 };
 const services = async () =>
-  (await createRegistration(consul.client).registered()).map(({ id, name }) => `${id} ${name}`).toSorted();
+  (await createServiceRegistry(consul.client).registered()).map(({ id, name }) => `${id} ${name}`).toSorted();
 
 type CheckSpec = Pick<Register, 'urls' | 'definition'>;
 const options = {
@@ -63,9 +63,9 @@ const action = (spec: CheckSpec, before: CheckSpec, name = APP): Register => ({
   definitionBefore: before.definition,
 });
 const run = (spec: CheckSpec, before: CheckSpec = noChecks, name = APP) =>
-  register.run(deps, action(spec, before, name), options);
+  registerStep.run(deps, action(spec, before, name), options);
 const undo = (spec: CheckSpec, before: CheckSpec) =>
-  register.undo?.(deps, action(spec, before), undefined, options);
+  registerStep.undo?.(deps, action(spec, before), undefined, options);
 
 const sites = { urls: ['http://a.invalid', 'https://b.invalid/ping'], definition: '' };
 const withServiceJson = (more: object = {}) => ({
@@ -140,7 +140,7 @@ it.each([
 ])('falls back to URL checks and warns if the agent rejects checks that %s', async (_, check, reason) => {
   const rejected = withServiceJson({ checks: [check] });
   const result = await run(rejected);
-  expect(register.warnings?.(result, 'n1')).toEqual([
+  expect(registerStep.warnings?.(result, 'n1')).toEqual([
     aWarning('service-json-rejected', { message: expect.stringMatching(reason) }),
   ]);
   expect((await checks()).map(({ Name }) => Name)).toEqual(['HTTP http://a.invalid']);
@@ -150,5 +150,5 @@ it.each([
 });
 
 it('returns no warning if the agent accepts the definition', async () => {
-  expect(register.warnings?.(await run(withServiceJson()), 'n1')).toEqual([]);
+  expect(registerStep.warnings?.(await run(withServiceJson()), 'n1')).toEqual([]);
 });

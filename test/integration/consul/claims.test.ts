@@ -3,8 +3,8 @@ import {
   type ClaimRecord,
   type Claims,
   claimSessionName,
+  compareClaims,
   createClaims,
-  inOrder,
 } from '../../../src/consul/claims.ts';
 import type { ConsulEvent } from '../../../src/consul/events.ts';
 import { createKv } from '../../../src/consul/kv.ts';
@@ -187,6 +187,6 @@ describe('the order of claims', () => {
       event: event(id, ltime),
     });
     const records = [queuedRecord('c', 2), queuedRecord('a', 3), queuedRecord('b', 2)];
-    expect(records.toSorted(inOrder).map((each) => each.id)).toEqual(['b', 'c', 'a']);
+    expect(records.toSorted(compareClaims).map((each) => each.id)).toEqual(['b', 'c', 'a']);
   });
 });

@@ -8,14 +8,14 @@ import { viewOf } from '../../../src/cluster/view.ts';
 import { createConsulClient } from '../../../src/consul/client.ts';
 import { createKv } from '../../../src/consul/kv.ts';
 import { createLocks } from '../../../src/consul/lock.ts';
-import { createMembers } from '../../../src/consul/members.ts';
-import { createRegistration, type Registration } from '../../../src/consul/registration.ts';
-import { openDoors } from '../../../src/consul/strangers.ts';
+import { createConsulMembers } from '../../../src/consul/members.ts';
+import { createServiceRegistry, type ServiceRegistry } from '../../../src/consul/registration.ts';
+import { probeConsulExposure } from '../../../src/consul/strangers.ts';
 import { asCoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { tendRegistrations } from '../../../src/peer/registrations.ts';
+import { reconcileRegistrations } from '../../../src/peer/registrations.ts';
 import { startConsul, type TestConsul, until } from '../../support/consul.ts';
-import { onFirst } from '../../support/records.ts';
+import { recordOnFirstNode } from '../../support/records.ts';
 
 const NAMES = ['node1', 'node2', 'node3'];
 /** The gossip encryption key. The cluster starts without one, as an operator may have set it up. */
@@ -55,7 +55,7 @@ async function writeConfig(
 
 const exposureOf = (server: TestConsul | undefined) => {
   if (!server) throw new Error('there is no server');
-  return openDoors(server.client, server, AbortSignal.timeout(10_000));
+  return probeConsulExposure(server.client, server, AbortSignal.timeout(10_000));
 };
 
 /** Saves or restores a snapshot, as `consul snapshot` does. */
@@ -81,7 +81,7 @@ it('a cluster accepts writes throughout while it is secured node by node', async
   };
   await until(hasLeader, 30_000);
   expect(await exposureOf(servers[0])).toEqual({ server: true, api: true });
-  const registrations = servers.map(({ client }) => createRegistration(client));
+  const registrations = servers.map(({ client }) => createServiceRegistry(client));
   await registrations[0]?.register({ id: 'a', name: 'a', checks: [] }, 'a');
 
   const backup = await (await snapshot(servers[0])).arrayBuffer();
@@ -108,7 +108,7 @@ it('a cluster accepts writes throughout while it is secured node by node', async
       }
       // The first nodes with ACLs cannot resolve tokens until one of them is the leader.
       const listsMembers = async () => {
-        const members = await createMembers(server.client)
+        const members = await createConsulMembers(server.client)
           .list()
           .catch((thrown: unknown) => {
             const { code, message } = asCoveyError(thrown);
@@ -131,7 +131,7 @@ it('a cluster accepts writes throughout while it is secured node by node', async
     await expect(createKv(anonymous).put('app/begin', '2')).rejects.toMatchObject({ code: 'denied' });
     // The read must fail, because an empty list would be mistaken for a cluster without apps.
     await expect(createKv(anonymous).list('app/')).rejects.toMatchObject({ code: 'denied' });
-    await expect(createMembers(anonymous).list()).rejects.toMatchObject({
+    await expect(createConsulMembers(anonymous).list()).rejects.toMatchObject({
       code: 'denied',
       message: expect.stringContaining('returned an empty member list'),
     });
@@ -141,12 +141,12 @@ it('a cluster accepts writes throughout while it is secured node by node', async
   // The servers reject updates of a service that was registered without the token, so the peer must
   // register it again.
   const [first, second] = servers as [TestConsul, TestConsul];
-  const [registration] = registrations as [Registration];
+  const [registration] = registrations as [ServiceRegistry];
   expect(await registration.registered()).toMatchObject([{ app: 'a', isCurrent: false }]);
   const stop = new AbortController();
-  const value = JSON.stringify({ ...onFirst('a'), master: first.node });
+  const value = JSON.stringify({ ...recordOnFirstNode('a'), master: first.node });
   const view = viewOf({ apps: [{ key: 'app/a', value, modifyIndex: 1 }], maintenance: [], members: [] });
-  const reconciling = tendRegistrations(
+  const reconciling = reconcileRegistrations(
     {
       node: first.node,
       registration,

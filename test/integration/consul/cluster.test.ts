@@ -2,11 +2,11 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { createClaims } from '../../../src/consul/claims.ts';
 import { createConsulClient } from '../../../src/consul/client.ts';
-import { createEvents } from '../../../src/consul/events.ts';
+import { createConsulEvents } from '../../../src/consul/events.ts';
 import { createKv } from '../../../src/consul/kv.ts';
 import { createLocks } from '../../../src/consul/lock.ts';
-import { createMembers } from '../../../src/consul/members.ts';
-import { openPlace } from '../../../src/consul/places.ts';
+import { createConsulMembers } from '../../../src/consul/members.ts';
+import { ensurePrefixToken } from '../../../src/consul/places.ts';
 import { startConsul, type TestConsul, until } from '../../support/consul.ts';
 
 /** Returns undefined during an election. */
@@ -73,7 +73,7 @@ describe('a cluster of three servers', () => {
       code: 'unavailable',
       message: expect.stringContaining('has no leader'),
     });
-    expect((await createMembers(near.client).list()).map((member) => member.name)).toEqual([
+    expect((await createConsulMembers(near.client).list()).map((member) => member.name)).toEqual([
       'node1',
       'node2',
       'node3',
@@ -105,19 +105,19 @@ describe('access control', () => {
     await kv.put('app/foo', '1');
     expect((await kv.get('app/foo'))?.value).toBe('1');
     await kv.put('app/v1+2', '1');
-    await createEvents(client).fire('deploy', '{}');
-    expect(await createMembers(client).list()).toHaveLength(1);
+    await createConsulEvents(client).fire('deploy', '{}');
+    expect(await createConsulMembers(client).list()).toHaveLength(1);
 
     const { signal } = new AbortController();
-    const prefixToken = await openPlace(client, 'postgres', signal);
+    const prefixToken = await ensurePrefixToken(client, 'postgres', signal);
     expect(prefixToken).toMatch(/^[0-9a-f-]{36}$/);
-    expect(await openPlace(client, 'postgres', signal)).toBe(prefixToken);
+    expect(await ensurePrefixToken(client, 'postgres', signal)).toBe(prefixToken);
     const program = createConsulClient({ host: consul.host, port: consul.port, token: prefixToken });
     const programKv = createKv(program);
     await programKv.put('service/postgres/leader', 'node1');
     for (const key of ['service/postgres2/leader', 'app/foo'])
       await expect(programKv.put(key, '2')).rejects.toMatchObject({ code: 'denied' });
-    await expect(openPlace(program, 'mine', signal)).rejects.toMatchObject({
+    await expect(ensurePrefixToken(program, 'mine', signal)).rejects.toMatchObject({
       code: 'denied',
       message: expect.stringContaining('Cannot create a Consul token'),
     });

@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createEvents, type Events } from '../../../src/consul/events.ts';
+import { type ConsulEvents, createConsulEvents } from '../../../src/consul/events.ts';
 import { startConsul, type TestConsul, until } from '../../support/consul.ts';
 
 let consul: TestConsul;
-let events: Events;
+let events: ConsulEvents;
 beforeAll(async () => {
   consul = await startConsul();
-  events = createEvents(consul.client);
+  events = createConsulEvents(consul.client);
 }, 120_000);
 afterAll(() => consul?.stop());
 

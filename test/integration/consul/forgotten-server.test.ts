@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { createMembers, leaderOf } from '../../../src/consul/members.ts';
+import { consulLeaderAddress, createConsulMembers } from '../../../src/consul/members.ts';
 import { startConsul, type TestConsul, until } from '../../support/consul.ts';
 
 const { signal } = new AbortController();
 const servers: TestConsul[] = [];
-const hasLeader = async ({ client }: TestConsul) => (await leaderOf(client, signal)) !== undefined;
+const hasLeader = async ({ client }: TestConsul) => (await consulLeaderAddress(client, signal)) !== undefined;
 
 beforeAll(async () => {
   const first = await startConsul({ node: 'node1', expect: 3 });
@@ -22,7 +22,7 @@ afterAll(() => Promise.all(servers.map((server) => server.stop())));
 it('lists a dead server after a restart, removes it, and reports the loss of the leader', async () => {
   const [first, restarted, dead] = servers as [TestConsul, TestConsul, TestConsul];
   const states = async ({ client }: TestConsul) =>
-    (await createMembers(client).list()).map(({ name, state }) => `${name} ${state}`);
+    (await createConsulMembers(client).list()).map(({ name, state }) => `${name} ${state}`);
   await dead.kill();
   await until(async () => (await states(first)).includes('node3 failed'), 30_000);
   await restarted.kill();
@@ -32,7 +32,7 @@ it('lists a dead server after a restart, removes it, and reports the loss of the
     .toEqual(['node1 alive', 'node2 alive', 'node3 failed']);
 
   await until(() => hasLeader(restarted), 30_000);
-  const members = createMembers(restarted.client);
+  const members = createConsulMembers(restarted.client);
   await members.forceLeave('node3', { forget: false, signal });
   await expect.poll(() => restarted.client.getJson('/status/peers'), { timeout: 10_000 }).toHaveLength(2);
   expect(await states(restarted)).not.toContain('node3 failed');

@@ -5,10 +5,10 @@ import {
   type Lock,
   type Locks,
   lockSessionName,
-  waitForTurn,
+  waitInLockQueue,
 } from '../../../src/consul/lock.ts';
 import type { LockHolder } from '../../../src/consul/lock-holder.ts';
-import { destroySessions, openSession } from '../../../src/consul/session.ts';
+import { destroySessions, openConsulSession } from '../../../src/consul/session.ts';
 import { until } from '../../support/consul.ts';
 import { consul, kv, useConsul } from '../../support/one-consul.ts';
 
@@ -250,7 +250,7 @@ describe('an outage of the agent', () => {
 
 describe('the queue of a lock', () => {
   const joinQueue = (store: Kv, signal: AbortSignal, acquire: () => Promise<unknown>) =>
-    waitForTurn(consul.client, store, 'lock/app/line', 'covey-test', signal, acquire);
+    waitInLockQueue(consul.client, store, 'lock/app/line', 'covey-test', signal, acquire);
 
   it('is left by a waiter whose signal aborts', async () => {
     const [first, second] = [new AbortController(), new AbortController()];
@@ -289,7 +289,11 @@ describe('the queue of a lock', () => {
 
 it('a session that Consul has invalidated is reported as lost at its next renewal', async () => {
   const { signal } = new AbortController();
-  const session = await openSession(consul.client, { name: 'covey-ended', behavior: 'release', signal });
+  const session = await openConsulSession(consul.client, {
+    name: 'covey-ended',
+    behavior: 'release',
+    signal,
+  });
   expect(await destroySessions(consul.client, 'covey-ended')).toBe(1);
   await until(() => session.lost.aborted, 20_000);
   expect(session.lost.reason).toMatchObject({

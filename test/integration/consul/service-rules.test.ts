@@ -1,5 +1,9 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { createRegistration, fromServiceJson, ownedBy } from '../../../src/consul/registration.ts';
+import {
+  createServiceRegistry,
+  parseServiceJson,
+  scopeServiceToApp,
+} from '../../../src/consul/registration.ts';
 import { assertServiceJson } from '../../../src/consul/service-rules.ts';
 import { asCoveyError } from '../../../src/lib/errors.ts';
 import { startConsul, type TestConsul } from '../../support/consul.ts';
@@ -68,8 +72,8 @@ const definitions: Record<string, object> = {
 
 it.each(Object.entries(definitions))('covey and the agent agree on whether to accept %s', async (_, more) => {
   const text = JSON.stringify({ name: 'shop', ...more });
-  const { register } = createRegistration(consul.client);
-  const agent = await register(ownedBy(fromServiceJson(text), 'shop_master.12345'), 'shop').then(
+  const { register } = createServiceRegistry(consul.client);
+  const agent = await register(scopeServiceToApp(parseServiceJson(text), 'shop_master.12345'), 'shop').then(
     () => 'taken',
     (thrown) => asCoveyError(thrown).code,
   );
@@ -85,7 +89,7 @@ it.each(Object.entries(definitions))('covey and the agent agree on whether to ac
 it('a script check of an older release that the agent rejects is reported as invalid, not unavailable', async () => {
   const text = JSON.stringify({ name: 'shop', check: { args: ['true'], interval: '1m' } });
   assertServiceJson(text, { isOld: true });
-  const registering = createRegistration(consul.client).register(fromServiceJson(text), 'shop');
+  const registering = createServiceRegistry(consul.client).register(parseServiceJson(text), 'shop');
   await expect(registering).rejects.toMatchObject({
     code: 'invalid',
     message: expect.stringMatching('Scripts are disabled'),

@@ -2,8 +2,8 @@ import { lstat, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { pack, unpack } from '../../../src/docker/archive.ts';
-import { run } from '../../../src/lib/command.ts';
+import { createTarStream, extractTarStream } from '../../../src/docker/archive.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 
 let tempDir: string;
@@ -22,7 +22,7 @@ afterEach(() => rm(tempDir, { recursive: true }));
 /** Builds a malicious archive by running tar once for each argument list, in order. */
 async function maliciousArchive(...calls: string[][]): Promise<AsyncIterable<Uint8Array>> {
   for (const [index, args] of calls.entries()) {
-    await run('tar', [index === 0 ? '-cf' : '-rf', inTempDir('evil.tar'), '-P', ...args], {
+    await runCommand('tar', [index === 0 ? '-cf' : '-rf', inTempDir('evil.tar'), '-P', ...args], {
       cwd: inTempDir('given'),
     });
   }
@@ -34,7 +34,9 @@ async function maliciousArchive(...calls: string[][]): Promise<AsyncIterable<Uin
 
 describe('packing and unpacking an archive', () => {
   it("fails with tar's error if the directory does not exist", async () => {
-    await expect(unpack(pack(inTempDir('none'), signal), staging, signal)).rejects.toMatchObject({
+    await expect(
+      extractTarStream(createTarStream(inTempDir('none'), signal), staging, signal),
+    ).rejects.toMatchObject({
       code: 'failed',
       message: expect.stringContaining('No such file'),
     });
@@ -42,12 +44,12 @@ describe('packing and unpacking an archive', () => {
 
   it('terminates tar if the reader stops early or the caller aborts', async () => {
     await writeFile(inTempDir('given', 'big'), Buffer.alloc(8_000_000));
-    const abandoned = pack(inTempDir('given'), signal);
+    const abandoned = createTarStream(inTempDir('given'), signal);
     expect((await abandoned.next()).done).toBe(false);
     await abandoned.return();
 
     const controller = new AbortController();
-    const aborted = pack(inTempDir('given'), controller.signal);
+    const aborted = createTarStream(inTempDir('given'), controller.signal);
     await aborted.next();
     controller.abort(new CoveyError('cancelled', 'enough'));
     const readRest = async () => {
@@ -55,7 +57,7 @@ describe('packing and unpacking an archive', () => {
     };
     await expect(readRest()).rejects.toThrow('enough');
     // pgrep exits with 1 if no process matches.
-    const { exitCode } = await run('pgrep', ['-f', inTempDir('given')], { accept: [0, 1] });
+    const { exitCode } = await runCommand('pgrep', ['-f', inTempDir('given')], { accept: [0, 1] });
     expect(exitCode).toBe(1);
   });
 
@@ -64,7 +66,7 @@ describe('packing and unpacking an archive', () => {
       async function* junk() {
         yield Buffer.alloc(size, 'x');
       }
-      await expect(unpack(junk(), `${staging}-${size}`, signal)).rejects.toMatchObject({
+      await expect(extractTarStream(junk(), `${staging}-${size}`, signal)).rejects.toMatchObject({
         code: 'failed',
         message: expect.stringContaining('tar --extract exited with 2'),
       });
@@ -75,26 +77,26 @@ describe('packing and unpacking an archive', () => {
     await writeFile(inTempDir('given', 'file'), 'text');
     let isFullyRead = false;
     async function* slow() {
-      yield* pack(inTempDir('given'), signal);
+      yield* createTarStream(inTempDir('given'), signal);
       // Give tar up to a second to exit. A tar that is waiting for more input gives no sign of it.
       const deadline = Date.now() + 1_000;
       const hasExited = async () =>
-        (await run('pgrep', ['-f', `tar --extract.*${staging}`], { accept: [0, 1] })).exitCode === 1;
+        (await runCommand('pgrep', ['-f', `tar --extract.*${staging}`], { accept: [0, 1] })).exitCode === 1;
       while (Date.now() < deadline && !(await hasExited()));
       yield Buffer.alloc(0);
       isFullyRead = true;
     }
-    await unpack(slow(), staging, signal);
+    await extractTarStream(slow(), staging, signal);
     expect(isFullyRead).toBe(true);
     expect(await readFile(path.join(staging, 'file'), 'utf8')).toBe('text');
   });
 
   it("fails with the source's error if the source throws", async () => {
     async function* failing() {
-      yield* pack(inTempDir('given'), signal);
+      yield* createTarStream(inTempDir('given'), signal);
       throw new CoveyError('unavailable', 'it broke off');
     }
-    await expect(unpack(failing(), staging, signal)).rejects.toThrow('it broke off');
+    await expect(extractTarStream(failing(), staging, signal)).rejects.toThrow('it broke off');
   });
 });
 
@@ -102,7 +104,7 @@ describe('unpacking a malicious archive', () => {
   it('rejects a name that contains ".." and writes nothing outside the target', async () => {
     await writeFile(inTempDir('given', 'file'), 'evil');
     const archive = await maliciousArchive(['--transform=s,^,../,', 'file']);
-    await expect(unpack(archive, staging, signal)).rejects.toMatchObject({
+    await expect(extractTarStream(archive, staging, signal)).rejects.toMatchObject({
       code: 'failed',
       message: expect.stringContaining("contains '..'"),
     });
@@ -112,7 +114,11 @@ describe('unpacking a malicious archive', () => {
   it('extracts an absolute name below the target', async () => {
     await writeFile(inTempDir('given', 'file'), 'evil');
     const outside = inTempDir('taken', 'file');
-    await unpack(await maliciousArchive([`--transform=s,^file,${outside},`, 'file']), staging, signal);
+    await extractTarStream(
+      await maliciousArchive([`--transform=s,^file,${outside},`, 'file']),
+      staging,
+      signal,
+    );
     expect(await readdir(inTempDir('taken'))).toEqual(['staging']);
     expect(await readFile(path.join(staging, outside), 'utf8')).toBe('evil');
   });
@@ -124,19 +130,19 @@ describe('unpacking a malicious archive', () => {
     await symlink(target(), inTempDir('given', 'link'));
     await writeFile(inTempDir('given', 'file'), 'evil');
     const archive = await maliciousArchive(['link'], ['--transform=s,^file,link/file,', 'file']);
-    await expect(unpack(archive, staging, signal)).rejects.toMatchObject({ code: 'failed' });
+    await expect(extractTarStream(archive, staging, signal)).rejects.toMatchObject({ code: 'failed' });
     expect(await readdir(inTempDir('taken'))).toEqual(['staging']);
   });
 
   it('does not hard-link or modify a file outside the target', async () => {
     await writeFile(inTempDir('taken', 'precious'), 'mine');
     await writeFile(inTempDir('given', 'a'), 'evil');
-    await run('ln', ['a', 'b'], { cwd: inTempDir('given') });
+    await runCommand('ln', ['a', 'b'], { cwd: inTempDir('given') });
     const precious = inTempDir('taken', 'precious');
     // The archive declares "b" as a hard link to the file outside the target.
     const archive = await maliciousArchive([`--transform=s,^a$,${precious},H`, 'a', 'b']);
     // Extraction may succeed or fail. Only the assertions below matter.
-    await unpack(archive, staging, signal).catch(() => undefined);
+    await extractTarStream(archive, staging, signal).catch(() => undefined);
     expect(await readFile(precious, 'utf8')).toBe('mine');
     expect((await lstat(precious)).nlink).toBe(1);
   });

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { makeCompose } from '../../../src/docker/compose/compose.ts';
-import { dropOwnLines } from '../../../src/docker/compose/release-files.ts';
-import { makeEngine } from '../../../src/docker/engine.ts';
+import { createCompose } from '../../../src/docker/compose/compose.ts';
+import { unpinRelease } from '../../../src/docker/compose/release-files.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
 import { buildResult } from '../../../src/engine/actions/images.ts';
-import { run } from '../../../src/lib/command.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
 import type { StepFakes } from '../../support/steps.ts';
 import { actionsWith } from '../../support/steps.ts';
@@ -11,7 +11,7 @@ import { dir, dockerConfig, project, useCompose, write } from './one-compose.ts'
 
 useCompose();
 
-const engine = makeEngine();
+const engine = createDockerEngine();
 const tenants = { ownerOf: () => undefined };
 const options = {
   signal: new AbortController().signal,
@@ -21,7 +21,7 @@ const options = {
 
 /** Returns all image names that contain the project's name. */
 async function projectImageNames(): Promise<string[]> {
-  const { stdout } = await run('docker', ['image', 'ls', '--format', '{{.Repository}}:{{.Tag}}']);
+  const { stdout } = await runCommand('docker', ['image', 'ls', '--format', '{{.Repository}}:{{.Tag}}']);
   return stdout.split('\n').filter((name) => name.includes(project));
 }
 
@@ -33,7 +33,7 @@ it.each([
 ])(
   'a build with %s leaves only the covey-kept and declared image names, and preserves the cache',
   async (_, buildkit, remaining) => {
-    const compose = makeCompose({ dockerConfig, env: { DOCKER_BUILDKIT: buildkit } });
+    const compose = createCompose({ dockerConfig, env: { DOCKER_BUILDKIT: buildkit } });
     const { run: act, undo } = actionsWith({ engine, compose, tenants } as unknown as StepFakes);
     await write('Dockerfile', `FROM ${TINY_IMAGE}\nCOPY text /text\nRUN echo made > /made\n`);
     await write('text', project);
@@ -46,7 +46,7 @@ it.each([
       expect(retained).toHaveLength(new Set(Object.values(result.services)).size);
       expect((await projectImageNames()).toSorted()).toEqual([...retained, named].toSorted());
 
-      await dropOwnLines(dir);
+      await unpinRelease(dir);
       const lines: string[] = [];
       await compose.build(dir, project, { onLine: (line) => lines.push(line) });
       expect(lines.join('\n')).toMatch(/CACHED|Using cache/);
@@ -60,7 +60,9 @@ it.each([
         [named, ...remaining.map((name) => `${project}-${name}`)].toSorted(),
       );
     } finally {
-      await run('docker', ['image', 'rm', '--force', ...(await projectImageNames())], { accept: [0, 1] });
+      await runCommand('docker', ['image', 'rm', '--force', ...(await projectImageNames())], {
+        accept: [0, 1],
+      });
     }
   },
 );

@@ -2,8 +2,8 @@ import { mkdir, mkdtemp, rename, rm, rmdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { run } from '../../../src/lib/command.ts';
-import { untilCutOff } from '../../../src/peer/cut-off.ts';
+import { runCommand } from '../../../src/lib/command.ts';
+import { waitForStaleMount } from '../../../src/peer/cut-off.ts';
 
 let dir: string;
 const at = (name: string) => join(dir, name);
@@ -16,13 +16,13 @@ beforeEach(async () => {
   await mkdir(at('mounted'));
 });
 afterEach(async () => {
-  for (const path of mounted.splice(0)) await run('umount', [path]);
+  for (const path of mounted.splice(0)) await runCommand('umount', [path]);
   await rm(dir, { recursive: true });
 });
 
 /** Bind-mounts `from` at `to`, as Docker does for the peer's container. Returns the mount point. */
 async function mount(from: string, to: string): Promise<string> {
-  await run('mount', ['--bind', at(from), at(to)]);
+  await runCommand('mount', ['--bind', at(from), at(to)]);
   mounted.push(at(to));
   return at(to);
 }
@@ -33,7 +33,7 @@ it.each(['a socket', 'a directory'])(
     const [from, to] = kind === 'a socket' ? ['docker.sock', 'mounted.sock'] : ['plugins', 'mounted'];
     const path = await mount(from, to);
     const stop = new AbortController();
-    const detection = untilCutOff([at('nothing'), path], stop.signal, 10);
+    const detection = waitForStaleMount([at('nothing'), path], stop.signal, 10);
     await writeFile(at('new'), '');
     if (kind === 'a socket') await rename(at('new'), at(from));
     else {
@@ -52,9 +52,11 @@ it('ignores a socket that is deleted and recreated inside a mounted directory', 
   const path = join(await mount('plugins', 'mounted'), 'docker.sock');
   const stop = new AbortController();
   const completions: number[] = [];
-  const detection = untilCutOff([path], stop.signal, 1).finally(() => completions.push(0));
+  const detection = waitForStaleMount([path], stop.signal, 1).finally(() => completions.push(0));
   await rm(at('plugins/docker.sock'));
-  expect(await Promise.race([detection, untilCutOff([path], AbortSignal.timeout(100), 1)])).toBeUndefined();
+  expect(
+    await Promise.race([detection, waitForStaleMount([path], AbortSignal.timeout(100), 1)]),
+  ).toBeUndefined();
   await writeFile(at('plugins/docker.sock'), '');
   expect(completions).toEqual([]);
   stop.abort();

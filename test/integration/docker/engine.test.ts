@@ -3,8 +3,8 @@ import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { makeEngine } from '../../../src/docker/engine.ts';
-import { run } from '../../../src/lib/command.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import type { CoveyError } from '../../../src/lib/errors.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
 import { engine, label, project, start, useProject } from './one-project.ts';
@@ -21,7 +21,7 @@ describe('containers', () => {
     expect(container?.networks.bridge).toMatch(/^\d+\.\d+\.\d+\.\d+$/);
     expect(Date.now() - (container?.startedAt.getTime() ?? 0)).toBeLessThan(60_000);
 
-    await run('docker', ['restart', '--time', '1', id]);
+    await runCommand('docker', ['restart', '--time', '1', id]);
     expect((await engine.containers({ project }))[0]?.startedAt.getTime()).toBeGreaterThan(
       container?.startedAt.getTime() ?? 0,
     );
@@ -95,10 +95,10 @@ describe('containers', () => {
 
   it.each([[[]], [['--tty']]])('return the last lines of their log, with flags %j', async (flags) => {
     const id = await start(...flags, TINY_IMAGE, '/bin/sh', '-c', 'echo one; echo two; echo three');
-    await run('docker', ['wait', id]);
+    await runCommand('docker', ['wait', id]);
     expect((await engine.logs(id, { lines: 2 })).replaceAll('\r', '')).toBe('two\nthree\n');
     const failing = await start(...flags, TINY_IMAGE, '/bin/sh', '-c', 'echo why >&2; exit 1');
-    await run('docker', ['wait', failing]);
+    await runCommand('docker', ['wait', failing]);
     expect((await engine.logs(failing, { lines: 5 })).trim()).toBe('why');
   });
 });
@@ -123,7 +123,7 @@ describe('watchContainers', () => {
     await new Promise<void>((resolve) => relay.listen(socket, resolve));
     const controller = new AbortController();
     const errors: CoveyError[] = [];
-    const watch = makeEngine({ socket }).watchContainers({
+    const watch = createDockerEngine({ socket }).watchContainers({
       signal: controller.signal,
       onError: (error) => errors.push(error),
     });
@@ -159,7 +159,13 @@ it('networkProblem reports why networks cannot be created, and leaves none behin
   const probeNetworks = async () => (await engine.networks()).filter((name) => name.startsWith('covey-try-'));
   expect(await engine.networkProblem([{}])).toBeUndefined();
   const [subnet] = (
-    await run('docker', ['network', 'inspect', 'bridge', '--format', '{{(index .IPAM.Config 0).Subnet}}'])
+    await runCommand('docker', [
+      'network',
+      'inspect',
+      'bridge',
+      '--format',
+      '{{(index .IPAM.Config 0).Subnet}}',
+    ])
   ).stdout.split('\n');
   expect(await engine.networkProblem([{}, { subnets: [{ subnet }] }])).toMatch(/overlaps/i);
   expect(await probeNetworks()).toEqual([]);
@@ -182,7 +188,7 @@ it('publishedPorts lists the ports that containers publish', async () => {
 });
 
 it("lists networks by their full name, and removes a project's networks only if they are unused", async () => {
-  await run('docker', ['network', 'create', ...label(), `${project}_default`]);
+  await runCommand('docker', ['network', 'create', ...label(), `${project}_default`]);
   expect(await engine.networks()).toContain(`${project}_default`);
   expect(await engine.networks()).not.toContain(project);
   const id = await start('--network', `${project}_default`, TINY_IMAGE, '/bin/sleep', '600');
@@ -194,16 +200,28 @@ it("lists networks by their full name, and removes a project's networks only if 
 });
 
 it('tagImage gives a name to an image that is specified by ID', async () => {
-  const { stdout: image } = await run('docker', ['image', 'inspect', '--format', '{{.Id}}', TINY_IMAGE]);
+  const { stdout: image } = await runCommand('docker', [
+    'image',
+    'inspect',
+    '--format',
+    '{{.Id}}',
+    TINY_IMAGE,
+  ]);
   await engine.tagImage(image, `${project}:1`);
-  expect((await run('docker', ['image', 'inspect', '--format', '{{.Id}}', `${project}:1`])).stdout).toBe(
-    image,
-  );
-  await run('docker', ['rmi', `${project}:1`]);
+  expect(
+    (await runCommand('docker', ['image', 'inspect', '--format', '{{.Id}}', `${project}:1`])).stdout,
+  ).toBe(image);
+  await runCommand('docker', ['rmi', `${project}:1`]);
 });
 
 it('adds a covey-kept name to an image, finds the image by it, and removes only that name', async () => {
-  const { stdout: image } = await run('docker', ['image', 'inspect', '--format', '{{.Id}}', TINY_IMAGE]);
+  const { stdout: image } = await runCommand('docker', [
+    'image',
+    'inspect',
+    '--format',
+    '{{.Id}}',
+    TINY_IMAGE,
+  ]);
   const repository = `covey-kept/${project}`;
   const name = `${repository}:${image.replace('sha256:', '')}`;
   await engine.tagImage(image, name);

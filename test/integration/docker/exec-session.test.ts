@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { afterEach, beforeAll, expect, it, vi } from 'vitest';
-import { makeEngine } from '../../../src/docker/engine.ts';
-import { run } from '../../../src/lib/command.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
 import { relayToDocker } from './relay.ts';
 
@@ -22,9 +22,9 @@ async function openSession(
   script: string,
   { signal = new AbortController().signal, socket }: { signal?: AbortSignal; socket?: string } = {},
 ) {
-  await run('docker', ['run', '--detach', '--name', name, TINY_IMAGE, '/bin/sleep', '600']);
-  cleanups.push(() => run('docker', ['rm', '--force', name]));
-  const engine = makeEngine(socket === undefined ? {} : { socket });
+  await runCommand('docker', ['run', '--detach', '--name', name, TINY_IMAGE, '/bin/sleep', '600']);
+  cleanups.push(() => runCommand('docker', ['rm', '--force', name]));
+  const engine = createDockerEngine(socket === undefined ? {} : { socket });
   const argv = ['/bin/sh', '-c', script];
   return engine.openExec(name, { argv, tty: false, environment: [], user: '', name, signal });
 }

@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
-import { makeEngine } from '../../../src/docker/engine.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
 import type { LogLine, LogOptions } from '../../../src/docker/log-lines.ts';
-import { run } from '../../../src/lib/command.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
 import { engine, start, useProject } from './one-project.ts';
 import { relayToDocker } from './relay.ts';
@@ -13,7 +13,7 @@ const startScript = (script: string, ...flags: string[]) =>
   start(...flags, TINY_IMAGE, '/bin/sh', '-c', script);
 async function runToExit(script: string, ...flags: string[]): Promise<string> {
   const id = await startScript(script, ...flags);
-  await run('docker', ['wait', id]);
+  await runCommand('docker', ['wait', id]);
   return id;
 }
 const { signal } = new AbortController();
@@ -68,7 +68,7 @@ it('follows a log until its container stops', async () => {
 
 it('closes the connection to Docker on an abort, and when the reader stops early', async () => {
   const relay = await relayToDocker();
-  const relayed = makeEngine({ socket: relay.socket });
+  const relayed = createDockerEngine({ socket: relay.socket });
   try {
     const id = await startScript('while :; do echo tick; sleep 1; done');
     const controller = new AbortController();
@@ -93,7 +93,11 @@ it('applies backpressure to Docker if the reader is slow, and loses no line', as
     const id = await runToExit(
       'i=0; while [ $i -lt 150000 ]; do echo aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa$i; i=$((i+1)); done',
     );
-    const lines = makeEngine({ socket: relay.socket }).logLines(id, { tail: 150_000, follow: false, signal });
+    const lines = createDockerEngine({ socket: relay.socket }).logLines(id, {
+      tail: 150_000,
+      follow: false,
+      signal,
+    });
     await lines.next();
     // Without backpressure, this would be enough time for Docker to send the full 20 MB.
     await pause(1_000);

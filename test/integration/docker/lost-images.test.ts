@@ -1,25 +1,25 @@
 import { expect, it } from 'vitest';
-import { makeEngine } from '../../../src/docker/engine.ts';
-import { keptName } from '../../../src/docker/images/image-name.ts';
-import { bringUp } from '../../../src/engine/actions/containers.ts';
-import { run } from '../../../src/lib/command.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
+import { retainedImageName } from '../../../src/docker/images/image-name.ts';
+import { startRelease } from '../../../src/engine/actions/containers.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
 import { compose, dir, project, service, useCompose, write } from './one-compose.ts';
 
 useCompose();
 
-const engine = makeEngine();
+const engine = createDockerEngine();
 const { signal } = new AbortController();
 
 it('a release with a removed image starts if another node sends the image, and names the image otherwise', async () => {
   // No local image has this ID, as after `docker system prune -a`.
-  const name = keptName(project, `sha256:${'0'.repeat(64)}`);
+  const name = retainedImageName(project, `sha256:${'0'.repeat(64)}`);
   await write('compose.yml', service('    command: ["/bin/sleep", "600"]\n    stop_grace_period: 0s\n'));
   await compose.pin(dir, project, { images: { web: name }, logLimits: undefined });
   const release = { folder: dir, project };
   try {
     const withoutSource = { compose, engine, regainImage: async () => false };
-    await expect(bringUp(withoutSource, release, { signal })).rejects.toMatchObject({
+    await expect(startRelease(withoutSource, release, { signal })).rejects.toMatchObject({
       code: 'not-found',
       message: `Image ${name} of service web is missing on this node, and no other node can send it.`,
     });
@@ -27,10 +27,10 @@ it('a release with a removed image starts if another node sends the image, and n
       await engine.tagImage(TINY_IMAGE, missingName);
       return true;
     };
-    await bringUp({ ...withoutSource, regainImage }, release, { signal });
+    await startRelease({ ...withoutSource, regainImage }, release, { signal });
     expect(await engine.containers({ project })).toMatchObject([{ service: 'web', state: 'running' }]);
   } finally {
     await compose.down(dir, project);
-    await run('docker', ['image', 'rm', name], { accept: [0, 1] });
+    await runCommand('docker', ['image', 'rm', name], { accept: [0, 1] });
   }
 });

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeAll, beforeEach, vi } from 'vitest';
-import { type Compose, makeCompose } from '../../../src/docker/compose/compose.ts';
+import { type Compose, createCompose } from '../../../src/docker/compose/compose.ts';
 import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
 
 export let compose: Compose;
@@ -31,7 +31,7 @@ export function useCompose(): void {
   beforeAll(async () => {
     ({ dockerConfig } = await dockerTools());
     // Build as the peer does, which has no buildx plugin. The machine's may be too old for compose.
-    compose = makeCompose({ dockerConfig, env: { COMPOSE_BAKE: 'false' } });
+    compose = createCompose({ dockerConfig, env: { COMPOSE_BAKE: 'false' } });
   }, 300_000);
   beforeEach(async () => {
     dir = await mkdtemp(path.join(tmpdir(), 'covey-compose-'));

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { afterEach, beforeAll, beforeEach, vi } from 'vitest';
-import { makeEngine } from '../../../src/docker/engine.ts';
-import { run } from '../../../src/lib/command.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { dockerTools } from '../../support/docker-tools.ts';
 
-export const engine = makeEngine();
+export const engine = createDockerEngine();
 export let project: string;
 
 /** Returns the `docker` arguments that label a resource as part of the project. */
@@ -12,7 +12,7 @@ export const label = () => ['--label', `com.docker.compose.project=${project}`];
 
 /** Starts a container in the project and returns its ID. */
 export async function start(...args: string[]): Promise<string> {
-  return (await run('docker', ['run', '--detach', ...label(), ...args])).stdout;
+  return (await runCommand('docker', ['run', '--detach', ...label(), ...args])).stdout;
 }
 
 /**

@@ -2,10 +2,10 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type Compose, makeCompose } from '../../../src/docker/compose/compose.ts';
-import { makeEngine } from '../../../src/docker/engine.ts';
-import { startFirst } from '../../../src/engine/actions/start-first.ts';
-import { run } from '../../../src/lib/command.ts';
+import { type Compose, createCompose } from '../../../src/docker/compose/compose.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
+import { startFirstStep } from '../../../src/engine/actions/start-first.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
 import type { StepFakes } from '../../support/steps.ts';
 
@@ -13,7 +13,7 @@ const suffix = crypto.randomUUID().slice(0, 6);
 /** The network that all apps share, in the role of `cluster_default`. */
 const network = `covey-test-${suffix}-net`;
 const projectOf = (app: string) => `coveytest${suffix}${app}`;
-const engine = makeEngine();
+const engine = createDockerEngine();
 /** Removes every resource that the tests created, even if one of the removals fails. */
 const cleanup = new AsyncDisposableStack();
 let compose: Compose;
@@ -53,7 +53,10 @@ async function deploy(app: string, services: Record<string, object>): Promise<vo
 
 /** Runs compose in the release directory, as an operator would. */
 const plainCompose = (app: string, ...args: string[]) =>
-  run('docker', ['compose', ...args], { cwd: path.join(root, app), env: { DOCKER_CONFIG: dockerConfig } });
+  runCommand('docker', ['compose', ...args], {
+    cwd: path.join(root, app),
+    env: { DOCKER_CONFIG: dockerConfig },
+  });
 
 /**
  * Resolves each name through Docker's DNS the given number of times, and prints the first address
@@ -79,9 +82,10 @@ Promise.all(all).then((found) => console.log(JSON.stringify(found)));
 async function resolveFrom(app: string, from: string, names: readonly string[], times = 20) {
   const all = await engine.containers();
   const client = all.find(({ name }) => name === `${projectOf(app)}-${from}-1`);
-  const pid = (await run('docker', ['inspect', '--format', '{{.State.Pid}}', client?.id ?? ''])).stdout;
+  const pid = (await runCommand('docker', ['inspect', '--format', '{{.State.Pid}}', client?.id ?? '']))
+    .stdout;
   const argv = ['--target', pid, '--net', process.execPath, '-e', RESOLVE_SCRIPT, `${times}`, ...names];
-  const lookups: [string, string[]][] = JSON.parse((await run('nsenter', argv)).stdout);
+  const lookups: [string, string[]][] = JSON.parse((await runCommand('nsenter', argv)).stdout);
   const containerAt = (address: string) =>
     all.find(({ networks }) => Object.values(networks).includes(address))?.name.replace(projectOf(''), '') ??
     address;
@@ -92,12 +96,12 @@ async function resolveFrom(app: string, from: string, names: readonly string[], 
 
 beforeAll(async () => {
   ({ dockerConfig } = await dockerTools());
-  compose = makeCompose({ dockerConfig });
+  compose = createCompose({ dockerConfig });
   root = await mkdtemp(path.join(tmpdir(), 'covey-names-'));
   cleanup.defer(() => rm(root, { recursive: true }));
-  await run('docker', ['network', 'create', network]);
+  await runCommand('docker', ['network', 'create', network]);
   cleanup.defer(async () => {
-    await run('docker', ['network', 'rm', network]);
+    await runCommand('docker', ['network', 'rm', network]);
   });
   await deploy('north', {
     web: service(bothNetworks),
@@ -157,7 +161,7 @@ it('a start-first deploy that adds a service does not recreate an unchanged serv
   const action = { folder: path.join(root, 'next'), project, old, scale: { web: 2, cache: 1 } };
   const options = { signal: AbortSignal.timeout(60_000), report: () => undefined };
   const mandate = { app: 'east', fence: 1, operation: 'o' };
-  await startFirst.run(deps, { kind: 'beside', ...action }, { ...options, mandate });
+  await startFirstStep.run(deps, { kind: 'beside', ...action }, { ...options, mandate });
   expect(await resolveFrom('east', 'web', ['db'])).toEqual({ db: ['east-db-1'] });
   expect(await resolveFrom('east', 'cache', ['db'])).toEqual({ db: ['east-db-1'] });
   // An operator, or a reboot of the node, runs `up` in the new release's directory.

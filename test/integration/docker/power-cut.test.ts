@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { aptInstall } from '../../../lab/host/apt.ts';
-import { pack, unpack } from '../../../src/docker/archive.ts';
-import { isSealed, writeSealed } from '../../../src/docker/compose/release-files.ts';
-import { placeDeployment } from '../../../src/docker/folder.ts';
-import { run } from '../../../src/lib/command.ts';
+import { createTarStream, extractTarStream } from '../../../src/docker/archive.ts';
+import { isPinnedRelease, writePinnedModel } from '../../../src/docker/compose/release-files.ts';
+import { createReleaseDir } from '../../../src/docker/folder.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { writeIfChanged } from '../../../src/lib/files.ts';
 import { commit, folder, git, repo, useRepo } from '../git/git-repo.ts';
 
@@ -18,17 +18,17 @@ describe.each(['ext4', 'xfs'])('after a power cut on %s', (type) => {
   let disk: string;
   let root: string;
   const options = type === 'xfs' ? 'loop,nouuid' : 'loop';
-  const mount = () => run('mount', ['-o', options, path.join(disk, 'image'), root]);
+  const mount = () => runCommand('mount', ['-o', options, path.join(disk, 'image'), root]);
   beforeEach(async () => {
     disk = await mkdtemp(path.join(tmpdir(), 'covey-power-'));
     root = path.join(disk, 'deploy');
     await mkdir(root);
-    await run('truncate', ['-s', '400M', path.join(disk, 'image')]);
-    await run(`mkfs.${type}`, ['-q', path.join(disk, 'image')]);
+    await runCommand('truncate', ['-s', '400M', path.join(disk, 'image')]);
+    await runCommand(`mkfs.${type}`, ['-q', path.join(disk, 'image')]);
     await mount();
   });
   afterEach(async () => {
-    await run('umount', [root]);
+    await runCommand('umount', [root]);
     await rm(disk, { recursive: true });
   });
 
@@ -38,11 +38,11 @@ describe.each(['ext4', 'xfs'])('after a power cut on %s', (type) => {
    */
   async function cutPower(journal: 'written' | 'lost') {
     const flags = journal === 'written' ? ['-f'] : [];
-    await run('xfs_io', ['-x', '-c', ['shutdown', ...flags].join(' '), root]);
-    await run('umount', [root]);
+    await runCommand('xfs_io', ['-x', '-c', ['shutdown', ...flags].join(' '), root]);
+    await runCommand('umount', [root]);
     // Mount a copy. A mount namespace created in the meantime, as by any container that starts,
     // keeps the dead file system attached to the original file.
-    await run('cp', ['--sparse=always', path.join(disk, 'image'), path.join(disk, 'copy')]);
+    await runCommand('cp', ['--sparse=always', path.join(disk, 'image'), path.join(disk, 'copy')]);
     await rename(path.join(disk, 'copy'), path.join(disk, 'image'));
     await mount();
   }
@@ -56,7 +56,9 @@ describe.each(['ext4', 'xfs'])('after a power cut on %s', (type) => {
       const second = await commit('two');
       const [byGit, byTar] = [path.join(root, 'app-1'), path.join(root, 'app-2')];
       const { signal } = new AbortController();
-      await placeDeployment(byTar, (staging) => unpack(pack(from, signal), staging, signal));
+      await createReleaseDir(byTar, (staging) =>
+        extractTarStream(createTarStream(from, signal), staging, signal),
+      );
       await git.checkout(repo, 'master', first, byGit);
       await git.checkout(repo, 'master', second, byGit);
       await cutPower(journal);
@@ -64,23 +66,23 @@ describe.each(['ext4', 'xfs'])('after a power cut on %s', (type) => {
       expect(await readFile(path.join(byGit, 'file'), 'utf8')).toBe('two');
       expect(await readFile(path.join(byTar, 'file'), 'utf8')).toBe('one');
       expect([await git.commitOf(byGit), await git.commitOf(byTar)]).toEqual([second, first]);
-      await run('git', ['fsck'], { cwd: byGit });
+      await runCommand('git', ['fsck'], { cwd: byGit });
     },
   );
 
   it('a pinned release is still pinned', async () => {
     const release = path.join(root, 'app-1');
     await mkdir(release);
-    await writeSealed(release, 'app', { services: {} });
+    await writePinnedModel(release, 'app', { services: {} });
     await cutPower('lost');
-    expect(await isSealed(release)).toBe(true);
+    expect(await isPinnedRelease(release)).toBe(true);
     expect(await readFile(path.join(release, '.env'), 'utf8')).toContain('COMPOSE_FILE=');
   });
 
   it('a file that was just replaced contains either the old or the new text', async () => {
     const file = path.join(root, 'state', 'file');
     await writeIfChanged(file, 'old');
-    await run('sync', ['-f', root]);
+    await runCommand('sync', ['-f', root]);
     await writeIfChanged(file, 'new');
     await cutPower('written');
     expect(['old', 'new']).toContain(await readFile(file, 'utf8'));

@@ -6,7 +6,7 @@ import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { expect, it, onTestFinished } from 'vitest';
 import { createRegistry } from '../../../src/docker/images/registry.ts';
 import { parseDigestReference } from '../../../src/docker/images/registry-head.ts';
-import { run } from '../../../src/lib/command.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { listen, signal } from '../backups/stores.ts';
 
 const DIGEST = `sha256:${'a'.repeat(64)}`;
@@ -19,7 +19,13 @@ async function startRegistry(scheme: 'none' | 'Basic' | 'Bearer') {
   onTestFinished(() => rm(root, { recursive: true }));
   const [key, cert] = [join(root, 'key.pem'), join(root, 'cert.pem')];
   const request = ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-keyout', key, '-out', cert];
-  await run('openssl', [...request, '-subj', '/CN=registry', '-addext', 'subjectAltName=IP:127.0.0.1']);
+  await runCommand('openssl', [
+    ...request,
+    '-subj',
+    '/CN=registry',
+    '-addext',
+    'subjectAltName=IP:127.0.0.1',
+  ]);
   const tls = { key: await readFile(key, 'utf8'), cert: await readFile(cert, 'utf8') };
   const trusted = getCACertificates();
   setDefaultCACertificates([tls.cert]);

@@ -2,10 +2,10 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { networkOf } from '../../../src/access/people.ts';
-import { type Compose, makeCompose } from '../../../src/docker/compose/compose.ts';
-import { type Container, makeEngine } from '../../../src/docker/engine.ts';
-import { run } from '../../../src/lib/command.ts';
+import { tenantNetworkOf } from '../../../src/access/people.ts';
+import { type Compose, createCompose } from '../../../src/docker/compose/compose.ts';
+import { type Container, createDockerEngine } from '../../../src/docker/engine.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { createWatched } from '../../../src/lib/watched.ts';
 import { createTenantNetworks } from '../../../src/peer/tenants/networks.ts';
 import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
@@ -21,7 +21,7 @@ const alice = `alice-${suffix}`;
 const bob = `bob-${suffix}`;
 /** Returns a project name that ends in five hex digits, like that of a real app. */
 const projectOf = (app: string) => `coveytest${app}${suffix}`;
-const engine = makeEngine();
+const engine = createDockerEngine();
 const containers = createWatched<readonly Container[]>([]);
 const shutdown = new AbortController();
 const { signal } = shutdown;
@@ -56,7 +56,7 @@ async function deploy(tenant: string, app: string, services: object, files: Reco
 }
 
 const inspect = async (name: string, format: string) =>
-  (await run('docker', ['inspect', '--format', format, name])).stdout;
+  (await runCommand('docker', ['inspect', '--format', format, name])).stdout;
 
 /**
  * Connects from a container to a host name or address, and prints the outcome. Nothing listens on
@@ -78,20 +78,20 @@ found.then(([address]) => {
 async function connect(from: string, host: string): Promise<string> {
   const pid = await inspect(from, '{{.State.Pid}}');
   const argv = ['--target', pid, '--net', process.execPath, '-e', CONNECT_SCRIPT, host];
-  return (await run('nsenter', argv)).stdout;
+  return (await runCommand('nsenter', argv)).stdout;
 }
 
 async function startCaddy(): Promise<void> {
-  await run('docker', ['run', '--detach', '--name', caddy, TINY_IMAGE, '/bin/sleep', '3600']);
+  await runCommand('docker', ['run', '--detach', '--name', caddy, TINY_IMAGE, '/bin/sleep', '3600']);
 }
 
 beforeAll(async () => {
   const { dockerConfig } = await dockerTools();
-  compose = makeCompose({ dockerConfig, joinNetwork: networks.join });
+  compose = createCompose({ dockerConfig, joinNetwork: networks.join });
   root = await mkdtemp(path.join(tmpdir(), 'covey-tenants-'));
   stack.defer(() => rm(root, { recursive: true }));
   stack.defer(async () => {
-    for (const tenant of [alice, bob]) await engine.removeNetwork(networkOf(tenant));
+    for (const tenant of [alice, bob]) await engine.removeNetwork(tenantNetworkOf(tenant));
   });
   await startCaddy();
   stack.defer(() => engine.removeContainer(caddy, { force: true }));
@@ -134,7 +134,7 @@ describe('a node with two tenants', () => {
 
 it("Caddy does not resolve another container's name to a tenant's service of the same name", async () => {
   const name = `covey-test-${suffix}-wordpress`;
-  await run('docker', ['run', '--detach', '--name', name, TINY_IMAGE, '/bin/sleep', '3600']);
+  await runCommand('docker', ['run', '--detach', '--name', name, TINY_IMAGE, '/bin/sleep', '3600']);
   stack.defer(() => engine.removeContainer(name, { force: true }));
   await deploy(bob, 'mine', { web: service(), [name]: service() });
   await expect.poll(() => connect(caddy, name), { timeout: 30_000 }).toBe('no such name');
@@ -157,16 +157,16 @@ it("a tenant's container has its limits, and is killed if it exceeds its memory 
     PidsLimit: 512,
     SecurityOpt: ['no-new-privileges:true'],
   });
-  expect(Object.keys(on.Networks)).toEqual([networkOf(bob)]);
+  expect(Object.keys(on.Networks)).toEqual([tenantNetworkOf(bob)]);
   expect(host.CapDrop.toSorted()).toEqual(['CAP_MKNOD', 'CAP_NET_RAW']);
   await expect.poll(() => inspect(web('eater'), '{{.State.OOMKilled}}'), { timeout: 60_000 }).toBe('true');
 });
 
 it("all networks of a tenant's apps have a cvt- interface name for firewall rules", async () => {
   await deploy(alice, 'notes', { web: service({ networks: { cluster_default: {}, back: {} } }) });
-  const networks = [networkOf(alice), `${projectOf('notes')}_back`];
+  const networks = [tenantNetworkOf(alice), `${projectOf('notes')}_back`];
   const format = '{{index .Options "com.docker.network.bridge.name"}}';
-  const { stdout } = await run('docker', ['network', 'inspect', '--format', format, ...networks]);
+  const { stdout } = await runCommand('docker', ['network', 'inspect', '--format', format, ...networks]);
   expect(stdout).toMatch(/^cvt-[0-9a-f]{8}\ncvt-[0-9a-f]{8}$/);
 });
 
@@ -197,7 +197,9 @@ exit 3
     message: expect.stringContaining('update.sh'),
   });
   expect(progress).toEqual(['update.sh -b a b in sleep, its own']);
-  expect(await run('docker', ['exec', web('scripted'), 'cat', '/made'])).toMatchObject({ stdout: 'done' });
+  expect(await runCommand('docker', ['exec', web('scripted'), 'cat', '/made'])).toMatchObject({
+    stdout: 'done',
+  });
 });
 
 it("a tenant's network is removed after its last container, and Caddy restarts without it", async () => {
@@ -205,10 +207,10 @@ it("a tenant's network is removed after its last container, and Caddy restarts w
   const controller = new AbortController();
   const eager = createTenantNetworks({ engine, caddy, port: 9, logger, soon: 100 });
   const reconciling = eager.reconcile(containers, controller.signal);
-  await expect.poll(() => engine.networks(), { timeout: 30_000 }).not.toContain(networkOf(bob));
+  await expect.poll(() => engine.networks(), { timeout: 30_000 }).not.toContain(tenantNetworkOf(bob));
   controller.abort();
   await reconciling;
-  expect(await engine.networks()).toContain(networkOf(alice));
-  await run('docker', ['restart', '--time', '0', caddy]);
+  expect(await engine.networks()).toContain(tenantNetworkOf(alice));
+  await runCommand('docker', ['restart', '--time', '0', caddy]);
   expect(await connect(caddy, web('shop'))).toBe('reached');
 });

@@ -15,12 +15,12 @@ import {
 import { createServer } from 'node:net';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { writeSealed } from '../../../src/docker/compose/release-files.ts';
-import { sealed } from '../../../src/docker/compose/sealed.ts';
-import { fetch } from '../../../src/engine/actions/fetch.ts';
-import { remarksOf } from '../../../src/engine/actions/given-up.ts';
-import { removeFolders } from '../../../src/git/put-away.ts';
-import { run } from '../../../src/lib/command.ts';
+import { writePinnedModel } from '../../../src/docker/compose/release-files.ts';
+import { pinModel } from '../../../src/docker/compose/sealed.ts';
+import { fetchStep } from '../../../src/engine/actions/fetch.ts';
+import { undoRemarksOf } from '../../../src/engine/actions/given-up.ts';
+import { removeOldReleaseDirs } from '../../../src/git/put-away.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import type { StepFakes } from '../../support/steps.ts';
 import { bare, commit, folder, git, inWork, repo, useRepo, work } from '../git/git-repo.ts';
 
@@ -54,16 +54,20 @@ async function checkOutRelease(
 ): Promise<void> {
   await write(files, work);
   await commit('app');
-  if (cloneOptions) return void (await run('git', ['clone', '-q', ...cloneOptions, '--', repo, dir]));
+  if (cloneOptions) return void (await runCommand('git', ['clone', '-q', ...cloneOptions, '--', repo, dir]));
   await git.checkout(repo, 'master', null, dir);
   const volumes = [{ type: 'bind', source: dir, target: '/srv' }];
   await pin(volumes);
 }
 
 const pin = (volumes: object[]) =>
-  writeSealed(dir, 'app', sealed({ services: { web: { volumes } } }, { images: {}, logLimits: undefined }));
+  writePinnedModel(
+    dir,
+    'app',
+    pinModel({ services: { web: { volumes } } }, { images: {}, logLimits: undefined }),
+  );
 
-const remove = (past: string[] = []) => removeFolders(root, 'app', { keep: '', past }, signal);
+const remove = (past: string[] = []) => removeOldReleaseDirs(root, 'app', { keep: '', past }, signal);
 
 /** Maps the path of each file in a directory to its content, or to `-> TARGET` for a symlink. */
 async function content(of: string): Promise<Record<string, string>> {
@@ -114,12 +118,12 @@ describe('removing a release directory', () => {
       from: '',
     } as const;
     const options = { signal, report: () => undefined, mandate: { app: 'app', fence: 1, operation: 'o' } };
-    const undo = () => fetch.undo?.({ deployRoot: root } as StepFakes, action, undefined, options);
-    expect(remarksOf(await undo())).toEqual([
+    const undo = () => fetchStep.undo?.({ deployRoot: root } as StepFakes, action, undefined, options);
+    expect(undoRemarksOf(await undo())).toEqual([
       `saved the files that the release wrote to its directory in ${savedDir}`,
     ]);
     expect([await content(savedDir), await readdir(root)]).toEqual([{ 'inbox/mail': 'm' }, ['.written']]);
-    expect(remarksOf(await undo())).toEqual([]);
+    expect(undoRemarksOf(await undo())).toEqual([]);
   });
 
   it('saves ignored files only if a container could have written them', async () => {
@@ -171,11 +175,11 @@ describe('removing a release directory', () => {
     await checkOutRelease({ page: 'one' });
     await write({ page: 'two' });
     const identity = ['-c', 'user.name=a', '-c', 'user.email=a@example.com'];
-    await run('git', [...identity, 'commit', '-qam', 'edited'], { cwd: dir });
-    await run('git', ['tag', 'saved'], { cwd: dir });
+    await runCommand('git', [...identity, 'commit', '-qam', 'edited'], { cwd: dir });
+    await runCommand('git', ['tag', 'saved'], { cwd: dir });
     await remove(['app-1']);
-    expect((await run('git', ['log', '-1', '--format=%s'], { cwd: savedDir })).stdout).toBe('edited');
-    expect((await run('git', ['show', 'HEAD:page'], { cwd: savedDir })).stdout).toBe('two');
+    expect((await runCommand('git', ['log', '-1', '--format=%s'], { cwd: savedDir })).stdout).toBe('edited');
+    expect((await runCommand('git', ['show', 'HEAD:page'], { cwd: savedDir })).stdout).toBe('two');
   });
 
   it('uses a second location if an earlier attempt has saved files and removed .git', async () => {
@@ -198,8 +202,8 @@ describe('a release directory without written files', () => {
     await rm(path.join(dir, 'gone'), { recursive: true });
     await mkdir(path.join(dir, 'mounted', 'empty'), { recursive: true });
     await chmod(path.join(dir, 'run.sh'), 0o777);
-    await run('chown', ['-R', '33', dir]);
-    await run('touch', ['-d', '2020-01-01', path.join(dir, 'a.bat')]);
+    await runCommand('chown', ['-R', '33', dir]);
+    await runCommand('touch', ['-d', '2020-01-01', path.join(dir, 'a.bat')]);
     const server = createServer().listen(path.join(dir, 'mounted', 'php.sock'));
     onTestFinished(() => void server.close());
     expect(await remove()).toEqual([]);
@@ -219,11 +223,11 @@ describe('removing a release directory that involves other file systems', () => 
   let mounted: string[] = [];
   async function mount(from: string, at: string): Promise<void> {
     for (const each of [from, at]) await mkdir(each, { recursive: true });
-    await run('mount', ['--bind', from, at]);
+    await runCommand('mount', ['--bind', from, at]);
     mounted.push(at);
   }
   afterEach(async () => {
-    for (const at of mounted) await run('umount', [at]);
+    for (const at of mounted) await runCommand('umount', [at]);
     mounted = [];
   });
 

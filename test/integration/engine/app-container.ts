@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { get } from 'node:http';
 import { expect, vi } from 'vitest';
-import { makeEngine } from '../../../src/docker/engine.ts';
-import { run } from '../../../src/lib/command.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 
 export const PORT = 8080;
 
@@ -48,10 +48,10 @@ export interface AppContainer {
  * that path; with `BUSY=1`, it uses CPU; `STATUS` sets the status of its responses
  */
 export async function startApp(env: Readonly<Record<string, string>> = {}): Promise<AppContainer> {
-  const engine = makeEngine();
+  const engine = createDockerEngine();
   const project = `coveytest${randomBytes(3).toString('hex')}`;
   const name = `covey-test-${project}-web-1`;
-  await run('docker', [
+  await runCommand('docker', [
     ...['run', '--detach', '--name', name, '--label', `com.docker.compose.project=${project}`],
     ...Object.entries(env).flatMap(([key, value]) => ['--env', `${key}=${value}`]),
     ...['--entrypoint', 'node', 'node:24-trixie-slim', '-e', SERVER],
@@ -70,7 +70,7 @@ export async function startApp(env: Readonly<Record<string, string>> = {}): Prom
           response.on('data', (data) => (body += data)).on('end', () => resolve(body));
         }).on('error', reject);
       }),
-    listen: () => run('docker', ['kill', '--signal', 'USR2', name]),
+    listen: () => runCommand('docker', ['kill', '--signal', 'USR2', name]),
     remove: () => engine.removeContainer(name, { force: true }),
   };
 }

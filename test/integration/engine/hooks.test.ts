@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterEach, expect, it, onTestFinished } from 'vitest';
-import { makeEngine } from '../../../src/docker/engine.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
 import { runInService } from '../../../src/docker/run-in-service.ts';
 import { stopContainers } from '../../../src/engine/actions/containers.ts';
-import { run } from '../../../src/lib/command.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
 import { aWarning } from '../../support/warnings.ts';
 import { compose, dir, project, useCompose, write } from '../docker/one-compose.ts';
@@ -12,7 +12,7 @@ import { compose, dir, project, useCompose, write } from '../docker/one-compose.
 useCompose();
 afterEach(() => compose.down(dir, project));
 
-const engine = makeEngine();
+const engine = createDockerEngine();
 const signal = AbortSignal.timeout(300_000);
 const stop = () => stopContainers(engine, project, { signal, report: () => undefined });
 const written = () => readFile(path.join(dir, 'out/log'), 'utf8');
@@ -68,15 +68,15 @@ it('reports a failing pre_stop hook and still stops the container', async () => 
 it('does not run hooks that only the label of an image declares', async () => {
   const image = `${project}-labelled:1`;
   const hooks = JSON.stringify([{ command: ['sh', '-c', 'echo ran >> /out/log'] }]);
-  const { stdout: id } = await run('docker', [
+  const { stdout: id } = await runCommand('docker', [
     'create',
     '--label',
     `covey.pre-stop=${hooks}`,
     TINY_IMAGE,
     'sh',
   ]);
-  onTestFinished(async () => void (await run('docker', ['rmi', image])));
-  await run('docker', ['commit', id, image]).finally(() => run('docker', ['rm', id]));
+  onTestFinished(async () => void (await runCommand('docker', ['rmi', image])));
+  await runCommand('docker', ['commit', id, image]).finally(() => runCommand('docker', ['rm', id]));
   await deploy('', image);
   expect(await stop()).toEqual([]);
   expect(await written()).toBe('');

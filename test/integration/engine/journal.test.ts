@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { JOURNAL_PREFIX } from '../../../src/app/keys.ts';
 import { createLocks, type Lock } from '../../../src/consul/lock.ts';
-import { journalOf, newEntry, readJournal } from '../../../src/engine/journal.ts';
+import { newJournalEntry, openJournal, readJournal } from '../../../src/engine/journal.ts';
 import { type Action, type Plan, registerAction, type Step } from '../../../src/engine/plan.ts';
 import { consul, kv, useConsul } from '../../support/one-consul.ts';
 
@@ -37,8 +37,8 @@ const commit = step('commit@n1', { kind: 'commit' });
 const acknowledge = step('acknowledge@n1', { kind: 'acknowledge' }, true);
 const plan: Plan = { app: APP, operation: 'deploy', steps: [stop, commit, acknowledge], warnings: [] };
 const createJournal = (planned: Pick<Plan, 'operation' | 'steps'> = plan) => {
-  const entry = newEntry({ requestId: 'r', coordinator: 'n1', plan: planned });
-  return journalOf(kv, lock.guard, APP, { entry, index: 0 });
+  const entry = newJournalEntry({ requestId: 'r', coordinator: 'n1', plan: planned });
+  return openJournal(kv, lock.guard, APP, { entry, index: 0 });
 };
 const stored = async () => (await readJournal(kv, APP, signal))?.entry;
 
@@ -59,7 +59,7 @@ describe('the journal', () => {
 
     const abandoned = await readJournal(kv, APP, signal);
     if (!abandoned) throw new Error('nothing was left');
-    const next = journalOf(kv, lock.guard, APP, abandoned);
+    const next = openJournal(kv, lock.guard, APP, abandoned);
     await next.undone(stop);
     expect(await stored()).toMatchObject({ begun: [] });
     await next.close();

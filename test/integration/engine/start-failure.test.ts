@@ -1,6 +1,6 @@
 import { afterEach, expect, it } from 'vitest';
-import { makeEngine } from '../../../src/docker/engine.ts';
-import { bringUp } from '../../../src/engine/actions/containers.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
+import { startRelease } from '../../../src/engine/actions/containers.ts';
 import { TINY_IMAGE } from '../../support/docker-tools.ts';
 import { compose, dir, project, useCompose, write } from '../docker/one-compose.ts';
 
@@ -15,8 +15,8 @@ async function failureOf(first: string, condition: string): Promise<string> {
   first: {image: ${TINY_IMAGE}, network_mode: none, stop_grace_period: 0s, ${first}}
   web: {image: ${TINY_IMAGE}, network_mode: none, command: sh, depends_on: {first: {condition: ${condition}}}}`,
   );
-  const deps = { compose, engine: makeEngine(), regainImage: async () => false };
-  const started = bringUp(deps, { folder: dir, project }, { signal: AbortSignal.timeout(100_000) });
+  const deps = { compose, engine: createDockerEngine(), regainImage: async () => false };
+  const started = startRelease(deps, { folder: dir, project }, { signal: AbortSignal.timeout(100_000) });
   const error = await started.catch((thrown) => thrown);
   expect(error).toMatchObject({ code: 'failed' });
   return error.message;

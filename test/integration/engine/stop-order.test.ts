@@ -3,20 +3,20 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
-import { makeCompose } from '../../../src/docker/compose/compose.ts';
-import { makeEngine } from '../../../src/docker/engine.ts';
+import { createCompose } from '../../../src/docker/compose/compose.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
 import { stopContainers } from '../../../src/engine/actions/containers.ts';
-import { run } from '../../../src/lib/command.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
 
-const engine = makeEngine();
+const engine = createDockerEngine();
 const signal = AbortSignal.timeout(300_000);
-let compose: ReturnType<typeof makeCompose>;
+let compose: ReturnType<typeof createCompose>;
 let dir: string;
 let project: string;
 
 beforeAll(async () => {
-  compose = makeCompose(await dockerTools());
+  compose = createCompose(await dockerTools());
 }, 300_000);
 beforeEach(async () => {
   dir = await mkdtemp(path.join(tmpdir(), 'covey-stop-'));
@@ -41,7 +41,9 @@ const service = (needs = '') => `
 async function finishedAt(): Promise<Record<string, number>> {
   const containers = await engine.containers({ project, signal });
   const times = containers.map(async ({ service: serviceName, id }) => {
-    const { stdout } = await run('docker', ['inspect', '--format', '{{.State.FinishedAt}}', id], { signal });
+    const { stdout } = await runCommand('docker', ['inspect', '--format', '{{.State.FinishedAt}}', id], {
+      signal,
+    });
     return [serviceName, Date.parse(stdout.trim())] as const;
   });
   return Object.fromEntries(await Promise.all(times));

@@ -3,23 +3,23 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
-import { makeCompose } from '../../../src/docker/compose/compose.ts';
-import { makeEngine } from '../../../src/docker/engine.ts';
+import { createCompose } from '../../../src/docker/compose/compose.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
 import type { Action } from '../../../src/engine/plan.ts';
-import { run } from '../../../src/lib/command.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
 import type { StepFakes } from '../../support/steps.ts';
 import { actionsWith } from '../../support/steps.ts';
 
-const engine = makeEngine();
+const engine = createDockerEngine();
 const signal = AbortSignal.timeout(300_000);
 const options = { signal, report: () => undefined, mandate: { app: 'foo', fence: 1, operation: 'o' } };
-let compose: ReturnType<typeof makeCompose>;
+let compose: ReturnType<typeof createCompose>;
 let folder: string;
 let project: string;
 
 beforeAll(async () => {
-  compose = makeCompose(await dockerTools());
+  compose = createCompose(await dockerTools());
 }, 300_000);
 beforeEach(async () => {
   folder = await mkdtemp(path.join(tmpdir(), 'covey-undone-'));
@@ -71,7 +71,7 @@ it('an aborted stop runs to completion, and its undo restarts the container', as
 
 it('the undo waits for a stop that a dead peer left in progress, then restarts the container', async () => {
   const before = await container();
-  const stopping = run('docker', ['stop', before?.id ?? ''], { signal });
+  const stopping = runCommand('docker', ['stop', before?.id ?? ''], { signal });
   await expect.poll(stoppingIds, { timeout: 10_000 }).toEqual([before?.id]);
   await actions().undo(action(), undefined, options);
   await stopping;
@@ -81,15 +81,15 @@ it('the undo waits for a stop that a dead peer left in progress, then restarts t
 it("the undo waits for a stop in progress even if Docker's event log no longer shows it", async () => {
   await startWith('25s');
   const before = await container();
-  const stopping = run('docker', ['stop', before?.id ?? ''], { signal });
+  const stopping = runCommand('docker', ['stop', before?.id ?? ''], { signal });
   await expect.poll(stoppingIds, { timeout: 10_000 }).toEqual([before?.id]);
   const noise = `covey-test/${project}:1`;
   for (let tags = 0; tags < 260; tags += 20)
     await Promise.all(Array.from({ length: 20 }, () => engine.tagImage(TINY_IMAGE, noise, { signal })));
-  await run('docker', ['rmi', noise], { signal });
+  await runCommand('docker', ['rmi', noise], { signal });
   const since = `${Math.floor(Date.now() / 1000) - 60}`;
   const events = ['events', '--since', since, '--until', '0s', '--filter', `container=${before?.id}`];
-  expect((await run('docker', events, { signal })).stdout).toBe('');
+  expect((await runCommand('docker', events, { signal })).stdout).toBe('');
   expect((await container())?.state).toBe('running');
   await actions().undo(action(), undefined, options);
   await stopping;
@@ -98,10 +98,10 @@ it("the undo waits for a stop in progress even if Docker's event log no longer s
 
 it('does not report a container as stopping after a SIGHUP or a completed restart', async () => {
   const { id = '', startedAt } = (await container()) ?? {};
-  await run('docker', ['kill', '--signal', 'HUP', id], { signal });
-  await run('docker', ['start', id], { signal });
+  await runCommand('docker', ['kill', '--signal', 'HUP', id], { signal });
+  await runCommand('docker', ['start', id], { signal });
   expect(await stoppingIds()).toEqual([]);
-  await run('docker', ['restart', id], { signal });
+  await runCommand('docker', ['restart', id], { signal });
   await expect.poll(stoppingIds, { timeout: 20_000 }).toEqual([]);
   expect((await container())?.startedAt).not.toEqual(startedAt);
 }, 120_000);

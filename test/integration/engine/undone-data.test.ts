@@ -3,10 +3,10 @@ import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Container } from '../../../src/docker/engine.ts';
-import { remarksOf } from '../../../src/engine/actions/given-up.ts';
+import { undoRemarksOf } from '../../../src/engine/actions/given-up.ts';
 import type { Action } from '../../../src/engine/plan.ts';
-import { run } from '../../../src/lib/command.ts';
-import { beside, store, useStore } from '../../support/one-store.ts';
+import { runCommand } from '../../../src/lib/command.ts';
+import { pathOutsideStore, store, useStore } from '../../support/one-store.ts';
 import type { StepFakes } from '../../support/steps.ts';
 import { actionsWith } from '../../support/steps.ts';
 
@@ -60,8 +60,8 @@ describe('the undo of a redeploy', () => {
     const { actions } = node();
     const result = await actions.run(snapshot, options);
     await writeFile(row(), 'before, order 4711');
-    const remarks = remarksOf(await actions.undo(snapshot, result, options));
-    expect(remarksOf(await actions.undo(snapshot, result, options))).toEqual([]);
+    const remarks = undoRemarksOf(await actions.undo(snapshot, result, options));
+    expect(undoRemarksOf(await actions.undo(snapshot, result, options))).toEqual([]);
     expect(await read()).toBe('before');
     const [saved, ...more] = await safetySnapshots();
     expect([saved?.mark, await inSnapshot(saved?.name), more]).toEqual(['undone', 'before, order 4711', []]);
@@ -74,7 +74,7 @@ describe('the undo of a redeploy', () => {
     const { all, actions } = node();
     const result = await actions.run(snapshot, options);
     all.push(...node([mounted('importer')]).all);
-    expect(remarksOf(await actions.undo(snapshot, result, options))).toEqual([]);
+    expect(undoRemarksOf(await actions.undo(snapshot, result, options))).toEqual([]);
     expect([await read(), await safetySnapshots()]).toEqual(['before', []]);
   });
 
@@ -87,9 +87,9 @@ describe('the undo of a redeploy', () => {
     async (_, how) => {
       const { all, actions } = node([mounted('importer', how)]);
       const result = await actions.run(snapshot, options);
-      const inside = beside('container');
+      const inside = pathOutsideStore('container');
       mkdirSync(inside, { recursive: true });
-      await run('mount', ['--bind', store.volumePath(DATA), inside]);
+      await runCommand('mount', ['--bind', store.volumePath(DATA), inside]);
       const log = openSync(path.join(inside, 'row'), 'a');
       try {
         writeSync(log, ', a row');
@@ -102,7 +102,7 @@ describe('the undo of a redeploy', () => {
         appendFileSync(path.join(inside, 'row'), ', a third');
       } finally {
         closeSync(log);
-        await run('umount', [inside]);
+        await runCommand('umount', [inside]);
       }
       expect(await read()).toBe('before, a row, another, a third');
       all.length = 0;
@@ -118,7 +118,7 @@ describe('the undo of a redeploy', () => {
     const { actions } = node([mounted('backup', { writable: false })]);
     const result = await actions.run(snapshot, options);
     await writeFile(row(), 'after');
-    expect(remarksOf(await actions.undo(snapshot, result, options))).toContainEqual(
+    expect(undoRemarksOf(await actions.undo(snapshot, result, options))).toContainEqual(
       expect.stringMatching(
         /^still has the replaced data of volume .* mounted in backup\. Run `docker restart backup`$/,
       ),
@@ -148,7 +148,7 @@ describe('data that a release wrote to a new volume', () => {
     );
     expect(await read('new')).toBe('mail');
     all.length = 0;
-    const remarks = remarksOf(await actions.undo(action, undefined, options));
+    const remarks = undoRemarksOf(await actions.undo(action, undefined, options));
     expect(await store.exists('new')).toBe(false);
     const [saved] = await safetySnapshots();
     expect(await inSnapshot(saved?.name)).toBe('mail');

@@ -2,16 +2,16 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { makeEngine } from '../../../src/docker/engine.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
 import type { Action } from '../../../src/engine/plan.ts';
-import { run } from '../../../src/lib/command.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import type { StepFakes } from '../../support/steps.ts';
 import { actionsWith } from '../../support/steps.ts';
 import { compose, dir, project, service, useCompose, write } from '../docker/one-compose.ts';
 
 useCompose();
 
-const engine = makeEngine();
+const engine = createDockerEngine();
 const signal = AbortSignal.timeout(100_000);
 const options = { signal, report: () => undefined, mandate: { app: 'foo', fence: 1, operation: 'o' } };
 /** Returns a service with an anonymous volume, as for an image with `VOLUME /srv/box`. */
@@ -30,7 +30,7 @@ it.each([
   await compose.up(dir, project, { signal });
   const execInContainer = async (script: string) => {
     const [only] = await engine.containers({ project, signal });
-    return (await run('docker', ['exec', only?.id ?? '', 'sh', '-c', script], { signal })).stdout;
+    return (await runCommand('docker', ['exec', only?.id ?? '', 'sh', '-c', script], { signal })).stdout;
   };
   await execInContainer('echo 4711 > /srv/box/row');
 

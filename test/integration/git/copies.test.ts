@@ -2,8 +2,8 @@ import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { createCopies } from '../../../src/git/copies.ts';
-import { outputOf, run } from '../../../src/lib/command.ts';
+import { createPushedRepositories } from '../../../src/git/copies.ts';
+import { runCommand, streamCommandOutput } from '../../../src/lib/command.ts';
 
 const APP = 'shop_master.12345';
 const signal = AbortSignal.timeout(120_000);
@@ -19,7 +19,7 @@ afterEach(() => rm(dir, { recursive: true }));
 
 async function inWork(...args: string[]): Promise<string> {
   const identity = ['-c', 'user.name=a', '-c', 'user.email=a@example.com'];
-  return (await run('git', [...identity, ...args], { cwd: dir })).stdout.trim();
+  return (await runCommand('git', [...identity, ...args], { cwd: dir })).stdout.trim();
 }
 
 /** Commits this text, and returns the commit. */
@@ -32,7 +32,7 @@ async function commit(text: string): Promise<string> {
 
 /** Returns the pack that `covey push` sends to a node that has the commit `base`. */
 const pack = (tip: string, base = '') =>
-  outputOf('git', ['pack-objects', '--revs', '--stdout', '--thin', '--quiet'], {
+  streamCommandOutput('git', ['pack-objects', '--revs', '--stdout', '--thin', '--quiet'], {
     signal,
     label: 'git',
     cwd: dir,
@@ -58,7 +58,7 @@ function randomText(length: number): string {
 }
 
 it('stores pushed commits, and transfers only new objects for the next push or to another node', async () => {
-  const copies = createCopies(root);
+  const copies = createPushedRepositories(root);
   const first = await commit(randomText(200_000));
   expect(await copies.has(APP, first, signal)).toBe(false);
   await copies.receivePack(APP, pack(first), { commit: first }, signal);
@@ -68,12 +68,12 @@ it('stores pushed commits, and transfers only new objects for the next push or t
   await copies.receivePack(APP, pack(second, first), { commit: second, after: first }, signal);
   expect(await copies.latestCommit(APP, signal)).toBe(second);
 
-  const other = createCopies(join(dir, 'other'));
+  const other = createPushedRepositories(join(dir, 'other'));
   await other.receivePack(APP, copies.sendPack(APP, first, '', signal), { commit: first }, signal);
   expect(await sizeOf(copies.sendPack(APP, second, first, signal))).toBeLessThan(1_000);
   await other.receivePack(APP, copies.sendPack(APP, second, first, signal), { commit: second }, signal);
   expect(await other.has(APP, first, signal)).toBe(true);
-  const { stdout } = await run('git', ['fsck', '--full', '--strict'], { cwd: other.pathOf(APP) });
+  const { stdout } = await runCommand('git', ['fsck', '--full', '--strict'], { cwd: other.pathOf(APP) });
   expect(stdout).toBe('');
 
   await expect(sizeOf(copies.sendPack(APP, 'a'.repeat(40), '', signal))).rejects.toThrow(
@@ -85,12 +85,14 @@ it('stores pushed commits, and transfers only new objects for the next push or t
 });
 
 it('replaces the history only on a forced push, and then deletes the old objects', async () => {
-  const copies = createCopies(root);
+  const copies = createPushedRepositories(root);
   const first = await commit(randomText(300_000));
   await copies.receivePack(APP, pack(first), { commit: first }, signal);
   await inWork('checkout', '-q', '--orphan', 'other');
   const other = await commit('other');
-  await expect(copies.receivePack(APP, pack(other), { commit: other, after: first }, signal)).rejects.toMatchObject({
+  await expect(
+    copies.receivePack(APP, pack(other), { commit: other, after: first }, signal),
+  ).rejects.toMatchObject({
     code: 'refused',
     message: `The branch does not contain the previously pushed commit ${first}.`,
   });
@@ -98,11 +100,11 @@ it('replaces the history only on a forced push, and then deletes the old objects
   await copies.receivePack(APP, pack(other), { commit: other }, signal);
   expect(await copies.latestCommit(APP, signal)).toBe(other);
   expect(await copies.has(APP, first, signal)).toBe(false);
-  expect((await run('du', ['-sk', copies.pathOf(APP)])).stdout).toMatch(/^\d{2}\t/);
+  expect((await runCommand('du', ['-sk', copies.pathOf(APP)])).stdout).toMatch(/^\d{2}\t/);
 });
 
 it('rejects an oversized pack early and an incomplete pack, and leaves the repository unchanged', async () => {
-  const copies = createCopies(root, { maxBytes: 100_000 });
+  const copies = createPushedRepositories(root, { maxBytes: 100_000 });
   const first = await commit('small');
   await copies.receivePack(APP, pack(first), { commit: first }, signal);
   const before = await readdir(copies.pathOf(APP), { recursive: true });
@@ -138,7 +140,7 @@ it('rejects an oversized pack early and an incomplete pack, and leaves the repos
 it.each(['../shop', '.git', 'a/b', '', '--help'])(
   'rejects the app name %j without writing anything',
   async (name) => {
-    const copies = createCopies(root);
+    const copies = createPushedRepositories(root);
     const first = await commit('one');
     await expect(copies.receivePack(name, pack(first), { commit: first }, signal)).rejects.toThrow(
       `${JSON.stringify(name)} is not a valid name for a pushed app.`,

@@ -4,8 +4,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { makeGit } from '../../../src/git/git.ts';
-import { baseEnvironment, run } from '../../../src/lib/command.ts';
+import { createGit } from '../../../src/git/git.ts';
+import { baseEnvironment, runCommand } from '../../../src/lib/command.ts';
 import { bare, commit, folder, git, inWork, repo, useRepo, work } from './git-repo.ts';
 import { serveGit } from './git-web.ts';
 
@@ -49,7 +49,7 @@ describe('checkout', () => {
   it('checks out a tag with its submodules', async () => {
     await commit('library');
     const library = path.join(folder, 'library.git');
-    await run('git', ['clone', '-q', '--bare', bare, library]);
+    await runCommand('git', ['clone', '-q', '--bare', bare, library]);
     await inWork('submodule', 'add', '-q', `file://${library}`, 'lib');
     const withLibrary = await commit('app');
     await inWork('tag', '-am', 'notes', 'v1');
@@ -85,13 +85,13 @@ describe('checkout', () => {
 
   it('clones from a static web server', async () => {
     const first = await commit('one');
-    await run('git', ['update-server-info'], { cwd: bare });
+    await runCommand('git', ['update-server-info'], { cwd: bare });
     const server = await serveGit(folder, { isPlain: true });
     expect(await git.checkout(`${server.url}/bare.git`, 'master', null, dir)).toBe(first);
     expect(await content()).toBe('one');
     // A rollback requests a commit that is older than the head of the branch.
     await commit('two');
-    await run('git', ['update-server-info'], { cwd: bare });
+    await runCommand('git', ['update-server-info'], { cwd: bare });
     const older = path.join(path.dirname(dir), 'app-2');
     expect(await git.checkout(`${server.url}/bare.git`, 'master', first, older)).toBe(first);
     expect(await readFile(path.join(older, 'file'), 'utf8')).toBe('one');
@@ -103,7 +103,7 @@ describe('checkout', () => {
     unresponsive.listen(0, '127.0.0.1');
     await once(unresponsive, 'listening');
     const { port } = unresponsive.address() as AddressInfo;
-    const shortTimeoutGit = makeGit({ idleTimeoutSeconds: 1 });
+    const shortTimeoutGit = createGit({ idleTimeoutSeconds: 1 });
     const commit = '0123456789012345678901234567890123456789';
     const startedAt = performance.now();
     await expect(
@@ -124,7 +124,7 @@ describe('checkout', () => {
     await writeFile(ssh, `#!/bin/sh\necho "$@" > ${folder}/asked\necho refused >&2\nexit 255\n`);
     await chmod(ssh, 0o755);
     const PATH = `${path.dirname(ssh)}:${baseEnvironment.PATH}`;
-    const sshGit = makeGit({ sshFolder: keys, env: { PATH } });
+    const sshGit = createGit({ sshFolder: keys, env: { PATH } });
     await expect(sshGit.resolve('git@host.example:a/b', 'master')).rejects.toMatchObject({
       code: 'unavailable',
       message: expect.stringContaining('refused'),

@@ -3,9 +3,9 @@ import { mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promis
 import path from 'node:path';
 import { afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 import { aptInstall } from '../../../lab/host/apt.ts';
-import { makeGit } from '../../../src/git/git.ts';
-import { removeFolders } from '../../../src/git/put-away.ts';
-import { run } from '../../../src/lib/command.ts';
+import { createGit } from '../../../src/git/git.ts';
+import { removeOldReleaseDirs } from '../../../src/git/put-away.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { createCleanup } from '../peer/support.ts';
 import { bare, commit, folder, inWork, useRepo, work } from './git-repo.ts';
 import { serveGit } from './git-web.ts';
@@ -52,20 +52,20 @@ it('checks out Git LFS files, even those that .lfsconfig excludes, and git repor
     'video/ü.bin': await addLfsFile('video/ü.bin', 2_000_000),
   };
   const head = await commit('one');
-  expect(await makeGit().checkout(await serve(), 'master', null, dir)).toBe(head);
+  expect(await createGit().checkout(await serve(), 'master', null, dir)).toBe(head);
   for (const [name, content] of Object.entries(files))
     expect(content.equals(await readFile(path.join(dir, name)))).toBe(true);
   expect(await readFile(path.join(dir, 'plain.bin'), 'utf8')).toBe('was here before Git LFS');
   expect(await readdir(path.join(dir, '.git', 'lfs'))).toEqual(['objects']);
   await rm(path.join(dir, 'plain.bin')); // A reported deletion proves that git checks the files.
-  expect((await run('git', ['status', '--porcelain'], { cwd: dir })).stdout).toBe(' D plain.bin');
+  expect((await runCommand('git', ['status', '--porcelain'], { cwd: dir })).stdout).toBe(' D plain.bin');
 });
 
 it('fails and names the file if Git LFS cannot fetch it', async () => {
   await writeFile(path.join(work, '.gitattributes'), '*.bin filter=lfs\n');
   await addLfsFile('logo.bin');
   await commit('one');
-  const checkout = (url: string, settings = {}) => makeGit(settings).checkout(url, 'master', null, dir);
+  const checkout = (url: string, settings = {}) => createGit(settings).checkout(url, 'master', null, dir);
   const emptyLfsUrl = await serve(new Map());
   await expect(checkout(emptyLfsUrl)).rejects.toMatchObject({
     code: 'not-found',
@@ -106,13 +106,18 @@ it('retains only the modified Git LFS files when a release is removed', async ()
   await writeFile(path.join(work, '.gitattributes'), '*.bin filter=lfs diff=lfs merge=lfs -text\n');
   for (const name of ['a.bin', 'b.bin', 'c.bin']) await addLfsFile(name);
   await commit('one');
-  await makeGit().checkout(await serve(), 'master', null, dir);
+  await createGit().checkout(await serve(), 'master', null, dir);
   const changed = await readFile(path.join(dir, 'b.bin'));
   changed[0] = (changed[0] ?? 0) ^ 1;
   await writeFile(path.join(dir, 'b.bin'), changed);
   await writeFile(path.join(dir, 'c.bin'), 'shorter');
   const root = path.dirname(dir);
-  const [leftover] = await removeFolders(root, 'app', { keep: '', past: [] }, AbortSignal.timeout(60_000));
+  const [leftover] = await removeOldReleaseDirs(
+    root,
+    'app',
+    { keep: '', past: [] },
+    AbortSignal.timeout(60_000),
+  );
   expect((await readdir(leftover?.place ?? '')).sort()).toEqual(['b.bin', 'c.bin']);
 });
 
@@ -120,17 +125,17 @@ it('checks out and restores the Git LFS files of a submodule', async () => {
   await writeFile(path.join(work, '.gitattributes'), '*.bin filter=lfs\n');
   const content = await addLfsFile('logo.bin');
   await commit('library');
-  await run('cp', ['-r', bare, path.join(folder, 'library.git')]);
+  await runCommand('cp', ['-r', bare, path.join(folder, 'library.git')]);
   const url = await serve();
   await inWork('submodule', 'add', '-q', '--', url.replace('bare', 'library'), 'lib');
   const head = await commit('app');
-  await makeGit().checkout(url, 'master', null, dir);
+  await createGit().checkout(url, 'master', null, dir);
   expect(content.equals(await readFile(path.join(dir, 'lib', 'logo.bin')))).toBe(true);
   lfsObjects.clear();
   // A release that is transferred to another node or restored has the files too.
-  await makeGit().restore(path.join(dir, '.git'), { branch: 'master', commit: head }, `${dir}-again`);
+  await createGit().restore(path.join(dir, '.git'), { branch: 'master', commit: head }, `${dir}-again`);
   expect(content.equals(await readFile(path.join(`${dir}-again`, 'lib', 'logo.bin')))).toBe(true);
-  await expect(makeGit().checkout(url, 'master', null, `${dir}x`)).rejects.toThrow(
+  await expect(createGit().checkout(url, 'master', null, `${dir}x`)).rejects.toThrow(
     /^Git LFS cannot fetch logo.bin of the (repository|submodule lib)/,
   );
 });

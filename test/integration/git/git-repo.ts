@@ -2,10 +2,10 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, vi } from 'vitest';
-import { makeGit } from '../../../src/git/git.ts';
-import { run } from '../../../src/lib/command.ts';
+import { createGit } from '../../../src/git/git.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 
-export const git = makeGit({ allowFile: true });
+export const git = createGit({ allowFile: true });
 export let folder: string;
 export let work: string;
 export let bare: string;
@@ -20,7 +20,7 @@ const env = {
   GIT_LFS_SKIP_PUSH: '1',
 };
 export const inWork = async (...args: string[]) =>
-  (await run('git', ['-c', 'protocol.file.allow=always', ...args], { cwd: work, env })).stdout;
+  (await runCommand('git', ['-c', 'protocol.file.allow=always', ...args], { cwd: work, env })).stdout;
 
 /** Commits and pushes a text, and returns the commit. */
 export async function commit(text: string): Promise<string> {
@@ -40,8 +40,8 @@ export function useRepo(): void {
   beforeEach(async () => {
     folder = await mkdtemp(path.join(tmpdir(), 'covey-git-'));
     [work, bare] = [path.join(folder, 'work'), path.join(folder, 'bare.git')];
-    await run('git', ['init', '-q', '--bare', '-b', 'master', bare]);
-    await run('git', ['init', '-q', '-b', 'master', work]);
+    await runCommand('git', ['init', '-q', '--bare', '-b', 'master', bare]);
+    await runCommand('git', ['init', '-q', '-b', 'master', work]);
     await inWork('remote', 'add', 'origin', bare);
     repo = `file://${bare}`;
   });

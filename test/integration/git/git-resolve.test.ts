@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type AddressInfo, createServer as createTcpServer } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { makeGit } from '../../../src/git/git.ts';
+import { createGit } from '../../../src/git/git.ts';
 import { commit, git, inWork, repo, useRepo } from './git-repo.ts';
 
 useRepo();
@@ -77,7 +77,7 @@ describe('resolve', () => {
     unresponsive.close();
 
     await expect(
-      makeGit({ resolveTimeoutMs: 1 }).resolve('http://192.0.2.1/x', 'master'),
+      createGit({ resolveTimeoutMs: 1 }).resolve('http://192.0.2.1/x', 'master'),
     ).rejects.toMatchObject({
       code: 'unavailable',
     });

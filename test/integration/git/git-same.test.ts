@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto';
 import { chmod, lstat, mkdir, readdir, readFile, readlink, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { makeGit } from '../../../src/git/git.ts';
-import { run } from '../../../src/lib/command.ts';
+import { createGit } from '../../../src/git/git.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { createCleanup } from '../peer/support.ts';
 import { bare, commit, folder, git, inWork, repo, useRepo, work } from './git-repo.ts';
 import { serveGit } from './git-web.ts';
@@ -34,10 +34,10 @@ async function contentOf(dir: string): Promise<string[]> {
 /** Creates a commit with every kind of file that git stores, a tag and nested submodules. */
 async function commitRelease(): Promise<string> {
   await commit('inner');
-  await run('cp', ['-r', bare, path.join(folder, 'inner.git')]);
+  await runCommand('cp', ['-r', bare, path.join(folder, 'inner.git')]);
   await inWork('submodule', 'add', '-q', '../inner.git', 'deep/inner');
   await commit('library');
-  await run('cp', ['-r', bare, path.join(folder, 'library.git')]);
+  await runCommand('cp', ['-r', bare, path.join(folder, 'library.git')]);
   await inWork('submodule', 'add', '-q', '../library.git', 'lib');
   await mkdir(path.join(work, 'bin'));
   await writeFile(path.join(work, 'bin', 'run.sh'), 'echo hello\n');
@@ -62,7 +62,7 @@ describe('checkouts of the same commit', () => {
     const fetched = async (name: string, url: string, umask: number) => {
       process.umask(umask);
       const dir = path.join(folder, 'deploy', name);
-      await makeGit({ allowFile: true }).checkout(url, 'master', head, dir);
+      await createGit({ allowFile: true }).checkout(url, 'master', head, dir);
       return contentOf(dir);
     };
     const first = await fetched('first', repo, 0o022);
@@ -80,8 +80,8 @@ describe('checkouts of the same commit', () => {
     await commit('later');
     for (const name of ['bare', 'library', 'inner']) {
       const cwd = path.join(folder, `${name}.git`);
-      await run('git', ['gc', '-q', '--aggressive', '--prune=now'], { cwd });
-      await run('git', ['update-server-info'], { cwd });
+      await runCommand('git', ['gc', '-q', '--aggressive', '--prune=now'], { cwd });
+      await runCommand('git', ['update-server-info'], { cwd });
     }
     expect(await fetched('later', repo, 0o077)).toEqual(first);
     for (const settings of [{}, { speaksV2: true }, { isPlain: true }]) {
@@ -96,7 +96,7 @@ describe('checkouts of the same commit', () => {
     const head = await commitRelease();
     const dir = path.join(folder, 'deploy', 'app-1');
     await git.checkout(repo, 'master', null, dir);
-    const gitOutput = async (...args: string[]) => (await run('git', args, { cwd: dir })).stdout;
+    const gitOutput = async (...args: string[]) => (await runCommand('git', args, { cwd: dir })).stdout;
     expect(await gitOutput('rev-parse', 'HEAD')).toBe(head);
     expect(await gitOutput('rev-parse', '--abbrev-ref', 'HEAD')).toBe('master');
     expect(await gitOutput('describe', '--dirty')).toBe('v1.0');

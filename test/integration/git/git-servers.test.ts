@@ -2,8 +2,8 @@ import { chmod, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { aptInstall } from '../../../lab/host/apt.ts';
-import { makeGit } from '../../../src/git/git.ts';
-import { baseEnvironment, run } from '../../../src/lib/command.ts';
+import { createGit } from '../../../src/git/git.ts';
+import { baseEnvironment, runCommand } from '../../../src/lib/command.ts';
 import { type Sshd, startSshd } from '../../support/sshd.ts';
 import { createCleanup } from '../peer/support.ts';
 import { bare, commit, folder, git, inWork, repo, useRepo, work } from './git-repo.ts';
@@ -29,22 +29,22 @@ async function serveOverSsh() {
   await mkdir(keys);
   const server = (await startSshd(keys)) as Sshd;
   cleanup.add(server.stop);
-  await run('cp', [server.key, path.join(keys, 'id')]);
+  await runCommand('cp', [server.key, path.join(keys, 'id')]);
   const [type, key] = (await readFile(`${server.key}.pub`, 'utf8')).split(' ');
   await writeFile(path.join(keys, 'known_hosts'), `[127.0.0.1]:${server.port} ${type} ${key}\n`);
-  return { git: makeGit({ sshFolder: keys }), url: `ssh://root@127.0.0.1:${server.port}${bare}` };
+  return { git: createGit({ sshFolder: keys }), url: `ssh://root@127.0.0.1:${server.port}${bare}` };
 }
 
 /** Serves the repository through a web server. */
 async function serveOverHttp(settings: Parameters<typeof serveGit>[1] = {}) {
   const server = await serveGit(folder, settings);
   cleanup.add(server.close);
-  return { git: makeGit(), url: `${server.url}/bare.git` };
+  return { git: createGit(), url: `${server.url}/bare.git` };
 }
 
 /** Serves the repository through a static web server. */
 async function serveStatic() {
-  await run('git', ['update-server-info'], { cwd: bare });
+  await runCommand('git', ['update-server-info'], { cwd: bare });
   return serveOverHttp({ isPlain: true });
 }
 
@@ -96,7 +96,7 @@ describe.each([
     await writeFile(path.join(bin, 'git'), script);
     await chmod(path.join(bin, 'git'), 0o755);
     const sshFolder = path.join(folder, 'keys');
-    const racingGit = makeGit({ sshFolder, env: { PATH: `${bin}:${baseEnvironment.PATH}` } });
+    const racingGit = createGit({ sshFolder, env: { PATH: `${bin}:${baseEnvironment.PATH}` } });
     expect(await racingGit.checkout(server.url, 'master', null, dir)).toBe(first);
     expect(await git.resolve(repo, 'master')).not.toBe(first);
     expect(await git.commitOf(dir)).toBe(first);

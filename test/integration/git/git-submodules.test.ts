@@ -1,7 +1,7 @@
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { run } from '../../../src/lib/command.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { createCleanup } from '../peer/support.ts';
 import { bare, commit, folder, git, inWork, repo, useRepo, work } from './git-repo.ts';
 import { serveGit } from './git-web.ts';
@@ -19,7 +19,7 @@ beforeEach(async () => {
   dir = path.join(folder, 'deploy', 'app-1');
   library = path.join(folder, 'library.git');
   first = await commit('library');
-  await run('cp', ['-r', bare, library]);
+  await runCommand('cp', ['-r', bare, library]);
 });
 
 const expectCheckoutError = async (expected: { code: string; message: unknown }) => {
@@ -57,7 +57,7 @@ it('reports an unreadable submodule with its path and URL, but without the passw
 it('names the parent submodule if a nested one is unreadable', async () => {
   await inWork('submodule', 'add', '-q', '../library.git', 'inner');
   await commit('library with one of its own');
-  await run('cp', ['-r', bare, path.join(folder, 'outer.git')]);
+  await runCommand('cp', ['-r', bare, path.join(folder, 'outer.git')]);
   await inWork('rm', '-qf', 'inner');
   await inWork('submodule', 'add', '-q', '../outer.git', 'outer');
   await commit('app');
@@ -96,12 +96,14 @@ it('checks out the recorded commit of a submodule, and leaves one with update=no
   await inWork('submodule', 'add', '-q', '../library.git', 'docs');
   await inWork('config', '--file', '.gitmodules', 'submodule.docs.update', 'none');
   await commit('app');
-  await run('git', ['fetch', '-q', bare, '+master:master'], { cwd: library });
-  expect(await run('git', ['rev-parse', 'master'], { cwd: library })).not.toMatchObject({ stdout: first });
+  await runCommand('git', ['fetch', '-q', bare, '+master:master'], { cwd: library });
+  expect(await runCommand('git', ['rev-parse', 'master'], { cwd: library })).not.toMatchObject({
+    stdout: first,
+  });
   const server = await serveGit(folder); // This server uses git's original protocol.
   cleanup.add(server.close);
   await git.checkout(`${server.url}/bare.git`, 'master', null, dir);
   expect(await readFile(path.join(dir, 'lib', 'file'), 'utf8')).toBe('library');
   expect(await readdir(path.join(dir, 'docs'))).toEqual([]);
-  expect((await run('git', ['status', '--porcelain'], { cwd: dir })).stdout).toBe('');
+  expect((await runCommand('git', ['status', '--porcelain'], { cwd: dir })).stdout).toBe('');
 });

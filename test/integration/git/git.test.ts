@@ -2,10 +2,10 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { runScript } from '../../../src/docker/compose/script-outside.ts';
-import { makeGit } from '../../../src/git/git.ts';
+import { runReleaseScript } from '../../../src/docker/compose/script-outside.ts';
+import { createGit } from '../../../src/git/git.ts';
 import { assertBranch } from '../../../src/git/names.ts';
-import { run } from '../../../src/lib/command.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { commit, folder, git, repo, useRepo, work } from './git-repo.ts';
 
 useRepo();
@@ -27,10 +27,10 @@ it('works in a checkout whose owner a container has changed', async () => {
   await writeFile(path.join(work, 'update.sh'), 'git log -1 --format=%s > said\n');
   const second = await commit('two');
   await git.checkout(repo, 'master', second, dir);
-  await run('chown', ['-R', '33:33', dir]);
+  await runCommand('chown', ['-R', '33:33', dir]);
   expect(await git.commitOf(dir)).toBe(second);
   expect(await git.checkout(repo, 'master', second, dir)).toBe(second);
-  await runScript({ folder: dir, script: 'update.sh', args: [], project: 'app1' });
+  await runReleaseScript({ folder: dir, script: 'update.sh', args: [], project: 'app1' });
   expect(await readFile(path.join(dir, 'said'), 'utf8')).toBe('two\n');
   expect(await git.checkout(repo, 'master', first, dir)).toBe(first);
 });
@@ -41,13 +41,13 @@ it('reports an invalid commit, SSH key directory or checkout', async () => {
     code: 'invalid',
     message: '"HEAD" is not a full commit hash.',
   });
-  const gitWithBadKeyPath = makeGit({ sshFolder: '/etc/my keys' });
+  const gitWithBadKeyPath = createGit({ sshFolder: '/etc/my keys' });
   await expect(gitWithBadKeyPath.resolve('git@host.example:a/b', 'master')).rejects.toMatchObject({
     code: 'invalid',
     message: expect.stringContaining('The path of the SSH key directory /etc/my keys must contain only'),
   });
   await mkdir(dir);
-  await run('git', ['init', '--quiet'], { cwd: dir });
+  await runCommand('git', ['init', '--quiet'], { cwd: dir });
   await expect(git.commitOf(dir)).rejects.toMatchObject({
     code: 'failed',
     message: expect.stringContaining(`Cannot determine the commit of ${dir}: `),
@@ -67,7 +67,9 @@ it('assertBranch accepts no name that git rejects', async () => {
       }
     })();
     if (!isAccepted) continue;
-    const { exitCode } = await run('git', ['check-ref-format', '--branch', name], { accept: [0, 1, 128] });
+    const { exitCode } = await runCommand('git', ['check-ref-format', '--branch', name], {
+      accept: [0, 1, 128],
+    });
     expect([name, exitCode]).toEqual([name, 0]);
   }
 });

@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { runLocalGit } from '../../../src/git/local.ts';
-import { run } from '../../../src/lib/command.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { commit, folder, useRepo, work } from './git-repo.ts';
 
 useRepo();
@@ -20,7 +20,7 @@ it.each([
   ['with stderr', ['rev-parse', '--verify', 'missing']],
   ['without stderr', ['config', 'no.such']],
 ])('reports a failure %s exactly like run', async (_, args) => {
-  const { message } = await run('git', args, { cwd: work }).catch((error) => error);
+  const { message } = await runCommand('git', args, { cwd: work }).catch((error) => error);
   await expect(git(args)).rejects.toMatchObject({ code: 'failed', message });
 });
 
@@ -42,7 +42,7 @@ it('fails as unavailable if the directory or git is missing', async () => {
 it('terminates a blocked git at the deadline or on abort', async () => {
   const head = path.join(work, '.git', 'HEAD');
   await rm(head);
-  await run('mkfifo', [head]);
+  await runCommand('mkfifo', [head]);
   const args = ['rev-parse', 'HEAD'];
   await expect(git(args, { timeoutMs: 100 })).rejects.toMatchObject({
     code: 'timeout',

@@ -1,8 +1,8 @@
 import { lstat, mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { putAwayOf, removeFolders } from '../../../src/git/put-away.ts';
-import { run } from '../../../src/lib/command.ts';
+import { listArchivedReleases, removeOldReleaseDirs } from '../../../src/git/put-away.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { bare, commit, folder, git, inWork, repo, useRepo } from './git-repo.ts';
 
 useRepo();
@@ -12,7 +12,7 @@ const { signal } = new AbortController();
 async function createUsedRelease(): Promise<{ dir: string; at: string }> {
   await commit('library');
   const library = path.join(folder, 'library.git');
-  await run('git', ['clone', '-q', '--bare', bare, library]);
+  await runCommand('git', ['clone', '-q', '--bare', bare, library]);
   await inWork('submodule', 'add', '-q', `file://${library}`, 'lib');
   const at = await commit('app');
   const dir = path.join(folder, 'deploy', 'app-1');
@@ -31,7 +31,7 @@ it('archives the .git of a release while it is a rollback target, and restores t
   for (const other of ['app-0', 'app-2']) await mkdir(path.join(root, other));
   const keep = path.join(root, 'app-2');
   const written = path.join(root, '.written', 'app-1');
-  expect(await removeFolders(root, 'app', { keep, past: ['app-0', 'app-1'] }, signal)).toEqual([
+  expect(await removeOldReleaseDirs(root, 'app', { keep, past: ['app-0', 'app-1'] }, signal)).toEqual([
     { place: written },
   ]);
   expect(await readFile(path.join(written, 'data', 'big'), 'utf8')).toBe('written');
@@ -39,7 +39,7 @@ it('archives the .git of a release while it is a rollback target, and restores t
   expect((await readdir(root)).sort()).toEqual(['.past', '.written', 'app-2']);
   const archive = path.join(root, '.past', 'app-1');
   // A directory that is not a checkout has nothing to archive.
-  expect([await putAwayOf(root, 'app'), await readdir(archive)]).toEqual([[archive], ['.git']]);
+  expect([await listArchivedReleases(root, 'app'), await readdir(archive)]).toEqual([[archive], ['.git']]);
 
   const restored = path.join(root, 'app-3');
   await git.restore(path.join(archive, '.git'), { branch: 'master', commit: at }, restored);
@@ -47,8 +47,8 @@ it('archives the .git of a release while it is a rollback target, and restores t
   expect(await readFile(path.join(restored, 'file'), 'utf8')).toBe('app');
   expect(await readFile(path.join(restored, 'lib', 'file'), 'utf8')).toBe('library');
 
-  await removeFolders(root, 'app', { keep: restored, past: [] }, signal);
-  expect([await putAwayOf(root, 'app'), (await readdir(root)).sort()]).toEqual([
+  await removeOldReleaseDirs(root, 'app', { keep: restored, past: [] }, signal);
+  expect([await listArchivedReleases(root, 'app'), (await readdir(root)).sort()]).toEqual([
     [],
     ['.past', '.written', 'app-3'],
   ]);
@@ -58,7 +58,7 @@ it('replaces an existing archive if a release is archived again', async () => {
   const { dir } = await createUsedRelease();
   const root = path.dirname(dir);
   await mkdir(path.join(root, '.past', 'app-1', 'old'), { recursive: true });
-  await removeFolders(root, 'app', { keep: '', past: ['app-1'] }, signal);
+  await removeOldReleaseDirs(root, 'app', { keep: '', past: ['app-1'] }, signal);
   expect(await readdir(path.join(root, '.past', 'app-1'))).toEqual(['.git']);
 });
 
@@ -82,18 +82,18 @@ it("runs no command that a container has added to git's configuration or hooks",
   const settings = ['core.fsmonitor', 'filter.any.clean', 'filter.any.smudge', 'uploadpack.packObjectsHook'];
   for (const each of [dir, path.join(dir, 'lib')]) {
     for (const name of [...settings, 'core.sshCommand', 'core.alternateRefsCommand'])
-      await run('git', ['config', name, program], { cwd: each });
-    const gitDir = await run('git', ['rev-parse', '--absolute-git-dir'], { cwd: each });
+      await runCommand('git', ['config', name, program], { cwd: each });
+    const gitDir = await runCommand('git', ['rev-parse', '--absolute-git-dir'], { cwd: each });
     await mkdir(path.join(gitDir.stdout, 'info'), { recursive: true });
     await writeFile(path.join(gitDir.stdout, 'info', 'attributes'), '* filter=any\n');
     await mkdir(path.join(gitDir.stdout, 'hooks'), { recursive: true });
     for (const hook of ['post-checkout', 'post-index-change', 'reference-transaction'])
       await symlink(program, path.join(gitDir.stdout, 'hooks', hook));
   }
-  await run('git', ['status'], { cwd: dir });
+  await runCommand('git', ['status'], { cwd: dir });
   await rm(marker); // This proves that the injected commands normally run.
   await git.restore(path.join(dir, '.git'), { branch: 'master', commit: at }, path.join(folder, 'back'));
-  await removeFolders(path.dirname(dir), 'app', { keep: '', past: ['app-1'] }, signal);
+  await removeOldReleaseDirs(path.dirname(dir), 'app', { keep: '', past: ['app-1'] }, signal);
   await expect(lstat(marker)).rejects.toMatchObject({ code: 'ENOENT' });
 });
 
@@ -108,12 +108,12 @@ it('does not fetch a missing commit from a remote that a container has configure
     'remote.any.url': `ext::touch ${marker}`,
   };
   for (const [name, value] of Object.entries(settings))
-    await run('git', ['config', name, value], { cwd: dir });
+    await runCommand('git', ['config', name, value], { cwd: dir });
   await writeFile(path.join(dir, '.git', 'HEAD'), `${'f'.repeat(40)}\n`);
-  await run('git', ['rev-list', 'HEAD'], { cwd: dir, accept: [128] });
+  await runCommand('git', ['rev-list', 'HEAD'], { cwd: dir, accept: [128] });
   await rm(marker); // This proves that git normally contacts the remote.
   const written = path.join(path.dirname(dir), '.written', 'app-1');
-  expect(await removeFolders(path.dirname(dir), 'app', { keep: '', past: [] }, signal)).toEqual([
+  expect(await removeOldReleaseDirs(path.dirname(dir), 'app', { keep: '', past: [] }, signal)).toEqual([
     { place: written },
   ]);
   await expect(lstat(marker)).rejects.toMatchObject({ code: 'ENOENT' });

@@ -6,10 +6,10 @@ import { JOURNAL_PREFIX } from '../../../src/app/keys.ts';
 import { createKv, type Kv } from '../../../src/consul/kv.ts';
 import { createLocks } from '../../../src/consul/lock.ts';
 import { openFences } from '../../../src/engine/guards/fences.ts';
-import { createTurns } from '../../../src/engine/guards/turns.ts';
-import { operate } from '../../../src/engine/operations/operation.ts';
+import { createStepTurns } from '../../../src/engine/guards/turns.ts';
+import { runOperation } from '../../../src/engine/operations/operation.ts';
 import type { Action, ActionKind } from '../../../src/engine/plan.ts';
-import { followRelease, standBy } from '../../../src/handlers/apps/follow-release.ts';
+import { catchUpServices, syncSlaveRelease } from '../../../src/handlers/apps/follow-release.ts';
 import type { Deps } from '../../../src/handlers/deps.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { startConsul, type TestConsul } from '../../support/consul.ts';
@@ -43,7 +43,7 @@ async function fakeNode(endless: ActionKind) {
   const state = await mkdtemp(join(tmpdir(), 'covey-giving-way-'));
   onTestFinished(() => rm(state, { recursive: true }));
   const fences = await openFences(state);
-  const turns = createTurns();
+  const turns = createStepTurns();
   const started: string[] = [];
   const reached = Promise.withResolvers<void>();
   const work = async ({ kind }: Action, signal: AbortSignal) => {
@@ -75,19 +75,19 @@ async function fakeNode(endless: ActionKind) {
 }
 
 it.each([
-  ['prepares the release as the slave', 'n2', standBy, 'build', ['fetch', 'build']],
-  ['builds a release for its balanced services', 'n3', followRelease, 'build', ['fetch', 'build']],
+  ['prepares the release as the slave', 'n2', syncSlaveRelease, 'build', ['fetch', 'build']],
+  ['builds a release for its balanced services', 'n3', catchUpServices, 'build', ['fetch', 'build']],
   [
     'builds a release for its balanced services and is also the slave',
     'n2',
-    followRelease,
+    catchUpServices,
     'build',
     ['fetch', 'build'],
   ],
   [
     'starts a release for its balanced services',
     'n3',
-    followRelease,
+    catchUpServices,
     'health',
     ['fetch', 'build', 'balance', 'start', 'health'],
   ],
@@ -101,18 +101,22 @@ it.each([
     await reached;
 
     const request = { kind: 'deploy', requestId: 'r', by: 'alice' } as const;
-    await operate(deps, { app: 'shop', ...request, signal, emit: () => undefined }, async ({ prepare }) => {
-      started.push('deploy');
-      await prepare('n2', 'fetch', {
-        kind: 'fetch',
-        folder: '/deploy/shop-r',
-        project: 'shop',
-        repo: 'r',
-        branch: 'b',
-        commit: 'd',
-        from: 'n1',
-      });
-    });
+    await runOperation(
+      deps,
+      { app: 'shop', ...request, signal, emit: () => undefined },
+      async ({ prepare }) => {
+        started.push('deploy');
+        await prepare('n2', 'fetch', {
+          kind: 'fetch',
+          folder: '/deploy/shop-r',
+          project: 'shop',
+          repo: 'r',
+          branch: 'b',
+          commit: 'd',
+          from: 'n1',
+        });
+      },
+    );
     expect(await following).toMatchObject({
       code: 'cancelled',
       message: expect.stringMatching(/^Cancelled: another operation .*on shop\b/),
@@ -131,8 +135,8 @@ it("a node starts no background work while an operation holds the app's lock", a
   const { deps, started } = await fakeNode('build');
   const { signal } = new AbortController();
   const request = { kind: 'deploy', requestId: 'r', by: 'alice' } as const;
-  await operate(deps, { app: 'shop', ...request, signal, emit: () => undefined }, async () => {
-    for (const follow of [standBy, followRelease])
+  await runOperation(deps, { app: 'shop', ...request, signal, emit: () => undefined }, async () => {
+    for (const follow of [syncSlaveRelease, catchUpServices])
       await expect(follow(deps, 'shop', signal)).rejects.toMatchObject({ code: 'locked' });
   });
   expect(started).toEqual([]);

@@ -3,7 +3,7 @@ import { holdKey, parseHold } from '../../../src/app/hold.ts';
 import { JOURNAL_PREFIX, lockKey } from '../../../src/app/keys.ts';
 import { type AppRecord, formatRecord } from '../../../src/app/record.ts';
 import { createLocks } from '../../../src/consul/lock.ts';
-import { operate } from '../../../src/engine/operations/operation.ts';
+import { runOperation } from '../../../src/engine/operations/operation.ts';
 import { planDeploy } from '../../../src/engine/planner/deploy.ts';
 import { planSnapshot } from '../../../src/engine/planner/snapshot.ts';
 import type { Performer } from '../../../src/engine/runner.ts';
@@ -14,7 +14,7 @@ import { createLogger } from '../../../src/lib/logger.ts';
 import { consul, kv, useConsul } from '../../support/one-consul.ts';
 import { fakePeers } from '../../support/peers.ts';
 import { type App, identity, input, record } from '../../unit/engine/planner/cases.ts';
-import { mortal } from './mortal.ts';
+import { mortalCoordinator } from './mortal.ts';
 
 const APP = identity.name;
 const KEY = holdKey(APP);
@@ -50,7 +50,7 @@ interface Faults {
 function cluster({ fails, dies, loses, silent = [], refuses }: Faults = {}) {
   const did: string[] = [];
   const warnings: string[] = [];
-  const coordinator = mortal(kv, dies);
+  const coordinator = mortalCoordinator(kv, dies);
   const waited: (number | undefined)[] = [];
   const performer: Performer = {
     run: async ({ id, action }) => {
@@ -90,9 +90,9 @@ function cluster({ fails, dies, loses, silent = [], refuses }: Faults = {}) {
     },
   } as unknown as Deps;
   const emit = ({ warning }: Progress) => void (warning && warnings.push(warning));
-  const operation = (kind: 'deploy' | 'snapshot' | 'recover', body: Parameters<typeof operate>[2]) => {
+  const operation = (kind: 'deploy' | 'snapshot' | 'recover', body: Parameters<typeof runOperation>[2]) => {
     const request = { app: APP, kind, requestId: `${kind}-1`, by: 'alice' };
-    return operate(deps, { ...request, signal, emit }, body);
+    return runOperation(deps, { ...request, signal, emit }, body);
   };
   const existing = async (now: AppRecord) => {
     const index = (await kv.get(`app/${APP}`))?.modifyIndex ?? 0;

@@ -5,14 +5,14 @@ import { joinObservers } from '../../../src/engine/operations/log.ts';
 import type { ContainerStatus } from '../../../src/generated/covey/v1/ContainerStatus.ts';
 import type { DeployRequest__Output } from '../../../src/generated/covey/v1/DeployRequest.ts';
 import type { DestroyRequest__Output } from '../../../src/generated/covey/v1/DestroyRequest.ts';
-import { deploy } from '../../../src/handlers/apps/deploy/handler.ts';
-import { destroy } from '../../../src/handlers/apps/destroy.ts';
+import { deployHandler } from '../../../src/handlers/apps/deploy/handler.ts';
+import { destroyHandler } from '../../../src/handlers/apps/destroy.ts';
 import type { Deps } from '../../../src/handlers/deps.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { createChannels } from '../../../src/rpc/channels.ts';
-import type { CallContext, Handlers } from '../../../src/rpc/handler.ts';
+import { createPeerChannels } from '../../../src/rpc/channels.ts';
+import type { CallContext, RpcHandlers } from '../../../src/rpc/handler.ts';
 import { createPeerClients } from '../../../src/rpc/peer-client.ts';
-import { plainKv } from '../../support/plain-kv.ts';
+import { fakeKv } from '../../support/plain-kv.ts';
 import { logger, startServer } from '../peer/support.ts';
 
 const repo = 'https://git.example.com/shop';
@@ -23,13 +23,14 @@ const common = { repo, branch: 'main', requestId: '', planOnly: true, wait: fals
 const OPERATIONS = {
   'a manual failover': (deps: Deps) => {
     const request = { ...common, master: 'n2', slave: '', fromReplica: true };
-    return deploy(deps)(request as DeployRequest__Output, call);
+    return deployHandler(deps)(request as DeployRequest__Output, call);
   },
-  'destroy --lost': (deps: Deps) => destroy(deps)({ ...common, lost: true } as DestroyRequest__Output, call),
+  'destroy --lost': (deps: Deps) =>
+    destroyHandler(deps)({ ...common, lost: true } as DestroyRequest__Output, call),
 };
 
 const withContainer =
-  (container: ContainerStatus): Handlers['Peer']['Observe'] =>
+  (container: ContainerStatus): RpcHandlers['Peer']['Observe'] =>
   async () => ({ name: 'n1', containers: [{ app, name: 'shop-db-1', ...container }] });
 
 describe.each(Object.entries(OPERATIONS))('%s, if Consul reports the master as failed', (_, operation) => {
@@ -38,15 +39,15 @@ describe.each(Object.entries(OPERATIONS))('%s, if Consul reports the master as f
    * it. The result is "allowed" if the operation gets as far as its plan or its first step.
    * @param movesLate the app's master is n3 until the operation has the app's lock
    */
-  async function run(observe: Handlers['Peer']['Observe'] | undefined, { movesLate = false } = {}) {
+  async function run(observe: RpcHandlers['Peer']['Observe'] | undefined, { movesLate = false } = {}) {
     const master = await startServer(undefined, { Peer: { ...(observe && { Observe: observe }) } });
-    const channels = createChannels({ tls: undefined });
+    const channels = createPeerChannels({ tls: undefined });
     onTestFinished(async () => {
       channels.close();
       if (observe) await master.stop(0);
     });
     if (!observe) await master.stop(0);
-    const kv = plainKv();
+    const kv = fakeKv();
     const record = { repo_url: repo, branch: 'main', deploy_id: 'd', master: 'n1', slave: 'n2' };
     kv.write(`app/${app}`, JSON.stringify({ ...record, ...(movesLate && { master: 'n3' }) }));
     let isLocked = false;

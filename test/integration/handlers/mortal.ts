@@ -5,7 +5,7 @@ import { CoveyError } from '../../../src/lib/errors.ts';
  * Simulates a coordinator that dies once, at the fault point `dies`. From then on, it can neither
  * commit nor undo anything.
  */
-export function mortal(kv: Kv, dies = '') {
+export function mortalCoordinator(kv: Kv, dies = '') {
   const life = { dies, dead: false };
   const assertAlive = () => {
     if (life.dead) throw new CoveyError('unavailable', 'the coordinator is dead');

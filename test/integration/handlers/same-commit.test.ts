@@ -3,15 +3,15 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { identify } from '../../../src/app/identity.ts';
-import { deployFolder } from '../../../src/app/record.ts';
+import { deployDirectory } from '../../../src/app/record.ts';
 import type { KvEntry } from '../../../src/consul/kv.ts';
 import type { Performer } from '../../../src/engine/runner.ts';
 import type { DeployRequest__Output } from '../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
-import { makeGit } from '../../../src/git/git.ts';
-import { deploy } from '../../../src/handlers/apps/deploy/handler.ts';
+import { createGit } from '../../../src/git/git.ts';
+import { deployHandler } from '../../../src/handlers/apps/deploy/handler.ts';
 import type { Deps } from '../../../src/handlers/deps.ts';
-import { run } from '../../../src/lib/command.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { fakePeers } from '../../support/peers.ts';
@@ -31,7 +31,7 @@ let newestCommit: string;
 
 const git = async (...args: string[]) => {
   const identity = ['-c', 'user.name=a', '-c', 'user.email=a@example.com'];
-  return (await run('git', [...identity, ...args], { cwd: work })).stdout.trim();
+  return (await runCommand('git', [...identity, ...args], { cwd: work })).stdout.trim();
 };
 const publish = async (text: string) => {
   await writeFile(path.join(work, 'release'), text);
@@ -46,10 +46,10 @@ beforeEach(async () => {
   tempDir = await mkdtemp(path.join(tmpdir(), 'covey-same-commit-'));
   work = path.join(tempDir, 'work');
   for (const node of ['n1', 'n2']) await mkdir(rootOf(node));
-  await run('git', ['init', '-q', '-b', 'master', work]);
+  await runCommand('git', ['init', '-q', '-b', 'master', work]);
   runningCommit = await publish('one');
-  const dir = deployFolder(rootOf('n1'), name, { deploy_id: 'id-1', deploy_date: '' });
-  await makeGit({ allowFile: true }).checkout(`file://${work}`, 'master', null, dir);
+  const dir = deployDirectory(rootOf('n1'), name, { deploy_id: 'id-1', deploy_date: '' });
+  await createGit({ allowFile: true }).checkout(`file://${work}`, 'master', null, dir);
   newestCommit = await publish('two');
 });
 afterEach(() => rm(tempDir, { recursive: true }));
@@ -72,7 +72,7 @@ function cluster({ architectureOfN2 = 'amd64', isKnown = true, isNew = false, aw
   /** The git operations that were called. */
   const gitCalls: string[] = [];
   const actionsOf = (node: string) => {
-    const real = makeGit({ allowFile: true });
+    const real = createGit({ allowFile: true });
     return actionsWith({
       git: {
         ...real,
@@ -144,7 +144,7 @@ function cluster({ architectureOfN2 = 'amd64', isKnown = true, isNew = false, aw
       const request = { repo: REPO, branch: 'master', master: 'n2', slave: 'n1', requestId: '', sameCommit };
       const flags = { update: false, wait: false, planOnly: true, fromReplica: false };
       const messages: Progress[] = [];
-      for await (const each of deploy(deps)({ ...request, ...flags } as DeployRequest__Output, call))
+      for await (const each of deployHandler(deps)({ ...request, ...flags } as DeployRequest__Output, call))
         messages.push(each);
       return {
         titles: messages.flatMap(({ plan }) => plan?.steps?.map(({ title }) => title) ?? []),
@@ -186,7 +186,7 @@ it('--same-commit checks the commit out from git if no node has the release', as
 
 it('a move of an unchanged branch copies the release from the old master and discards local changes', async () => {
   await git('reset', '-q', '--hard', runningCommit);
-  const dir = deployFolder(rootOf('n1'), name, { deploy_id: 'id-1', deploy_date: '' });
+  const dir = deployDirectory(rootOf('n1'), name, { deploy_id: 'id-1', deploy_date: '' });
   await writeFile(path.join(dir, 'release'), 'changed by a script');
   const other = cluster();
   expect((await other.move(false)).titles).toContain(fetchTitle(runningCommit));

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { createKv, type Kv } from '../../../src/consul/kv.ts';
 import { createLocks } from '../../../src/consul/lock.ts';
-import { takeLease } from '../../../src/engine/operations/coordinate.ts';
-import { createKeeper, type Keeper, openLeaseFile } from '../../../src/lease/keeper.ts';
+import { revokeLease } from '../../../src/engine/operations/coordinate.ts';
+import { createLeaseKeeper, type LeaseKeeper, openLeaseFile } from '../../../src/lease/keeper.ts';
 import { type Lease, parseLease } from '../../../src/lease/value.ts';
-import { bootId, sinceBoot } from '../../../src/lib/clock.ts';
+import { bootId, sinceBootClock } from '../../../src/lib/clock.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { startConsul, type TestConsul, until } from '../../support/consul.ts';
 
@@ -18,7 +18,7 @@ let consul: TestConsul;
 let kv: Kv;
 let directory: string;
 let running: Set<string>;
-let keepers: Keeper[];
+let keepers: LeaseKeeper[];
 
 beforeEach(async () => {
   consul = await startConsul();
@@ -33,11 +33,11 @@ afterEach(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-async function startKeeper(): Promise<Keeper> {
-  const keeper = createKeeper({
+async function startKeeper(): Promise<LeaseKeeper> {
+  const keeper = createLeaseKeeper({
     node: 'node1',
     kv,
-    time: sinceBoot,
+    time: sinceBootClock,
     boot: await bootId(),
     logger,
     file: await openLeaseFile(directory, logger),
@@ -91,7 +91,12 @@ it('a lease that a slave has taken cannot be renewed, and the apps stop immediat
   const lock = await locks.acquire('lock/app/a', holder, { wait: false, signal });
   const stopped = until(() => running.size === 0, 20_000);
   const fence = { holder: 'node1', incarnation, counter, notBefore: 0 };
-  const takeover = takeLease({ kv, memory: { lease: () => undefined }, node: 'node2' }, lock, fence, signal);
+  const takeover = revokeLease(
+    { kv, memory: { lease: () => undefined }, node: 'node2' },
+    lock,
+    fence,
+    signal,
+  );
   // The next renewal races with the slave, and exactly one of them is rejected.
   await takeover.then(
     () => stopped,

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { loadConfig } from '../../../src/config/load.ts';
 import { OPERATION_KINDS } from '../../../src/engine/operations/log.ts';
 import { parseInterval } from '../../../src/lib/durations.ts';
-import { cleanup, start } from './servers.ts';
+import { cleanup, startMetricsServer } from './servers.ts';
 
 const read = (name: string) =>
   readFileSync(new URL(`../../../examples/monitoring/${name}`, import.meta.url), 'utf8');
@@ -36,7 +36,7 @@ const TARGET_LABELS = ['job', 'instance', 'node'];
 const scraped = new Map<string, Set<string>>();
 
 beforeAll(async () => {
-  const { metrics, url } = await start();
+  const { metrics, url } = await startMetricsServer();
   // A counter has labels only after its first event.
   metrics.watchCall('/covey.v1.Cluster/Deploy')('OK');
   const operation = { app: 'shop', requestId: 'r1', by: 'alice', kind: OPERATION_KINDS[0] };

@@ -1,15 +1,15 @@
 import { afterEach, expect, test } from 'vitest';
 import { readApp } from '../../../src/cluster/view.ts';
-import { createMonitoring } from '../../../src/peer/monitoring.ts';
-import { memoryOf } from '../../support/memory.ts';
-import { plainKv } from '../../support/plain-kv.ts';
+import { createPeerMonitoring } from '../../../src/peer/monitoring.ts';
+import { fakeMemory } from '../../support/memory.ts';
+import { fakeKv } from '../../support/plain-kv.ts';
 import { createCleanup, logger } from '../peer/support.ts';
 
 const cleanup = createCleanup();
 afterEach(() => cleanup.run());
 
 test('a peer exports its gossip facts, and is ready once its proxies have applied the records', async () => {
-  const monitoring = createMonitoring({
+  const monitoring = createPeerMonitoring({
     config: {
       node: 'node1',
       metrics: { enabled: true, host: '127.0.0.1', port: 0 },
@@ -31,8 +31,8 @@ test('a peer exports its gossip facts, and is ready once its proxies have applie
       consulAnswers: () => true,
       publish: () => undefined,
     },
-    memory: memoryOf({}),
-    kv: plainKv(),
+    memory: fakeMemory({}),
+    kv: fakeKv(),
     proxies: {
       view: () => ({ apps: [readApp('shop', record, 6)], maintenance: new Set(), members: [] }),
       progress: () => ({ hasApplied, behindSince: undefined }),
@@ -57,7 +57,7 @@ test('a peer exports its gossip facts, and is ready once its proxies have applie
 
 test('a peer exports failed backups and updates, and the members of a dead node', async () => {
   const metrics = { enabled: true, host: '127.0.0.1', port: 0 };
-  const monitoring = createMonitoring({
+  const monitoring = createPeerMonitoring({
     config: { node: 'node1', metrics, insecure: false, state: '/nonexistent', run: '/nonexistent' },
     tls: undefined,
     version: '1.2.3',
@@ -73,7 +73,7 @@ test('a peer exports failed backups and updates, and the members of a dead node'
     { at: Date.now(), node: 'node1' },
     { tries: 2, since: 1, at: 1, error: 'denied' },
   ];
-  const memory = memoryOf({
+  const memory = fakeMemory({
     nodes: [
       { name: 'node1', reachable: true, containers },
       { name: 'node2', reachable: false, containers },
@@ -96,7 +96,7 @@ test('a peer exports failed backups and updates, and the members of a dead node'
       upkeep: { check: { failed }, prune: { good } },
     },
   });
-  const kv = plainKv();
+  const kv = fakeKv();
   kv.write('covey/cron/shop', JSON.stringify({ ':update': { schedule: '', at: 1, error: 'update: 429' } }));
   const server = await monitoring.serve({
     gossip: { states: () => new Map(), consulAnswers: () => true, publish: () => undefined },

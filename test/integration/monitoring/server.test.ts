@@ -3,14 +3,14 @@ import { type RequestOptions, request } from 'node:https';
 import { networkInterfaces } from 'node:os';
 import { text } from 'node:stream/consumers';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { readPeople, recognise } from '../../../src/access/recognise.ts';
+import { authenticateCaller, parseAccessData } from '../../../src/access/recognise.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { connect } from '../../../src/rpc/connection.ts';
+import { connectToPeer } from '../../../src/rpc/connection.ts';
 import { clusterMethods } from '../../../src/rpc/proto.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
-import { well } from '../../unit/monitoring/pictures.ts';
+import { populatedState } from '../../unit/monitoring/pictures.ts';
 import { createCertificates, startServer } from '../peer/support.ts';
-import { cleanup, listen, start } from './servers.ts';
+import { cleanup, createRecordingLogger, startMetricsServer } from './servers.ts';
 
 let certificates: Awaited<ReturnType<typeof createCertificates>>;
 let otherCa: typeof certificates;
@@ -38,7 +38,7 @@ const externalAddress = Object.values(networkInterfaces())
 
 describe('the metrics server on loopback', () => {
   test('serves the metrics in the Prometheus text format', async () => {
-    const { url } = await start();
+    const { url } = await startMetricsServer();
     const response = await fetch(`${url}/metrics`);
     expect(response.status).toBe(200);
     expect(response.headers.get('content-type')).toMatch(/^text\/plain; version=0\.0\.4/);
@@ -46,21 +46,26 @@ describe('the metrics server on loopback', () => {
   });
 
   test('responds to /healthz with 200', async () => {
-    const { url } = await start();
+    const { url } = await startMetricsServer();
     const response = await fetch(`${url}/healthz`);
     expect([response.status, await response.json()]).toEqual([200, { healthy: true }]);
   });
 
   test('is ready without Consul, and reports the failed Consul check', async () => {
-    const { url } = await start();
+    const { url } = await startMetricsServer();
     const response = await fetch(`${url}/readyz`);
-    expect([response.status, await response.json()]).toEqual([200, { ready: true, checks: well.checks }]);
-    expect(well.checks.consul.ok).toBe(false);
+    expect([response.status, await response.json()]).toEqual([
+      200,
+      { ready: true, checks: populatedState.checks },
+    ]);
+    expect(populatedState.checks.consul.ok).toBe(false);
   });
 
   test('is not ready while a check fails, and names the check', async () => {
     const records = { ok: false, says: 'The app records are not loaded yet.' };
-    const { url } = await start({ picture: { ...well, checks: { ...well.checks, records } } });
+    const { url } = await startMetricsServer({
+      picture: { ...populatedState, checks: { ...populatedState.checks, records } },
+    });
     const response = await fetch(`${url}/readyz`);
     expect([response.status, await response.json()]).toMatchObject([
       503,
@@ -74,14 +79,14 @@ describe('the metrics server on loopback', () => {
     ['HEAD', '/readyz', 200],
     ['POST', '/metrics', 405],
   ])('responds to %s %s with %i', async (method, path, status) => {
-    const { url } = await start();
+    const { url } = await startMetricsServer();
     expect((await fetch(`${url}${path}`, { method })).status).toBe(status);
   });
 
   test('responds with 500 and logs an error if the metrics cannot be collected', async () => {
-    const { said, logger } = listen();
-    const broken = { ...well, told: undefined as never };
-    const { url } = await start({ picture: broken, logger });
+    const { said, logger } = createRecordingLogger();
+    const broken = { ...populatedState, told: undefined as never };
+    const { url } = await startMetricsServer({ picture: broken, logger });
     expect((await fetch(`${url}/metrics`)).status).toBe(500);
     expect((await fetch(`${url}/healthz`)).status).toBe(200);
     expect(said).toHaveLength(1);
@@ -102,7 +107,7 @@ describe('the metrics server on an external address', () => {
   };
 
   test('serves HTTPS only to clients with a certificate of the cluster', async () => {
-    const { port } = await start({ metrics: { host: externalAddress ?? '' }, tls: node1 });
+    const { port } = await startMetricsServer({ metrics: { host: externalAddress ?? '' }, tls: node1 });
     const { ca, cert, key } = alice;
     expect(await get(port, { ca, cert, key })).toMatchObject({
       status: 200,
@@ -116,7 +121,7 @@ describe('the metrics server on an external address', () => {
   });
 
   test('denies tenants and blocked users, and serves other users', async () => {
-    const accessData = readPeople({
+    const accessData = parseAccessData({
       users: {
         alice: '{"role": "tenant"}',
         prometheus: '{"role": "monitor"}',
@@ -124,10 +129,10 @@ describe('the metrics server on an external address', () => {
       },
       tokens: {},
     });
-    const { port } = await start({
+    const { port } = await startMetricsServer({
       metrics: { host: externalAddress ?? '' },
       tls: node1,
-      recognise: (credentials) => recognise(accessData, credentials, Date.now()),
+      recognise: (credentials) => authenticateCaller(accessData, credentials, Date.now()),
     });
     const scrapeAs = async (name: string) => {
       const { ca, cert, key } = await certificates.of(name, 'operator');
@@ -147,13 +152,13 @@ describe('the metrics server on an external address', () => {
   });
 
   test('serves plain HTTP with `insecure`', async () => {
-    const { port } = await start({ metrics: { host: externalAddress ?? '' }, insecure: true });
+    const { port } = await startMetricsServer({ metrics: { host: externalAddress ?? '' }, insecure: true });
     expect((await fetch(`http://${externalAddress}:${port}/healthz`)).status).toBe(200);
   });
 
   test('listens only on loopback without TLS, and logs a warning', async () => {
-    const { said, logger } = listen();
-    const { port, url } = await start({ metrics: { host: externalAddress ?? '' }, logger });
+    const { said, logger } = createRecordingLogger();
+    const { port, url } = await startMetricsServer({ metrics: { host: externalAddress ?? '' }, logger });
     expect((await fetch(`${url}/healthz`)).status).toBe(200);
     await expect(fetch(`http://${externalAddress}:${port}/healthz`)).rejects.toThrow('fetch failed');
     expect(said).toEqual([
@@ -163,9 +168,9 @@ describe('the metrics server on an external address', () => {
 });
 
 test('the metrics server logs an error instead of throwing if its port is in use', async () => {
-  const { port } = await start();
-  const { said, logger } = listen();
-  const second = await start({ metrics: { port: port ?? 0 }, logger });
+  const { port } = await startMetricsServer();
+  const { said, logger } = createRecordingLogger();
+  const second = await startMetricsServer({ metrics: { port: port ?? 0 }, logger });
   expect(second.port).toBeUndefined();
   expect(said).toEqual([
     [
@@ -177,11 +182,11 @@ test('the metrics server logs an error instead of throwing if its port is in use
 });
 
 test('the metrics server does not listen if it is disabled', async () => {
-  expect((await start({ metrics: { enabled: false } })).port).toBeUndefined();
+  expect((await startMetricsServer({ metrics: { enabled: false } })).port).toBeUndefined();
 });
 
 test('gRPC calls are counted and timed, including failed ones', async () => {
-  const { metrics, url } = await start();
+  const { metrics, url } = await startMetricsServer();
   const served = await startServer(
     node1,
     {
@@ -195,7 +200,7 @@ test('gRPC calls are counted and timed, including failed ones', async () => {
     { watchCall: metrics.watchCall },
   );
   cleanup.add(() => served.stop(0));
-  const connection = connect({ host: '127.0.0.1', port: served.port }, { tls: alice });
+  const connection = connectToPeer({ host: '127.0.0.1', port: served.port }, { tls: alice });
   cleanup.add(() => connection.close());
   await connection.call(clusterMethods.Apps, {});
   await connection.call(clusterMethods.Apps, {});

@@ -1,17 +1,17 @@
 import type { Config } from '../../../src/config/schema.ts';
 import type { Logger } from '../../../src/lib/logger.ts';
 import { createMetrics } from '../../../src/monitoring/metrics.ts';
-import type { Picture } from '../../../src/monitoring/node.ts';
+import type { ScrapeState } from '../../../src/monitoring/node.ts';
 import { serveMonitoring } from '../../../src/monitoring/server.ts';
-import type { Recognise } from '../../../src/rpc/handler.ts';
+import type { AuthenticateCaller } from '../../../src/rpc/handler.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
-import { well } from '../../unit/monitoring/pictures.ts';
+import { populatedState } from '../../unit/monitoring/pictures.ts';
 import { createCleanup } from '../peer/support.ts';
 
 export const cleanup = createCleanup();
 
 /** Returns a logger that records the level, text and hint of each message in `said`. */
-export function listen() {
+export function createRecordingLogger() {
   const said: [level: 'warn' | 'error', text: string, hint?: string][] = [];
   const logger = {
     warn: (text: string) => said.push(['warn', text]),
@@ -21,17 +21,23 @@ export function listen() {
 }
 
 /** Starts a real metrics server on a free port. By default it reports `populatedState`. */
-export async function start(
+export async function startMetricsServer(
   options: {
     metrics?: Partial<Config['metrics']>;
     insecure?: boolean;
     tls?: TlsMaterial;
-    picture?: Picture;
+    picture?: ScrapeState;
     logger?: Logger;
-    recognise?: Recognise;
+    recognise?: AuthenticateCaller;
   } = {},
 ) {
-  const { insecure = false, tls, picture: state = well, logger = listen().logger, recognise } = options;
+  const {
+    insecure = false,
+    tls,
+    picture: state = populatedState,
+    logger = createRecordingLogger().logger,
+    recognise,
+  } = options;
   const metrics = createMetrics('1.2.3', () => state);
   const server = await serveMonitoring({
     config: { metrics: { enabled: true, host: '127.0.0.1', port: 0, ...options.metrics }, insecure },

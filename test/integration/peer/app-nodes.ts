@@ -2,12 +2,12 @@ import { randomBytes } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, beforeEach, vi } from 'vitest';
 import { projectOf } from '../../../src/app/identity.ts';
 import type { Container } from '../../../src/docker/containers.ts';
-import { type Engine, makeEngine } from '../../../src/docker/engine.ts';
+import { createDockerEngine, type Engine } from '../../../src/docker/engine.ts';
 import type { Deps } from '../../../src/handlers/deps.ts';
 import type { NodeDeps } from '../../../src/handlers/nodes/node.ts';
-import { run } from '../../../src/lib/command.ts';
-import { createChannels } from '../../../src/rpc/channels.ts';
-import { type Connection, connect } from '../../../src/rpc/connection.ts';
+import { runCommand } from '../../../src/lib/command.ts';
+import { createPeerChannels } from '../../../src/rpc/channels.ts';
+import { connectToPeer, type PeerConnection } from '../../../src/rpc/connection.ts';
 import { createPeerClients, type PeerClients } from '../../../src/rpc/peer-client.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
 import { dockerTools, TINY_IMAGE } from '../../support/docker-tools.ts';
@@ -48,7 +48,7 @@ export function useNodes(): void {
   });
   afterEach(async () => {
     await cleanup.run();
-    const engine = makeEngine();
+    const engine = createDockerEngine();
     for (const { id } of await engine.containers({ project: projectOf(app) }))
       await engine.removeContainer(id, { force: true });
   });
@@ -69,12 +69,12 @@ export async function startContainer(
   const labels = { 'com.docker.compose.project': project, 'com.docker.compose.service': service };
   const options = Object.entries(labels).flatMap(([key, value]) => ['--label', `${key}=${value}`]);
   const command = [TINY_IMAGE, '/bin/sh', '-c', script];
-  await run('docker', ['run', '--detach', '--name', name, ...options, ...flags, ...command]);
+  await runCommand('docker', ['run', '--detach', '--name', name, ...options, ...flags, ...command]);
   return name;
 }
 
 /** Returns a view of this machine's Docker that lists only the containers of one node. */
-export function engineOf(node: NodeName, engine = makeEngine()): Engine {
+export function engineOf(node: NodeName, engine = createDockerEngine()): Engine {
   const ownContainers = (all: Container[]) => all.filter(({ name }) => name.includes(`-${node}-`));
   return {
     ...engine,
@@ -134,13 +134,16 @@ export async function startNodes(
   createHandlers: (node: NodeName, peer: PeerClients) => PartialHandlers,
   options: {
     port?: (node: NodeName, serverPort: number) => Promise<number>;
-    times?: Parameters<typeof createChannels>[0]['times'];
+    times?: Parameters<typeof createPeerChannels>[0]['times'];
   } = {},
-): Promise<Record<NodeName, Connection>> {
+): Promise<Record<NodeName, PeerConnection>> {
   const ports = new Map<string, number>();
-  const connections: Partial<Record<NodeName, Connection>> = {};
+  const connections: Partial<Record<NodeName, PeerConnection>> = {};
   for (const name of NODES) {
-    const channels = createChannels({ tls: tls.get(name), ...(options.times && { times: options.times }) });
+    const channels = createPeerChannels({
+      tls: tls.get(name),
+      ...(options.times && { times: options.times }),
+    });
     cleanup.add(() => channels.close());
     const routedChannels = {
       ...channels,
@@ -151,17 +154,17 @@ export async function startNodes(
     const server = await startServer(tls.get(name), createHandlers(name, peer));
     cleanup.add(() => server.stop(0));
     ports.set(name, (await options.port?.(name, server.port)) ?? server.port);
-    connections[name] = connect({ host: '127.0.0.1', port: server.port }, { tls: tls.get('alice') });
+    connections[name] = connectToPeer({ host: '127.0.0.1', port: server.port }, { tls: tls.get('alice') });
     cleanup.add(() => connections[name]?.close());
   }
-  return connections as Record<NodeName, Connection>;
+  return connections as Record<NodeName, PeerConnection>;
 }
 
 /**
  * Returns options for `startNodes` that put a proxy in front of each node, and `stall`, which makes
  * the proxies drop all traffic. The peers detect that within a second.
  */
-export function silencing() {
+export function createStallableNetwork() {
   const proxies: Awaited<ReturnType<typeof createStallingProxy>>[] = [];
   return {
     options: {
@@ -183,7 +186,7 @@ export function silencing() {
  * Returns a function that lists the nodes as Consul members. The nodes in `failed` are reported as
  * failed.
  */
-export const members =
+export const fakeMembers =
   (failed: readonly string[] = []): Deps['members'] =>
   async () =>
     NODES.map((name) => ({

@@ -1,19 +1,23 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { Contents } from '../../../src/backups/contents.ts';
-import type { TryBackup } from '../../../src/backups/proofs.ts';
-import { loadBackup, saveBackup, tryBackup } from '../../../src/handlers/backups/here.ts';
+import type { BackupContents } from '../../../src/backups/contents.ts';
+import type { VerifyBackupCopy } from '../../../src/backups/proofs.ts';
+import {
+  loadBackupHandler,
+  saveBackupHandler,
+  tryBackupHandler,
+} from '../../../src/handlers/backups/here.ts';
 import { remoteBackups, remoteTestRestore } from '../../../src/handlers/backups/remote.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { createChannels } from '../../../src/rpc/channels.ts';
+import { createPeerChannels } from '../../../src/rpc/channels.ts';
 import { createPeerClients, type PeerClients } from '../../../src/rpc/peer-client.ts';
-import type { Served } from '../../../src/rpc/server.ts';
+import type { RpcServer } from '../../../src/rpc/server.ts';
 import { createCertificates, startServer } from './support.ts';
 
 const { signal } = new AbortController();
 const record = { repo_url: 'https://h/shop', branch: 'master', master: 'node1', own: 'field' };
 let certificates: Awaited<ReturnType<typeof createCertificates>>;
-let server: Served;
-let contents: Contents;
+let server: RpcServer;
+let contents: BackupContents;
 let peer: PeerClients;
 
 /** A fake node that saves and loads backups immediately. The backup "gone" does not exist. */
@@ -34,10 +38,10 @@ const localContents = {
     if (id === 'gone') throw new CoveyError('not-found', 'it is gone');
     return { secrets: ['key'], ...(includesRecord && { record }) };
   },
-} as Contents;
+} as BackupContents;
 
 /** A fake test restore that succeeds immediately, except for the backup "gone". */
-const testRestore: TryBackup = async ({ id }, { report }) => {
+const testRestore: VerifyBackupCopy = async ({ id }, { report }) => {
   report('load', '');
   report('ask', 'waiting for web');
   if (id === 'gone') throw new CoveyError('refused', 'there is no room');
@@ -49,12 +53,12 @@ beforeAll(async () => {
   const tls = await certificates.of('node1');
   server = await startServer(tls, {
     Peer: {
-      SaveBackup: saveBackup(localContents),
-      LoadBackup: loadBackup(localContents),
-      TryBackup: tryBackup(testRestore),
+      SaveBackup: saveBackupHandler(localContents),
+      LoadBackup: loadBackupHandler(localContents),
+      TryBackup: tryBackupHandler(testRestore),
     },
   });
-  const channels = createChannels({ tls });
+  const channels = createPeerChannels({ tls });
   peer = createPeerClients({ channels, port: server.port, address: async () => '127.0.0.1' });
   contents = remoteBackups(peer('node1'));
 });

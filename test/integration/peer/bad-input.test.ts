@@ -10,19 +10,19 @@ import { promisify } from 'node:util';
 import { encode } from 'dns-packet';
 import { Registry } from 'prom-client';
 import { describe, expect, it } from 'vitest';
-import { HOOKS } from '../../../src/handlers/apps/follow.ts';
-import { checksOf, serveMonitoring } from '../../../src/monitoring/server.ts';
-import { createHooks } from '../../../src/peer/follow/hooks.ts';
-import { createNodePages } from '../../../src/peer/pages.ts';
-import { asidesIn } from '../../../src/proxy/cutover/asides.ts';
-import { serveQuestions } from '../../../src/proxy/cutover/questions.ts';
-import { serveNames } from '../../../src/proxy/haproxy/dns.ts';
-import { GOES_ON } from '../../../src/render/haproxy/hold.ts';
+import { WEBHOOK_PATH_PREFIX } from '../../../src/handlers/apps/follow.ts';
+import { evaluateReadiness, serveMonitoring } from '../../../src/monitoring/server.ts';
+import { createGitWebhookHandler } from '../../../src/peer/follow/hooks.ts';
+import { createWebUiServer } from '../../../src/peer/pages.ts';
+import { createDiversions } from '../../../src/proxy/cutover/asides.ts';
+import { serveHoldSubrequests } from '../../../src/proxy/cutover/questions.ts';
+import { serveContainerDns } from '../../../src/proxy/haproxy/dns.ts';
+import { HOLD_RELEASED_STATUS } from '../../../src/render/haproxy/hold.ts';
 import { clusterMethods } from '../../../src/rpc/proto.ts';
 import { acceptStreams, imageProtocol, releaseProtocol, volumeProtocol } from '../../../src/rpc/streams.ts';
 import { frameHeader, frameType, messageFrame, pingFrame } from '../../../src/volumes/transfer/frames.ts';
-import { createLink } from '../../../src/volumes/transfer/link.ts';
-import { AT_ONCE } from '../../support/at-once.ts';
+import { createTransferLink } from '../../../src/volumes/transfer/link.ts';
+import { IDLE_APP_LIMITS } from '../../support/at-once.ts';
 import {
   badInputs,
   clientHello,
@@ -32,8 +32,8 @@ import {
   httpRequest,
   sendAll,
 } from '../../support/bad-input.ts';
-import { plainKv } from '../../support/plain-kv.ts';
-import { createPeople } from '../rpc/tokens.ts';
+import { fakeKv } from '../../support/plain-kv.ts';
+import { createTestUsers } from '../rpc/tokens.ts';
 import {
   alice,
   apps,
@@ -61,11 +61,11 @@ async function sendBadInput(dial: Dial, valid: readonly Buffer[], count = 120): 
 
 describe("the peer's port keeps serving after bad input", () => {
   async function startPeerPort(tokensEnabled: boolean) {
-    const users = createPeople();
+    const users = createTestUsers();
     const token = tokensEnabled ? users.tokenFor({ name: 'bob', role: 'viewer' }) : '';
     const access = { ...users.admission, onRightsChanged: () => undefined };
-    const answerHook = createHooks({
-      kv: plainKv(),
+    const answerHook = createGitWebhookHandler({
+      kv: fakeKv(),
       vault: { derive: () => Promise.reject(new Error('No app has a webhook.')) },
       follows: { get: () => new Map() },
       view: () => undefined,
@@ -73,14 +73,21 @@ describe("the peer's port keeps serving after bad input", () => {
       signal,
     });
     const listens = () => ({ host: '127.0.0.1', port });
-    const pages = createNodePages({ node: 'node1', ca: () => node1.ca, access, logger, answerHook, listens });
+    const pages = createWebUiServer({
+      node: 'node1',
+      ca: () => node1.ca,
+      access,
+      logger,
+      answerHook,
+      listens,
+    });
     cleanup.add(() => pages.close());
     // All three kinds of transfer read their messages through a link.
     const transfers = acceptStreams({
       name: 'transfer',
       logger,
       handle: async (socket, caller, closing) => {
-        const link = createLink(socket, { other: caller.name, signal: closing });
+        const link = createTransferLink(socket, { other: caller.name, signal: closing });
         await link.receive('release').finally(() => socket.destroy());
       },
     });
@@ -88,7 +95,10 @@ describe("the peer's port keeps serving after bad input", () => {
     const protocols = Object.fromEntries(
       [volumeProtocol, imageProtocol, releaseProtocol].map((name) => [name, transfers.protocol]),
     );
-    const server = await start({ Cluster: { Apps: apps } }, { ...access, onBrowser: pages.accept, protocols });
+    const server = await start(
+      { Cluster: { Apps: apps } },
+      { ...access, onBrowser: pages.accept, protocols },
+    );
     const port: number = server.port;
     const dialTls =
       (protocol: string, identity: object = {}): Dial =>
@@ -154,8 +164,12 @@ describe("the peer's port keeps serving after bad input", () => {
       httpRequest('GET //[', [HOST, 'Connection: Upgrade', 'Upgrade: websocket']),
       httpRequest('POST /api/Apps', [HOST, `X-Covey-Key: ${token}`], '{"a":[1,{"b":null}]}'),
       httpRequest('POST /api/begin', [HOST, `X-Covey-Key: ${token}`], '{"method":"Deploy","request":{}}'),
-      httpRequest(`POST ${HOOKS}shop%E0`, [HOST, 'X-Gitlab-Token: wrong'], '{}'),
-      httpRequest(`POST ${HOOKS}shop`, [HOST, 'X-Hub-Signature-256: sha256=00'], '{"ref":"main"}'),
+      httpRequest(`POST ${WEBHOOK_PATH_PREFIX}shop%E0`, [HOST, 'X-Gitlab-Token: wrong'], '{}'),
+      httpRequest(
+        `POST ${WEBHOOK_PATH_PREFIX}shop`,
+        [HOST, 'X-Hub-Signature-256: sha256=00'],
+        '{"ref":"main"}',
+      ),
     ]);
     await expectStillServing();
   });
@@ -177,7 +191,7 @@ it('the metrics port keeps serving after bad input', async () => {
     config: { metrics: { enabled: true, ...LOOPBACK }, insecure: false },
     tls: node1,
     registry: new Registry(),
-    checks: () => checksOf({ ...ready, now: 0, behindSince: undefined }),
+    checks: () => evaluateReadiness({ ...ready, now: 0, behindSince: undefined }),
     logger,
   });
   cleanup.add(close);
@@ -189,16 +203,18 @@ it('the metrics port keeps serving after bad input', async () => {
 it('the port for held requests keeps serving after bad input', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'covey-bad-input-'));
   cleanup.add(() => rm(directory, { recursive: true }));
-  const diversions = asidesIn(directory, AT_ONCE);
+  const diversions = createDiversions(directory, IDLE_APP_LIMITS);
   await diversions.set([]);
-  const { port, close } = await serveQuestions(diversions, LOOPBACK);
+  const { port, close } = await serveHoldSubrequests(diversions, LOOPBACK);
   cleanup.add(close);
   await sendBadInput(dialLoopback(port), [httpRequest('HEAD /ca978112ca1b?x', [HOST])]);
-  expect((await fetch(`http://127.0.0.1:${port}/ca978112ca1b`, { method: 'HEAD' })).status).toBe(GOES_ON);
+  expect((await fetch(`http://127.0.0.1:${port}/ca978112ca1b`, { method: 'HEAD' })).status).toBe(
+    HOLD_RELEASED_STATUS,
+  );
 });
 
 it('the DNS port keeps serving after bad input', async () => {
-  const { port, close } = await serveNames(LOOPBACK, () => ['192.0.2.1']);
+  const { port, close } = await serveContainerDns(LOOPBACK, () => ['192.0.2.1']);
   cleanup.add(close);
   const socket = createSocket('udp4');
   cleanup.add(() => socket.close());

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { viewOf } from '../../../src/cluster/view.ts';
-import { examine } from '../../../src/doctor/check.ts';
+import { runChecks } from '../../../src/doctor/check.ts';
 import { bindAddressChecks } from '../../../src/peer/proxies/bind-addresses.ts';
-import { gateway } from '../../support/gateway.ts';
+import { dockerGateway } from '../../support/gateway.ts';
 
 async function check(bindsByApp: Record<string, string[]>) {
   const apps = Object.entries(bindsByApp).map(([name, bind]) => {
@@ -13,7 +13,7 @@ async function check(bindsByApp: Record<string, string[]>) {
     return { key: `app/${name}`, value: JSON.stringify(record), modifyIndex: 1 };
   });
   const view = viewOf({ apps, maintenance: [], members: [] });
-  const [finding] = await examine(
+  const [finding] = await runChecks(
     bindAddressChecks(() => view),
     AbortSignal.timeout(60_000),
   );
@@ -41,6 +41,6 @@ it('reports each app that binds an address which the node does not have', async 
 });
 
 it('reports nothing for wildcards, host names and addresses of the node', async () => {
-  const db = [':1', ':::2', '127.0.0.1:3', 'ipv4@host.docker.internal:4', `${await gateway()}:5`];
+  const db = [':1', ':::2', '127.0.0.1:3', 'ipv4@host.docker.internal:4', `${await dockerGateway()}:5`];
   expect(await check({ db })).toMatchObject({ state: 'ok' });
 });

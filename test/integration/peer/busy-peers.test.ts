@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect as connectTcp, createServer } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
-import { connect } from '../../../src/rpc/connection.ts';
+import { connectToPeer } from '../../../src/rpc/connection.ts';
 import { peerMethods } from '../../../src/rpc/proto.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
 import { createCertificates, createCleanup, createStallingProxy, startServer } from './support.ts';
@@ -42,9 +42,9 @@ async function startBusyPeer(tls: TlsMaterial | undefined, delayMs: number): Pro
 function connectionTo(
   port: number,
   tls: TlsMaterial | undefined,
-  times: Parameters<typeof connect>[1]['times'],
+  times: Parameters<typeof connectToPeer>[1]['times'],
 ) {
-  const connection = connect({ host: '127.0.0.1', port, name: 'node1' }, { tls, times: times ?? {} });
+  const connection = connectToPeer({ host: '127.0.0.1', port, name: 'node1' }, { tls, times: times ?? {} });
   cleanup.add(() => connection.close());
   return connection;
 }

@@ -1,16 +1,16 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { createChannels } from '../../../src/rpc/channels.ts';
-import { type Connection, connect } from '../../../src/rpc/connection.ts';
-import type { Handlers } from '../../../src/rpc/handler.ts';
+import { createPeerChannels } from '../../../src/rpc/channels.ts';
+import { connectToPeer, type PeerConnection } from '../../../src/rpc/connection.ts';
+import type { RpcHandlers } from '../../../src/rpc/handler.ts';
 import { peerMethods } from '../../../src/rpc/proto.ts';
-import type { Served } from '../../../src/rpc/server.ts';
+import type { RpcServer } from '../../../src/rpc/server.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
-import { silentPort } from './silent-port.ts';
+import { unresponsivePort } from './silent-port.ts';
 import { createCertificates, createCleanup, createStallingProxy, startServer } from './support.ts';
 
 const times = { connect: 300, greeting: 300, keepalive: 200, keepaliveTimeout: 200 };
-const hello: Handlers['Peer']['Hello'] = async () => ({ name: 'node1' });
+const hello: RpcHandlers['Peer']['Hello'] = async () => ({ name: 'node1' });
 
 let certificates: Awaited<ReturnType<typeof createCertificates>>;
 let node1: TlsMaterial;
@@ -28,7 +28,7 @@ afterEach(() => cleanup.run());
 async function start(
   handlers: Parameters<typeof startServer>[1],
   tls: TlsMaterial | undefined = node1,
-): Promise<Served> {
+): Promise<RpcServer> {
   const server = await startServer(tls, handlers);
   cleanup.add(() => server.stop(0));
   return server;
@@ -41,7 +41,7 @@ async function connectThroughProxy(
   const server = await start(handlers, tls);
   const proxy = await createStallingProxy(server.port);
   cleanup.add(proxy.close);
-  const connection = connect({ host: '127.0.0.1', port: proxy.port }, { tls: tls && node2, times });
+  const connection = connectToPeer({ host: '127.0.0.1', port: proxy.port }, { tls: tls && node2, times });
   cleanup.add(() => connection.close());
   return { proxy, connection };
 }
@@ -58,7 +58,7 @@ async function measureFailure(call: Promise<unknown>): Promise<{ error: CoveyErr
 }
 
 /** Asserts that a call fails quickly with `unavailable` or `timeout`. */
-async function expectQuickFailure(connection: Connection): Promise<void> {
+async function expectQuickFailure(connection: PeerConnection): Promise<void> {
   const { error, elapsedMs } = await measureFailure(
     connection.call(peerMethods.Hello, {}, { deadline: 1_000 }),
   );
@@ -118,7 +118,7 @@ describe('a call', () => {
   test('fails immediately with ECONNREFUSED if nothing listens on the port', async () => {
     const server = await startServer(node1, {});
     await server.stop(0);
-    const connection = connect({ host: '127.0.0.1', port: server.port, name: 'node1' }, { tls: node2 });
+    const connection = connectToPeer({ host: '127.0.0.1', port: server.port, name: 'node1' }, { tls: node2 });
     cleanup.add(() => connection.close());
     const { error, elapsedMs: after } = await measureFailure(connection.call(peerMethods.Hello, {}));
     expect(error).toMatchObject({
@@ -129,8 +129,8 @@ describe('a call', () => {
   });
 
   test('fails within the connect timeout if the machine does not respond to SYN packets', async () => {
-    const port = await silentPort(cleanup);
-    const connection = connect({ host: '127.0.0.1', port, name: 'node1' }, { tls: node2, times });
+    const port = await unresponsivePort(cleanup);
+    const connection = connectToPeer({ host: '127.0.0.1', port, name: 'node1' }, { tls: node2, times });
     cleanup.add(() => connection.close());
     for (let attempt = 0; attempt < 2; attempt++) {
       const { error, elapsedMs: after } = await measureFailure(connection.call(peerMethods.Hello, {}));
@@ -145,7 +145,7 @@ describe('a call', () => {
   test('succeeds as soon as the peer is back, without a backoff delay', async () => {
     const first = await startServer(node1, { Peer: { Hello: hello } });
     const { port } = first;
-    const connection = connect({ host: '127.0.0.1', port }, { tls: node2 });
+    const connection = connectToPeer({ host: '127.0.0.1', port }, { tls: node2 });
     cleanup.add(() => connection.close());
     await connection.call(peerMethods.Hello, {});
     await first.stop(0);
@@ -175,11 +175,13 @@ describe('a call', () => {
     });
     // This connection does not use `times`, so that a briefly busy machine is not mistaken for a
     // dead peer.
-    const connection = connect({ host: '127.0.0.1', port: server.port }, { tls: node2 });
+    const connection = connectToPeer({ host: '127.0.0.1', port: server.port }, { tls: node2 });
     cleanup.add(() => connection.close());
     const stream = connection.stream(peerMethods.RunStep, {});
     await stream.next();
-    const { error, elapsedMs: after } = await measureFailure(connection.call(peerMethods.Hello, {}, { deadline: 200 }));
+    const { error, elapsedMs: after } = await measureFailure(
+      connection.call(peerMethods.Hello, {}, { deadline: 200 }),
+    );
     expect(error.code).toBe('timeout');
     expect(after).toBeLessThan(1_000);
     gate.resolve();
@@ -220,7 +222,7 @@ test('a stream times out if the server sends nothing for too long, but not becau
       },
     },
   });
-  const connection = connect({ host: '127.0.0.1', port: server.port }, { tls: node2 });
+  const connection = connectToPeer({ host: '127.0.0.1', port: server.port }, { tls: node2 });
   cleanup.add(() => connection.close());
   const stream = connection.stream(peerMethods.RunStep, {}, { idle: 150 });
   await stream.next();
@@ -238,7 +240,7 @@ describe('the connection pool', () => {
   test('keeps one connection per node, replaces it if the address changes, and closes it if the node leaves', async () => {
     const { port } = await start({ Peer: { Hello: hello } });
     const other = await start({ Peer: { Hello: async () => ({ name: 'moved' }) } });
-    const channels = createChannels({ tls: node2, times });
+    const channels = createPeerChannels({ tls: node2, times });
     cleanup.add(() => channels.close());
     const node = { name: 'node1', address: '127.0.0.1', port };
     const before = channels.to(node);
@@ -255,7 +257,7 @@ describe('the connection pool', () => {
 
   test("rejects a node that presents another node's certificate", async () => {
     const { port } = await start({ Peer: { Hello: hello } });
-    const channels = createChannels({ tls: node2, times });
+    const channels = createPeerChannels({ tls: node2, times });
     cleanup.add(() => channels.close());
     const call = channels.to({ name: 'node3', address: '127.0.0.1', port }).call(peerMethods.Hello, {});
     await expect(call).rejects.toThrow(/is for the node "node1", not "node3"/);

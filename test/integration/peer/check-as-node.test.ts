@@ -2,8 +2,8 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
 import { keyProblems } from '../../../src/app/definition/compose-keys.ts';
-import { checkedText, checkFolder } from '../../../src/cli/apps/check-folder.ts';
-import { run } from '../../../src/lib/command.ts';
+import { checkAppDirectory, checkResultText } from '../../../src/cli/apps/check-folder.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { FILES, SERVICES, TOP_LEVEL } from '../docker/compose/model-cases.ts';
 import { compose, dir, dockerConfig, project, service, useCompose, write } from '../docker/one-compose.ts';
 
@@ -12,9 +12,9 @@ afterEach(() => vi.unstubAllEnvs());
 
 async function check(files: Record<string, string>, options: { as?: 'tenant'; config?: string } = {}) {
   for (const [name, text] of Object.entries(files)) await write(name, text);
-  await run('git', ['init', '--quiet'], { cwd: dir });
+  await runCommand('git', ['init', '--quiet'], { cwd: dir });
   vi.stubEnv('DOCKER_CONFIG', options.config ?? dockerConfig);
-  return checkFolder(
+  return checkAppDirectory(
     dir,
     { driver: 'ours', ...(options.as && { as: options.as }) },
     AbortSignal.timeout(60_000),
@@ -48,7 +48,7 @@ it('only warns about a missing .env, as a node would, and lists the expected sec
     '    env_file: .env\n    environment: [TOKEN]\n    secrets: [key]\nsecrets: {key: {external: true}}';
   const checked = await check({ 'compose.yaml': service(keys) });
   expect(checked.problems).toEqual([]);
-  expect(checkedText(checked, false)).toContain(
+  expect(checkResultText(checked, false)).toContain(
     'secrets to set with `covey secret set`:\n  key  file for web\n  TOKEN  variable for web; unset if the secret is missing\n' +
       'warning: The `env_file` .env of web',
   );

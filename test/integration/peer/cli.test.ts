@@ -5,7 +5,16 @@ import type { DeployRequest__Output as DeployRequest } from '../../../src/genera
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { version } from '../../../src/lib/version.ts';
 import { initCa } from '../../../src/rpc/ca.ts';
-import { at, certificates, covey, messages, plan, shop, start, useCertificates } from '../cli/runs.ts';
+import {
+  certificates,
+  covey,
+  deployProgress,
+  peerArgs,
+  plan,
+  shopRepoAndBranch,
+  startFakePeer,
+  useCertificates,
+} from '../cli/runs.ts';
 
 useCertificates();
 
@@ -14,10 +23,10 @@ const withoutTimes = (stdout: string) => stdout.replace(/\[ *[\d.]+s\]/g, '[time
 describe('deploy', () => {
   async function startDeployPeer() {
     const requests: DeployRequest[] = [];
-    const peer = await start({
+    const peer = await startFakePeer({
       async *Deploy(request) {
         requests.push(request);
-        yield* request.planOnly ? messages.slice(0, 1) : messages;
+        yield* request.planOnly ? deployProgress.slice(0, 1) : deployProgress;
       },
     });
     return { served: peer, requests };
@@ -26,11 +35,16 @@ describe('deploy', () => {
   test('sends all options and prints the plan, the steps and the outcome', async () => {
     const { served: peer, requests } = await startDeployPeer();
     const options = ['--master', 'node1', '--slave', 'node2', '--update', '--wait', '--request-id', 'id-1'];
-    const { stdout, stderr, exitCode } = await covey(['deploy', ...shop, ...options, ...at(peer)]);
+    const { stdout, stderr, exitCode } = await covey([
+      'deploy',
+      ...shopRepoAndBranch,
+      ...options,
+      ...peerArgs(peer),
+    ]);
     expect({ stderr, exitCode }).toEqual({ stderr: '', exitCode: 0 });
     expect(requests).toEqual([
       {
-        repo: shop[0],
+        repo: shopRepoAndBranch[0],
         branch: 'master',
         master: 'node1',
         slave: 'node2',
@@ -58,22 +72,22 @@ describe('deploy', () => {
 
   test("prints the app's URLs last, except with --plan", async () => {
     const app = { name: plan.app, urls: ['https://shop.example.com', 'http://shop.example.com'] };
-    const peer = await start({
+    const peer = await startFakePeer({
       Apps: async () => ({ apps: [{ name: 'blog', urls: ['https://blog'] }, app] }),
       async *Deploy({ planOnly }) {
-        yield* planOnly ? messages.slice(0, 1) : messages;
+        yield* planOnly ? deployProgress.slice(0, 1) : deployProgress;
       },
     });
-    const { stdout } = await covey(['deploy', ...shop, ...at(peer)]);
+    const { stdout } = await covey(['deploy', ...shopRepoAndBranch, ...peerArgs(peer)]);
     expect(stdout.split('\n').slice(-2)).toEqual(app.urls);
-    const planned = await covey(['deploy', ...shop, '--plan', ...at(peer)]);
+    const planned = await covey(['deploy', ...shopRepoAndBranch, '--plan', ...peerArgs(peer)]);
     expect(planned.stdout).not.toContain('https://');
   });
 
   test('prints build output only on failure or with --verbose', async () => {
     const step = { id: 'build@node1', node: 'node1', title: 'build', percent: -1 };
     const buildOutput = ['Step 1', 'Step 2', 'no such package'];
-    const peer = await start({
+    const peer = await startFakePeer({
       async *Deploy() {
         for (const detail of buildOutput) yield { step: { ...step, state: 'RUNNING', detail } };
         const message = `docker compose build failed (exit code 1):\n${buildOutput.join('\n')}`;
@@ -82,40 +96,54 @@ describe('deploy', () => {
       },
     });
     const failed = '[time] node1  build  failed: docker compose build failed (exit code 1):';
-    const { stdout, stderr } = await covey(['deploy', ...shop, ...at(peer)]);
+    const { stdout, stderr } = await covey(['deploy', ...shopRepoAndBranch, ...peerArgs(peer)]);
     expect(withoutTimes(stdout)).toBe(failed);
     expect(stderr.split('\n').slice(1)).toEqual(buildOutput);
-    const verbose = await covey(['deploy', ...shop, '--verbose', ...at(peer)]);
+    const verbose = await covey(['deploy', ...shopRepoAndBranch, '--verbose', ...peerArgs(peer)]);
     const running = buildOutput.map((detail) => `[time] node1  build  running: ${detail}`);
     expect(withoutTimes(verbose.stdout).split('\n')).toEqual([...running, failed]);
   });
 
   test('sends no master or slave if none is given, so that the app stays on its nodes', async () => {
     const { served: peer, requests } = await startDeployPeer();
-    expect((await covey(['deploy', ...shop, ...at(peer)])).exitCode).toBe(0);
+    expect((await covey(['deploy', ...shopRepoAndBranch, ...peerArgs(peer)])).exitCode).toBe(0);
     expect(requests).toMatchObject([{ master: '', slave: '' }]);
   });
 
   test('warns at the end if the app no longer has a slave', async () => {
-    const peer = await start({
+    const peer = await startFakePeer({
       async *Deploy() {
         yield { outcome: { app: 'shop', generation: 7, formerSlave: 'node2' } };
       },
     });
-    const { stdout } = await covey(['deploy', ...shop, '--master', 'node1', ...at(peer)]);
+    const { stdout } = await covey(['deploy', ...shopRepoAndBranch, '--master', 'node1', ...peerArgs(peer)]);
     expect(stdout).toMatch(/warning: node2 is no longer the slave\. The app has no slave/);
   });
 
   test('requests only the plan with --plan', async () => {
     const { served: peer, requests } = await startDeployPeer();
-    const { stdout } = await covey(['deploy', ...shop, '--master', 'node1', '--plan', ...at(peer)]);
+    const { stdout } = await covey([
+      'deploy',
+      ...shopRepoAndBranch,
+      '--master',
+      'node1',
+      '--plan',
+      ...peerArgs(peer),
+    ]);
     expect(requests).toMatchObject([{ planOnly: true, slave: '', update: false }]);
     expect(stdout.split('\n')).toHaveLength(4);
   });
 
   test('prints one JSON object per line with --json', async () => {
     const { served: peer } = await startDeployPeer();
-    const { stdout } = await covey(['deploy', ...shop, '--master', 'node1', '--json', ...at(peer)]);
+    const { stdout } = await covey([
+      'deploy',
+      ...shopRepoAndBranch,
+      '--master',
+      'node1',
+      '--json',
+      ...peerArgs(peer),
+    ]);
     const lines = stdout.split('\n').map((line) => JSON.parse(line));
     expect(lines.map((line) => Object.keys(line))).toEqual([
       ['plan'],
@@ -129,14 +157,14 @@ describe('deploy', () => {
 
   test('cancels the operation on the peer and exits with 130 on Ctrl-C', async () => {
     const abortReason = Promise.withResolvers<CoveyError>();
-    const peer = await start({
+    const peer = await startFakePeer({
       async *Deploy(_, { signal }) {
         yield { plan };
         await new Promise((resolve) => signal.addEventListener('abort', resolve));
         abortReason.resolve(signal.reason);
       },
     });
-    const running = covey(['deploy', ...shop, '--master', 'node1', ...at(peer)]);
+    const running = covey(['deploy', ...shopRepoAndBranch, '--master', 'node1', ...peerArgs(peer)]);
     const [line] = await running
       .iterable()
       [Symbol.asyncIterator]()
@@ -156,10 +184,10 @@ describe('errors', () => {
   ] as const)(
     'the error code %s exits with %i and prints the message and the hint to stderr',
     async (code, exitCode) => {
-      const peer = await start({
+      const peer = await startFakePeer({
         Apps: () => Promise.reject(new CoveyError(code, 'it is so — here', { hint: 'do that' })),
       });
-      expect(await covey(['apps', ...at(peer)])).toMatchObject({
+      expect(await covey(['apps', ...peerArgs(peer)])).toMatchObject({
         exitCode,
         stdout: '',
         stderr: 'covey: it is so — here\ndo that',
@@ -169,15 +197,15 @@ describe('errors', () => {
 
   test('a failure during an operation keeps the printed output and is not retried on another peer', async () => {
     let calls = 0;
-    const peer = await start({
+    const peer = await startFakePeer({
       async *Deploy() {
         calls++;
         yield { plan };
         throw new CoveyError('unavailable', 'git does not answer');
       },
     });
-    const samePeerTwice = [...at(peer), ...at(peer)];
-    const result = await covey(['deploy', ...shop, '--master', 'node1', ...samePeerTwice]);
+    const samePeerTwice = [...peerArgs(peer), ...peerArgs(peer)];
+    const result = await covey(['deploy', ...shopRepoAndBranch, '--master', 'node1', ...samePeerTwice]);
     expect(result).toMatchObject({ exitCode: 69, stderr: 'covey: git does not answer' });
     expect(result.stdout).toContain('Plan: deploy');
     expect(calls).toBe(1);
@@ -197,7 +225,7 @@ describe('errors', () => {
   test.each([
     [['apps', '--peer', 'a:b'], 65, /not a valid peer address/],
     [['apps', '--tls-dir', '/nowhere'], 66, /ca\.pem is missing/],
-    [['destroy', ...shop], 65, /Cannot ask for confirmation/],
+    [['destroy', ...shopRepoAndBranch], 65, /Cannot ask for confirmation/],
     [
       ['apps', '--insecure', '--peer', '127.0.0.1:1'],
       69,
@@ -210,11 +238,11 @@ describe('errors', () => {
 });
 
 test('tries the peers in order until one is serving', async () => {
-  const stopped = await start({});
+  const stopped = await startFakePeer({});
   await stopped.stop(0);
-  const starting = await start({});
+  const starting = await startFakePeer({});
   starting.setServing(false);
-  const peer = await start({ Apps: async () => ({}) });
+  const peer = await startFakePeer({ Apps: async () => ({}) });
   const peers = [stopped, starting, peer].map(({ port }) => `127.0.0.1:${port}`);
   expect(await covey(['apps'], { COVEY_PEERS: peers.join(',') })).toMatchObject({
     exitCode: 0,
@@ -229,30 +257,30 @@ test('tries the peers in order until one is serving', async () => {
 
 test('destroy --yes runs without asking for confirmation', async () => {
   const requests: unknown[] = [];
-  const peer = await start({
+  const peer = await startFakePeer({
     async *Destroy(request) {
       requests.push(request);
       yield { outcome: { app: 'shop', generation: 7 } };
     },
   });
-  const { stdout, exitCode } = await covey(['destroy', ...shop, '--yes', ...at(peer)]);
+  const { stdout, exitCode } = await covey(['destroy', ...shopRepoAndBranch, '--yes', ...peerArgs(peer)]);
   expect(exitCode).toBe(0);
   expect(stdout).toContain('shop: done');
-  expect(requests).toMatchObject([{ repo: shop[0], branch: 'master', planOnly: false }]);
+  expect(requests).toMatchObject([{ repo: shopRepoAndBranch[0], branch: 'master', planOnly: false }]);
 });
 
 test('maintenance on and off send the request to the peer', async () => {
   const requests: unknown[] = [];
-  const peer = await start({
+  const peer = await startFakePeer({
     Maintenance: async (request) => {
       requests.push(request);
       return {};
     },
   });
-  expect(await covey(['maintenance', 'on', 'shop', ...at(peer)])).toMatchObject({
+  expect(await covey(['maintenance', 'on', 'shop', ...peerArgs(peer)])).toMatchObject({
     stdout: 'shop: maintenance on',
   });
-  await covey(['maintenance', 'off', 'shop', ...at(peer)]);
+  await covey(['maintenance', 'off', 'shop', ...peerArgs(peer)]);
   expect(requests).toEqual([
     { app: 'shop', on: true },
     { app: 'shop', on: false },

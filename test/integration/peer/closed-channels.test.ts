@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { createChannels } from '../../../src/rpc/channels.ts';
-import type { Handlers } from '../../../src/rpc/handler.ts';
+import { createPeerChannels } from '../../../src/rpc/channels.ts';
+import type { RpcHandlers } from '../../../src/rpc/handler.ts';
 import { peerMethods } from '../../../src/rpc/proto.ts';
 import { createCleanup, createStallingProxy, startServer } from './support.ts';
 
@@ -16,12 +16,12 @@ const cleanup = createCleanup();
 afterEach(() => cleanup.run());
 
 /** Returns a node's connection pool and its connection to node1, which goes through a proxy. */
-async function createPool(handlers: Partial<Handlers['Peer']>) {
+async function createPool(handlers: Partial<RpcHandlers['Peer']>) {
   const server = await startServer(undefined, { Peer: handlers });
   cleanup.add(() => server.stop(0));
   const proxy = await createStallingProxy(server.port);
   cleanup.add(proxy.close);
-  const channels = createChannels({ tls: undefined, times });
+  const channels = createPeerChannels({ tls: undefined, times });
   cleanup.add(() => channels.close());
   const connection = channels.to({ name: 'node1', address: '127.0.0.1', port: proxy.port });
   const waitUntilClosed = () => vi.waitFor(() => expect(proxy.open()).toBe(0), { timeout: 2_000 });

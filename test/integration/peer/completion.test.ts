@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { execa } from 'execa';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { aptInstall } from '../../../lab/host/apt.ts';
-import { at, certificates, covey, main, start, useCertificates } from '../cli/runs.ts';
+import { certificates, cliPath, covey, peerArgs, startFakePeer, useCertificates } from '../cli/runs.ts';
 
 useCertificates();
 
@@ -17,17 +17,18 @@ const nodes = [
   { name: 'node1', state: 'alive' },
   { name: 'node2', state: 'failed' },
 ];
-const startPeerWithApps = () => start({ Apps: async () => ({ apps }), Nodes: async () => ({ nodes }) });
+const startPeerWithApps = () =>
+  startFakePeer({ Apps: async () => ({ apps }), Nodes: async () => ({ nodes }) });
 
 describe('covey complete', () => {
   test('completes app and node names from the peer given on the command line', async () => {
     const fakePeer = await startPeerWithApps();
-    const { stdout } = await covey(['complete', '--', ...at(fakePeer), 'volumes', 'shop']);
+    const { stdout } = await covey(['complete', '--', ...peerArgs(fakePeer), 'volumes', 'shop']);
     expect(stdout).toBe('shop_master.ddb14\ton node1\nshop_qualif.4f94d\ton node2');
-    const equals = await covey(['complete', '--', 'deploy', ...at(fakePeer), '--master=no']);
+    const equals = await covey(['complete', '--', 'deploy', ...peerArgs(fakePeer), '--master=no']);
     expect(equals.stdout).toBe('--master=node1\talive\n--master=node2\tfailed');
     for (const command of ['logs', 'exec']) {
-      const named = await covey(['complete', '--', command, ...at(fakePeer), '--node', 'node2']);
+      const named = await covey(['complete', '--', command, ...peerArgs(fakePeer), '--node', 'node2']);
       expect(named.stdout).toBe('node2\tfailed');
     }
   });
@@ -42,8 +43,8 @@ describe('covey complete', () => {
   });
 
   test('prints nothing if the peer returns an error', async () => {
-    const fakePeer = await start({});
-    const result = await covey(['complete', '--', ...at(fakePeer), 'volumes', '']);
+    const fakePeer = await startFakePeer({});
+    const result = await covey(['complete', '--', ...peerArgs(fakePeer), 'volumes', '']);
     expect(result).toMatchObject({ exitCode: 0, stdout: '', stderr: '' });
   });
 });
@@ -53,7 +54,7 @@ describe('bash completion', () => {
   beforeAll(async () => {
     bin = certificates.dir('bin');
     await mkdir(bin);
-    await writeFile(`${bin}/covey`, `#!/bin/sh\nexec '${process.execPath}' '${main}' "$@"\n`);
+    await writeFile(`${bin}/covey`, `#!/bin/sh\nexec '${process.execPath}' '${cliPath}' "$@"\n`);
     await chmod(`${bin}/covey`, 0o755);
   });
 
@@ -87,7 +88,7 @@ printf '%s\\n' "\${COMPREPLY[@]}"`;
 
   test('completes names on lines that contain ":" and "=", where bash splits words', async () => {
     const fakePeer = await startPeerWithApps();
-    const [option, peer] = at(fakePeer);
+    const [option, peer] = peerArgs(fakePeer);
     expect(await tab(`covey ${option} ${peer} volumes blog`)).toEqual(['blog_master.c83c5']);
     expect(await tab(`covey ${option} ${peer} deploy repo main --master=`)).toEqual(['node1', 'node2']);
   });

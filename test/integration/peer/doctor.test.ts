@@ -4,20 +4,20 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { loadConfig } from '../../../src/config/load.ts';
 import { createConsulClient } from '../../../src/consul/client.ts';
-import { createMembers, type Member } from '../../../src/consul/members.ts';
-import { makeCompose } from '../../../src/docker/compose/compose.ts';
-import { makeEngine } from '../../../src/docker/engine.ts';
+import { createConsulMembers, type Member } from '../../../src/consul/members.ts';
+import { createCompose } from '../../../src/docker/compose/compose.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
 import type { Finding__Output as Finding } from '../../../src/generated/covey/v1/Finding.ts';
-import { doctor, doctorHere } from '../../../src/handlers/nodes/doctor.ts';
-import { examiner } from '../../../src/peer/doctor/examiner.ts';
+import { doctorHandler, nodeDoctorHandler } from '../../../src/handlers/nodes/doctor.ts';
+import { createNodeCheckRunner } from '../../../src/peer/doctor/examiner.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
-import { createChannels } from '../../../src/rpc/channels.ts';
-import { connect } from '../../../src/rpc/connection.ts';
+import { createPeerChannels } from '../../../src/rpc/channels.ts';
+import { connectToPeer } from '../../../src/rpc/connection.ts';
 import { createPeerClients } from '../../../src/rpc/peer-client.ts';
 import { clusterMethods } from '../../../src/rpc/proto.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
-import { serveDriver, volumeDriver } from '../../../src/volumes/driver.ts';
-import { openStore } from '../../../src/volumes/store.ts';
+import { createVolumeDriver, serveVolumeDriver } from '../../../src/volumes/driver.ts';
+import { openVolumeStore } from '../../../src/volumes/store.ts';
 import { type BtrfsMount, makeBtrfs } from '../../support/btrfs.ts';
 import { startConsul, type TestConsul } from '../../support/consul.ts';
 import { type Node, startNode } from '../proxy/support.ts';
@@ -86,21 +86,21 @@ function settingsOf(name: 'node1' | 'node2', broken: boolean) {
 
 /** Starts a peer that runs the real doctor checks. Returns its port. */
 async function startPeer(name: 'node1' | 'node2', port: number, broken = false): Promise<number> {
-  const channels = createChannels({ tls: tls[name] });
+  const channels = createPeerChannels({ tls: tls[name] });
   cleanup.add(() => channels.close());
   const config = settingsOf(name, broken);
   const client = createConsulClient(config.consul);
   cleanup.add(() => client.close());
-  const real = createMembers(client);
+  const real = createConsulMembers(client);
   // The member list is faked, because the other nodes run on this machine. All other queries go to
   // the real Consul.
   const memberSource = broken ? real : { ...real, list: async () => members };
   const checkDeps = {
     config,
     tls: tls[name],
-    engine: makeEngine({ socket: config.docker.socket }),
-    compose: makeCompose({ socket: config.docker.socket }),
-    store: await openStore(disk.path),
+    engine: createDockerEngine({ socket: config.docker.socket }),
+    compose: createCompose({ socket: config.docker.socket }),
+    store: await openVolumeStore(disk.path),
     consul: client,
     members: memberSource,
     certificates: { roots: async () => ({ isSeen: !broken, own: 'AB:CD', agreed: 'AB:CD' }) },
@@ -113,7 +113,7 @@ async function startPeer(name: 'node1' | 'node2', port: number, broken = false):
       address: async (node) => NODES[node as keyof typeof NODES],
     });
   const examine = (signal: AbortSignal) =>
-    examiner({
+    createNodeCheckRunner({
       ...checkDeps,
       config: { ...config, listen: { port: peerPort } },
       peer: peers(),
@@ -127,9 +127,9 @@ async function startPeer(name: 'node1' | 'node2', port: number, broken = false):
   const server = await startServer(
     tls[name],
     {
-      Cluster: { Doctor: (request, call) => doctor({ ...deps, peer: peers() })(request, call) },
+      Cluster: { Doctor: (request, call) => doctorHandler({ ...deps, peer: peers() })(request, call) },
       Peer: {
-        Doctor: doctorHere(deps),
+        Doctor: nodeDoctorHandler(deps),
         Hello: async () => ({ name, version: '1', timeMs: Date.now() + (name === 'node2' ? 5_000 : 0) }),
       },
     },
@@ -141,7 +141,7 @@ async function startPeer(name: 'node1' | 'node2', port: number, broken = false):
 }
 
 async function runDoctor(port: number, request: { node?: string; all?: boolean }): Promise<Finding[]> {
-  const connection = connect({ host: '127.0.0.1', port }, { tls: alice });
+  const connection = connectToPeer({ host: '127.0.0.1', port }, { tls: alice });
   cleanup.add(() => connection.close());
   return (await connection.call(clusterMethods.Doctor, request, { deadline: 20_000 })).findings;
 }
@@ -155,10 +155,15 @@ describe('the doctor on one node', () => {
   it('reports the state of the real store, Docker, Consul, proxies and other peers', async () => {
     const config = renderHaproxy({ node: 'node1', members, apps: [] });
     await proxies.haproxy.apply({ config, map: new Map() }, AbortSignal.timeout(20_000));
-    const store = await openStore(disk.path);
-    const driver = await serveDriver(
+    const store = await openVolumeStore(disk.path);
+    const driver = await serveVolumeDriver(
       'anybox/buttervolume:latest',
-      volumeDriver({ store, log: logger, mayMount: async () => undefined, mayCreate: async () => undefined }),
+      createVolumeDriver({
+        store,
+        log: logger,
+        mayMount: async () => undefined,
+        mayCreate: async () => undefined,
+      }),
       { folder: directory },
     );
     cleanup.add(() => driver.close());

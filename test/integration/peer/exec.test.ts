@@ -1,21 +1,30 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, test, vi } from 'vitest';
-import { run } from '../../../src/lib/command.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { app, startContainer, useNodes } from './app-nodes.ts';
-import { cluster, held, of, result, SLEEPER, sh, stdin, until } from './exec-nodes.ts';
+import {
+  collectOutput,
+  inputOf,
+  openInputOf,
+  readUntil,
+  SLEEP_SCRIPT,
+  sh,
+  startExecCluster,
+  stdin,
+} from './exec-nodes.ts';
 
 useNodes();
 
 test('runs a command on the master through another node, returns its exit code, and logs no input or variables', async () => {
-  await startContainer('node2', 'web', SLEEPER);
-  const { run, logged } = await cluster();
+  await startContainer('node2', 'web', SLEEP_SCRIPT);
+  const { run, logged } = await startExecCluster();
   expect(await run({ argv: sh('echo out; echo "$1" >&2; exit 3', 'a  b; $HOME') })).toEqual({
     stdout: 'out\n',
     stderr: 'a  b; $HOME\n',
     exitCode: 3,
   });
-  expect(await run({ argv: ['/bin/cat'] }, of(stdin('secret'), stdin(' words')))).toEqual({
+  expect(await run({ argv: ['/bin/cat'] }, inputOf(stdin('secret'), stdin(' words')))).toEqual({
     stdout: 'secret words',
     stderr: '',
     exitCode: 0,
@@ -45,10 +54,10 @@ test('runs a command on the master through another node, returns its exit code, 
 
 test('runs a command on the requested node only if that node runs services of the app', async () => {
   const [onNode1] = [
-    await startContainer('node1', 'web', SLEEPER),
-    await startContainer('node2', 'web', SLEEPER),
+    await startContainer('node1', 'web', SLEEP_SCRIPT),
+    await startContainer('node2', 'web', SLEEP_SCRIPT),
   ];
-  const { run, set, logged } = await cluster();
+  const { run, set, logged } = await startExecCluster();
   const start = { argv: sh('exit 0'), node: 'node1' };
   await expect(run(start)).rejects.toMatchObject({
     code: 'refused',
@@ -64,19 +73,21 @@ test('runs a command on the requested node only if that node runs services of th
 });
 
 test('returns the exit code of a command that does not read its input', async () => {
-  await startContainer('node2', 'web', SLEEPER);
-  const { run } = await cluster();
+  await startContainer('node2', 'web', SLEEP_SCRIPT);
+  const { run } = await startExecCluster();
   const endlessInput = async function* (finished: AbortSignal) {
     while (!finished.aborted) yield { stdin: Buffer.alloc(64 * 1024) };
   };
   expect(await run({ argv: sh('exit 5') }, endlessInput)).toMatchObject({ exitCode: 5 });
   // This command closes its output before it exits.
-  expect(await run({ argv: sh('exec >&- 2>&-; sleep 0.5; exit 6') }, held())).toMatchObject({ exitCode: 6 });
+  expect(await run({ argv: sh('exec >&- 2>&-; sleep 0.5; exit 6') }, openInputOf())).toMatchObject({
+    exitCode: 6,
+  });
 });
 
 test('streams megabytes of binary data in both directions with backpressure', async () => {
-  await startContainer('node2', 'web', SLEEPER);
-  const { open } = await cluster();
+  await startContainer('node2', 'web', SLEEP_SCRIPT);
+  const { open } = await startExecCluster();
   const CHUNKS = 512;
   const chunk = randomBytes(64 * 1024);
   const sentHash = createHash('sha256');
@@ -104,8 +115,8 @@ test('streams megabytes of binary data in both directions with backpressure', as
 });
 
 test('passes the terminal size, resizes and keystrokes to a command with a TTY', async () => {
-  await startContainer('node2', 'web', SLEEPER, ['--volume', '/bin/stty:/bin/stty:ro']);
-  const { open } = await cluster();
+  await startContainer('node2', 'web', SLEEP_SCRIPT, ['--volume', '/bin/stty:/bin/stty:ro']);
+  const { open } = await startExecCluster();
   const typed = Promise.withResolvers<void>();
   const outputs = open(
     { argv: ['/bin/sh'], tty: true, size: { rows: 33, columns: 111 } },
@@ -117,14 +128,15 @@ test('passes the terminal size, resizes and keystrokes to a command with a TTY',
       await new Promise(() => undefined);
     },
   );
-  await until(outputs, '33 111');
+  await readUntil(outputs, '33 111');
   typed.resolve();
-  const { stdout, exitCode } = await result(outputs);
+  const { stdout, exitCode } = await collectOutput(outputs);
   expect(stdout).toContain('44 122\r\n');
   expect(exitCode).toBe(4);
 });
 
-const processes = async (name: string) => (await run('docker', ['top', name, '-o', 'pid,args'])).stdout;
+const processes = async (name: string) =>
+  (await runCommand('docker', ['top', name, '-o', 'pid,args'])).stdout;
 
 describe('cancelling the call', () => {
   test.each([
@@ -132,10 +144,10 @@ describe('cancelling the call', () => {
     ['hangs up an interactive shell', { argv: ['/bin/sh', '-i'], tty: true }, '/bin/sh -i'],
     ['interrupts a command that runs on a terminal', { argv: ['/bin/sleep', '555'], tty: true }, 'sleep 555'],
   ])('%s', async (_, start, process) => {
-    const name = await startContainer('node2', 'web', SLEEPER);
-    const { open } = await cluster();
+    const name = await startContainer('node2', 'web', SLEEP_SCRIPT);
+    const { open } = await startExecCluster();
     const controller = new AbortController();
-    const running = result(open(start, held(), controller.signal));
+    const running = collectOutput(open(start, openInputOf(), controller.signal));
     await vi.waitFor(async () => expect(await processes(name)).toContain(process), 20_000);
     controller.abort();
     await expect(running).rejects.toMatchObject({ code: 'cancelled' });

@@ -5,16 +5,16 @@ import { text } from 'node:stream/consumers';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { type Follow, parseFollow } from '../../../src/app/follow.ts';
 import { formatRecord, recordSchema } from '../../../src/app/record.ts';
-import { readApp, type View } from '../../../src/cluster/view.ts';
-import { follow } from '../../../src/handlers/apps/follow.ts';
+import { type ClusterView, readApp } from '../../../src/cluster/view.ts';
+import { followHandler } from '../../../src/handlers/apps/follow.ts';
 import type { Deps } from '../../../src/handlers/deps.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { createHooks } from '../../../src/peer/follow/hooks.ts';
-import { createNodePages } from '../../../src/peer/pages.ts';
-import { newKey } from '../../../src/secrets/cipher.ts';
+import { createGitWebhookHandler } from '../../../src/peer/follow/hooks.ts';
+import { createWebUiServer } from '../../../src/peer/pages.ts';
+import { generateSecretKey } from '../../../src/secrets/cipher.ts';
 import { createVault } from '../../../src/secrets/vault.ts';
-import { plainKv } from '../../support/plain-kv.ts';
-import { createPeople } from '../rpc/tokens.ts';
+import { fakeKv } from '../../support/plain-kv.ts';
+import { createTestUsers } from '../rpc/tokens.ts';
 import { cleanup, node1, start, useCertificates } from './server-clients.ts';
 
 useCertificates();
@@ -36,7 +36,7 @@ const [app, other] = Object.keys(apps) as [string, string];
  * webhooks have written.
  */
 async function startPeer() {
-  const kv = plainKv();
+  const kv = fakeKv();
   const written: string[] = [];
   const recordingKv = {
     ...kv,
@@ -47,7 +47,7 @@ async function startPeer() {
   };
   for (const [name, record] of Object.entries(apps))
     kv.write(`app/${name}`, formatRecord(recordSchema.parse(record)));
-  const key = newKey();
+  const key = generateSecretKey();
   const keys = { of: async () => key, make: async () => key, spread: async () => [] };
   const vault = createVault({ node: 'node1', kv, keys });
   const logger = createLogger({ level: 'silent' });
@@ -63,14 +63,14 @@ async function startPeer() {
         return stored ? [[name, stored] as const] : [];
       }),
     );
-  const view = (): View => ({
+  const view = (): ClusterView => ({
     apps: Object.keys(apps).map((name) => readApp(name, kv.entries.get(`app/${name}`)?.value ?? '', 1)),
     maintenance: new Set(),
     members: [],
   });
   const stopping = new AbortController();
   cleanup.add(() => stopping.abort());
-  const answerHook = createHooks({
+  const answerHook = createGitWebhookHandler({
     kv: recordingKv,
     vault,
     follows: { get: follows },
@@ -78,8 +78,8 @@ async function startPeer() {
     logger,
     signal: stopping.signal,
   });
-  const { admission } = createPeople();
-  const pages = createNodePages({
+  const { admission } = createTestUsers();
+  const pages = createWebUiServer({
     node: 'node1',
     ca: () => node1.ca,
     access: admission,
@@ -101,7 +101,7 @@ async function startPeer() {
     return { status: response.statusCode as number, text: (await text(response)).trim() };
   }
   const callFollow = (name: string, overrides: object = {}) =>
-    follow(deps)(
+    followHandler(deps)(
       {
         app: name,
         off: false,

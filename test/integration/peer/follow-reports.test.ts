@@ -6,10 +6,10 @@ import { expect, it, onTestFinished } from 'vitest';
 import { parseFollow } from '../../../src/app/follow.ts';
 import { recordSchema } from '../../../src/app/record.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { createReports, type Report } from '../../../src/peer/follow/reports.ts';
-import { newKey } from '../../../src/secrets/cipher.ts';
+import { type CommitStatusReport, createCommitStatusSender } from '../../../src/peer/follow/reports.ts';
+import { generateSecretKey } from '../../../src/secrets/cipher.ts';
 import { createVault } from '../../../src/secrets/vault.ts';
-import { plainKv } from '../../support/plain-kv.ts';
+import { fakeKv } from '../../support/plain-kv.ts';
 
 const { signal } = new AbortController();
 const app = 'shop_main.11111';
@@ -37,12 +37,12 @@ async function startGitServer(
     server.close();
   });
   const { port } = server.address() as AddressInfo;
-  const key = newKey();
+  const key = generateSecretKey();
   const keys = { of: async () => key, make: async () => key, spread: async () => [] };
-  const vault = createVault({ node: 'n1', kv: plainKv(), keys });
+  const vault = createVault({ node: 'n1', kv: fakeKv(), keys });
   const logLines: string[] = [];
   const logger = createLogger({ level: 'warn' }, { write: (line: string) => void logLines.push(line) });
-  const sendStatus = createReports({ vault, logger, retryDelaysMs: [1, 1] });
+  const sendStatus = createCommitStatusSender({ vault, logger, retryDelaysMs: [1, 1] });
   const follow = parseFollow(
     app,
     JSON.stringify({ by: 'alice', role: 'admin', report: `http://127.0.0.1:${port}${path}` }),
@@ -56,7 +56,7 @@ async function startGitServer(
     asked: received,
     said: logLines,
     token: () => vault.set({ app, name: 'git-server-token' }, Buffer.from('secret\n'), 'alice', signal),
-    tell: (state: Report['state'], text: string, url?: string, ref?: string) =>
+    tell: (state: CommitStatusReport['state'], text: string, url?: string, ref?: string) =>
       sendStatus({ app, tokenOf: app, follow, record }, { commit, state, text, url, ref }, signal),
   };
 }

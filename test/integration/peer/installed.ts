@@ -7,14 +7,14 @@ import { run } from '../../../lab/run.ts';
 import { root } from '../../../lab/settings.ts';
 import { version } from '../../../src/lib/version.ts';
 import { dockerTools } from '../../support/docker-tools.ts';
-import { at, certificates, start } from '../cli/runs.ts';
+import { certificates, peerArgs, startFakePeer } from '../cli/runs.ts';
 
 /** A directory outside the checkout, so that npm does not find the project's package.json. */
 export let folder: string;
 let dockerConfig: string;
 
 /** Creates the installation directory for a test file. */
-export function useFolder(): void {
+export function useInstallDirectory(): void {
   beforeAll(async () => {
     ({ dockerConfig } = await dockerTools());
     folder = await mkdtemp(join(tmpdir(), 'covey-package-'));
@@ -40,7 +40,7 @@ export async function install(source: string, name: string): Promise<string> {
 }
 
 /** Installs that major version of Node.js from npm and returns the path of its binary. */
-export async function nodeOf(major: number): Promise<string> {
+export async function installNode(major: number): Promise<string> {
   const name = `node-linux-${process.arch}`;
   const prefix = join(folder, `node-${major}`);
   await mkdir(prefix);
@@ -73,14 +73,14 @@ export async function expectWorks(prefix: string, node: string): Promise<void> {
   const app = await mkdtemp(join(folder, 'app-'));
   await writeFile(join(app, 'compose.yaml'), 'services: { web: { image: "nginx:1" } }\n');
   const apps = [{ name: 'shop_master.ddb14', repo: 'r', branch: 'b', master: 'node1' }];
-  const peer = await start({ Apps: async () => ({ apps }) });
+  const peer = await startFakePeer({ Apps: async () => ({ apps }) });
   const runs: [string[], string][] = [
     [['--version'], version],
     [['--help'], 'Usage: covey'],
     [['completion', 'bash'], 'complete'],
     [['check', app], 'containers:\n  web'],
     [['ca', 'init', '--dir', join(app, 'ca')], join(app, 'ca')],
-    [['apps', ...at(peer)], 'shop_master.ddb14'],
+    [['apps', ...peerArgs(peer)], 'shop_master.ddb14'],
   ];
   for (const [args, expected] of runs) {
     const { exitCode, stdout, stderr } = await runInstalled(prefix, node, args);

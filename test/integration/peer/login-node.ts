@@ -7,15 +7,15 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeAll } from 'vitest';
 import { loadConfig } from '../../../src/config/load.ts';
-import { createSessions } from '../../../src/handlers/access/sessions.ts';
-import { whoAmI } from '../../../src/handlers/access/users.ts';
+import { createLoginSessions } from '../../../src/handlers/access/sessions.ts';
+import { whoAmIHandler } from '../../../src/handlers/access/users.ts';
 import { startAccess } from '../../../src/peer/access.ts';
-import { createLogin } from '../../../src/peer/login/login.ts';
-import { createNodePages } from '../../../src/peer/pages.ts';
-import type { Handlers } from '../../../src/rpc/handler.ts';
-import { memoryOf } from '../../support/memory.ts';
+import { createSignInEndpoints } from '../../../src/peer/login/login.ts';
+import { createWebUiServer } from '../../../src/peer/pages.ts';
+import type { RpcHandlers } from '../../../src/rpc/handler.ts';
+import { fakeMemory } from '../../support/memory.ts';
 import { kv, useConsul } from '../../support/one-consul.ts';
-import { type Company, startCompany } from './login-provider.ts';
+import { startIdentityProvider, type TestIdentityProvider } from './login-provider.ts';
 import { cleanup, node1, start, useCertificates } from './server-clients.ts';
 import { logger } from './support.ts';
 
@@ -23,15 +23,15 @@ import { logger } from './support.ts';
 export const SITE = 'https://covey.example.com';
 const groups = { zoe: ['devs', 'admins'], ben: ['interns'], anna: ['devs'] };
 
-export let company: Company;
+export let company: TestIdentityProvider;
 export let folder: string;
 
 /** Starts an identity provider and Consul for a test file. */
-export function useCompany(): void {
+export function useIdentityProvider(): void {
   useCertificates();
   useConsul();
   beforeAll(async () => {
-    company = await startCompany(node1, { redirects: [`${SITE}/signed-in`], groups });
+    company = await startIdentityProvider(node1, { redirects: [`${SITE}/signed-in`], groups });
     folder = await mkdtemp(join(tmpdir(), 'covey-sign-in-'));
     await writeFile(join(folder, 'secret'), 'a secret: +/\n');
     await writeFile(join(folder, 'ca.pem'), node1.ca);
@@ -48,7 +48,7 @@ export function useCompany(): void {
 /** Starts a node with these login settings. All nodes of a test file share one Consul. */
 export async function startNode(
   login: Record<string, string> = {},
-  Cluster: Partial<Handlers['Cluster']> = {},
+  Cluster: Partial<RpcHandlers['Cluster']> = {},
 ) {
   const settings = loadConfig({
     readFile: () => undefined,
@@ -73,19 +73,19 @@ export async function startNode(
     await access.done;
     await rm(state, { recursive: true });
   });
-  const sessions = createSessions({ kv, logger, authority: () => node1.ca });
-  const pages = createNodePages({
+  const sessions = createLoginSessions({ kv, logger, authority: () => node1.ca });
+  const pages = createWebUiServer({
     node: 'node1',
     ca: () => node1.ca,
     access,
     logger,
     signOut: sessions.end,
-    guests: createLogin({ settings, access, sessions, logger }),
+    guests: createSignInEndpoints({ settings, access, sessions, logger }),
     answerHook: (_, response) => response.writeHead(404).end(),
     listens: () => ({ host: '127.0.0.1', port: server.port }),
   });
   cleanup.add(() => pages.close());
-  const WhoAmI = whoAmI({ memory: memoryOf({}) });
+  const WhoAmI = whoAmIHandler({ memory: fakeMemory({}) });
   const server = await start(
     { Cluster: { WhoAmI, ...Cluster } },
     { ...access, takesTokens: () => true, onBrowser: pages.accept },

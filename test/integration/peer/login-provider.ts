@@ -9,7 +9,7 @@ import type { TlsMaterial } from '../../../src/rpc/tls.ts';
 const SCOPES = 'openid profile email groups';
 
 /** A real OpenID Connect provider whose login form accepts any password. */
-export interface Company {
+export interface TestIdentityProvider {
   issuer: string;
   /** Claims by `sub` that replace an account's defaults. */
   claims: Map<string, object>;
@@ -25,14 +25,14 @@ export interface Company {
  * Starts the provider on a free port.
  * @param options.groups the groups of each user, by name
  */
-export async function startCompany(
+export async function startIdentityProvider(
   tls: TlsMaterial,
   options: {
     redirects: string[];
     groups?: Record<string, string[]>;
     client?: { client_id: string; client_secret: string; token_endpoint_auth_method?: 'client_secret_post' };
   },
-): Promise<Company> {
+): Promise<TestIdentityProvider> {
   const { redirects, groups = {}, client = { client_id: 'covey', client_secret: 'a secret: +/' } } = options;
   const server = createServer({ cert: tls.cert, key: tls.key });
   server.listen(0, '127.0.0.1');

@@ -1,20 +1,20 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, test, vi } from 'vitest';
-import { makeEngine } from '../../../src/docker/engine.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
 import type { LogsEvent__Output as LogsEvent } from '../../../src/generated/covey/v1/LogsEvent.ts';
 import type { LogsRequest } from '../../../src/generated/covey/v1/LogsRequest.ts';
-import { containerLogs, logs } from '../../../src/handlers/containers/logs.ts';
-import { run } from '../../../src/lib/command.ts';
+import { containerLogsHandler, logsHandler } from '../../../src/handlers/containers/logs.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { clusterMethods } from '../../../src/rpc/proto.ts';
 import { relayToDocker } from '../docker/relay.ts';
 import {
   app,
   cleanup,
   createRecords,
+  createStallableNetwork,
   engineOf,
-  members,
+  fakeMembers,
   type NodeName,
-  silencing,
   startContainer,
   startNodes,
   useNodes,
@@ -33,12 +33,12 @@ interface Options extends NonNullable<Parameters<typeof startNodes>[1]> {
 async function startLogCluster({ socket, away: failedNodes, ...options }: Options = {}) {
   const { set, kv } = createRecords();
   set('node2');
-  const engine = makeEngine(socket === undefined ? {} : { socket });
+  const engine = createDockerEngine(socket === undefined ? {} : { socket });
   const connections = await startNodes((node, peer) => {
     const deps = { node, engine: engineOf(node, engine), kv };
     return {
-      Cluster: { Logs: logs({ kv, peer, members: members(failedNodes) }) },
-      Peer: { ContainerLogs: containerLogs(deps) },
+      Cluster: { Logs: logsHandler({ kv, peer, members: fakeMembers(failedNodes) }) },
+      Peer: { ContainerLogs: containerLogsHandler(deps) },
     };
   }, options);
   const read = (request: LogsRequest = {}, signal = new AbortController().signal, via: NodeName = 'node1') =>
@@ -153,9 +153,9 @@ describe('following logs', () => {
     const { read } = await startLogCluster();
     const events = read({ follow: true });
     expect(await readUntil(events, /begin/)).toEqual(['web STDOUT begin']);
-    await run('docker', ['restart', name]);
+    await runCommand('docker', ['restart', name]);
     expect(await readUntil(events, /begin/)).toEqual(['web STDOUT end', 'web STDOUT begin']);
-    await run('docker', ['rm', '--force', name]);
+    await runCommand('docker', ['rm', '--force', name]);
     await startContainer('node2', 'web', 'echo new; sleep 600');
     expect(await readUntil(events, /new/)).toEqual(['web STDOUT new']);
     await events.return();
@@ -170,11 +170,11 @@ describe('following logs', () => {
     const { read, set } = await startLogCluster();
     const events = read({ follow: true, tail: 5 });
     await readUntil(events, /old/);
-    await run('docker', ['stop', old]);
+    await runCommand('docker', ['stop', old]);
     const moved = await startContainer('node1', 'web', 'echo here; sleep 600');
     set('node1');
     expect(await readUntil(events, /here/)).toEqual(['web STDOUT bye', 'web STDOUT here']);
-    await run('docker', ['rm', '--force', old, moved]);
+    await runCommand('docker', ['rm', '--force', old, moved]);
     set(undefined);
     await expect(events.next()).rejects.toMatchObject({
       code: 'not-found',
@@ -190,12 +190,12 @@ describe('following logs', () => {
     await readUntil(events, /one/);
     // The app moves to node1 and back, and its containers are replaced.
     set('node1', ['node1', 'node2']);
-    await run('docker', ['rm', '--force', name]);
+    await runCommand('docker', ['rm', '--force', name]);
     set('node2', ['node2', 'node1']);
     const next = await startContainer('node1', 'web', 'echo two; sleep 600');
     expect(await readUntil(events, /two/)).toEqual(['web STDOUT two']);
     set('node2');
-    await run('docker', ['rm', '--force', next]);
+    await runCommand('docker', ['rm', '--force', next]);
     await expect(events.next()).rejects.toMatchObject({
       code: 'refused',
       message: `${app} runs no services on node1.`,
@@ -218,7 +218,7 @@ describe('following logs', () => {
 
   test('waits for a quiet container, but fails if its node becomes unreachable', async () => {
     await startContainer('node2', 'web', 'echo only; sleep 600');
-    const network = silencing();
+    const network = createStallableNetwork();
     const { read } = await startLogCluster(network.options);
     const events = read({ follow: true });
     await readUntil(events, /only/);

@@ -3,9 +3,9 @@ import { constants, createServer as createHttp2Server, type ServerHttp2Stream } 
 import { type AddressInfo, createServer } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { type Connection, connect } from '../../../src/rpc/connection.ts';
+import { connectToPeer, type PeerConnection } from '../../../src/rpc/connection.ts';
 import { peerMethods } from '../../../src/rpc/proto.ts';
-import { silentPort } from './silent-port.ts';
+import { unresponsivePort } from './silent-port.ts';
 import { createCleanup } from './support.ts';
 
 const times = { connect: 300, greeting: 300 };
@@ -13,14 +13,14 @@ const times = { connect: 300, greeting: 300 };
 const cleanup = createCleanup();
 afterEach(() => cleanup.run());
 
-function connectTo(port: number): Connection {
-  const connection = connect({ host: '127.0.0.1', port, name: 'node1' }, { tls: undefined, times });
+function connectTo(port: number): PeerConnection {
+  const connection = connectToPeer({ host: '127.0.0.1', port, name: 'node1' }, { tls: undefined, times });
   cleanup.add(() => connection.close());
   return connection;
 }
 
 /** Starts each kind of call and waits for its first response. */
-const kinds: [string, (connection: Connection) => Promise<unknown>][] = [
+const kinds: [string, (connection: PeerConnection) => Promise<unknown>][] = [
   ['a call', (connection) => connection.call(peerMethods.Hello, {})],
   ['a stream', (connection) => connection.stream(peerMethods.RunStep, {}).next()],
   [
@@ -68,7 +68,7 @@ async function startSingleConnectionServer(): Promise<{ port: number; first: Pro
   const { port } = listener.address() as AddressInfo;
   const first = once(http2, 'stream').then(async ([stream]) => {
     listener.close();
-    await silentPort(cleanup, port);
+    await unresponsivePort(cleanup, port);
     return stream as ServerHttp2Stream;
   });
   return { port, first };
@@ -76,7 +76,7 @@ async function startSingleConnectionServer(): Promise<{ port: number; first: Pro
 
 describe.each(kinds)('%s', (_, startCall) => {
   test('fails within the connect timeout if it shares a connection attempt with another call that times out', async () => {
-    const connection = connectTo(await silentPort(cleanup));
+    const connection = connectTo(await unresponsivePort(cleanup));
     const other = connection.call(peerMethods.Hello, {});
     const running = startCall(connection);
     await Promise.all([expectConnectTimeout(other), expectConnectTimeout(running)]);

@@ -8,11 +8,11 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { loadConfig } from '../../../src/config/load.ts';
 import type { KvEntry } from '../../../src/consul/kv.ts';
 import type { Member } from '../../../src/consul/members.ts';
-import { examine } from '../../../src/doctor/check.ts';
-import { lookAtCertificates, type RenewalDeps } from '../../../src/peer/certificates/renewal.ts';
-import { tended } from '../../../src/peer/doctor/examiner.ts';
-import { initCa, issue } from '../../../src/rpc/ca.ts';
-import { connect } from '../../../src/rpc/connection.ts';
+import { runChecks } from '../../../src/doctor/check.ts';
+import { type CertificateRenewalDeps, syncNodeCertificates } from '../../../src/peer/certificates/renewal.ts';
+import { periodicNodeChecks } from '../../../src/peer/doctor/examiner.ts';
+import { initCa, issueCertificate } from '../../../src/rpc/ca.ts';
+import { connectToPeer } from '../../../src/rpc/connection.ts';
 import { clusterMethods } from '../../../src/rpc/proto.ts';
 import { type LiveTls, openLiveTls } from '../../../src/rpc/tls.ts';
 import { createCleanup, logger, startServer } from './support.ts';
@@ -49,24 +49,26 @@ function put(key: string, value: string, index: number): number | undefined {
 }
 
 async function startNode(name: string, issued: Date | undefined) {
-  if (issued) await issue({ name, role: 'peer', dir: pathTo('ca'), out: pathTo(name), now: issued });
+  if (issued)
+    await issueCertificate({ name, role: 'peer', dir: pathTo('ca'), out: pathTo(name), now: issued });
   const paths = pathsOf(name);
   const tls = await openLiveTls({ paths, node: name, logger });
   const server = await startServer(tls, { Cluster: { Apps: async () => ({ apps: [{ name }] }) } });
   cleanup.add(() => server.stop(0));
-  const kv: RenewalDeps['kv'] = {
+  const kv: CertificateRenewalDeps['kv'] = {
     get: async (key) => entries.get(key),
     cas: async (key, value, index) => put(key, value, index),
     list: async () => [...entries.values()],
     remove: async (key) => entries.delete(key),
   };
   const members = async () => ['node1', 'node2'].map((each) => ({ name: each, state: 'alive' }) as Member);
-  const checkCertificates = () => lookAtCertificates({ node: name, paths, tls, kv, members, logger }, signal);
+  const checkCertificates = () =>
+    syncNodeCertificates({ node: name, paths, tls, kv, members, logger }, signal);
   return { tls, port: server.port, look: checkCertificates };
 }
 
 async function queryName(tls: LiveTls, port: number, name: string): Promise<unknown> {
-  const connection = connect({ host: '127.0.0.1', port, name }, { tls });
+  const connection = connectToPeer({ host: '127.0.0.1', port, name }, { tls });
   try {
     return (await connection.call(clusterMethods.Apps, {})).apps[0]?.name;
   } finally {
@@ -96,7 +98,7 @@ it.each(['missing', 'unreadable', "another node's", 'not yet valid'])(
     const node1 = await startNode('node1', daysAgo(1));
     const other = defect === "another node's" ? 'node3' : 'node2';
     if (defect !== 'missing')
-      await issue({
+      await issueCertificate({
         name: other,
         role: 'peer',
         dir: pathTo('ca'),
@@ -107,7 +109,13 @@ it.each(['missing', 'unreadable', "another node's", 'not yet valid'])(
     const node2 = await startNode('node2', undefined);
     await expect(queryName(node1.tls, node2.port, 'node2')).rejects.toMatchObject({ code: 'unavailable' });
     await expect(queryName(node2.tls, node1.port, 'node1')).rejects.toMatchObject({ code: 'unavailable' });
-    await issue({ name: 'node2', role: 'peer', dir: pathTo('ca'), out: pathTo('node2'), force: true });
+    await issueCertificate({
+      name: 'node2',
+      role: 'peer',
+      dir: pathTo('ca'),
+      out: pathTo('node2'),
+      force: true,
+    });
     await node2.look();
     expect(await queryName(node1.tls, node2.port, 'node2')).toBe('node2');
     expect(await queryName(node2.tls, node1.port, 'node1')).toBe('node1');
@@ -137,7 +145,7 @@ it('`covey ca renew` renews the certificates of all nodes from a Consul export a
 it('a node reports a warning two months before its certificate expires, and later an error', async () => {
   const settings = { node: 'node1', state: pathTo('node1/state'), deploy: dir, tls: pathsOf('node1') };
   const stateAtAge = async (ageDays: number) => {
-    await issue({
+    await issueCertificate({
       name: 'node1',
       role: 'peer',
       dir: pathTo('ca'),
@@ -151,7 +159,7 @@ it('a node reports a warning two months before its certificate expires, and late
     const tls = await openLiveTls({ paths: pathsOf('node1'), node: 'node1', logger });
     const store = { root: dir, snapshots: async () => [], troubles: async () => [] };
     const engine = { containers: async () => [] };
-    const all = await examine(tended({ config, tls, store, engine }), signal);
+    const all = await runChecks(periodicNodeChecks({ config, tls, store, engine }), signal);
     const names = ['store', 'store space', 'host disk', 'service names', 'certificate dates'];
     expect(all.map(({ check }) => check)).toEqual(names);
     return all.at(-1)?.state;

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { beforeAll, expect, test, vi } from 'vitest';
 import { useCertificates } from '../cli/runs.ts';
-import { expectWorks, folder, install, nodeOf, pack, useFolder } from './installed.ts';
+import { expectWorks, folder, install, installNode, pack, useInstallDirectory } from './installed.ts';
 
 useCertificates();
-useFolder();
+useInstallDirectory();
 // npm unpacks a complete Node.js, which is slow on a busy machine.
 vi.setConfig({ testTimeout: 180_000 });
 
@@ -24,7 +24,7 @@ test('the package installs no dependencies and contains no TypeScript sources', 
 });
 
 test('the installed CLI works with the oldest supported Node.js', async () => {
-  await expectWorks(prefix, await nodeOf(20));
+  await expectWorks(prefix, await installNode(20));
 });
 
 test('the package contains a peer that loads and fails only because its settings are missing', async () => {

@@ -4,17 +4,17 @@ import { json, text } from 'node:stream/consumers';
 import { connect as connectTls } from 'node:tls';
 import { pino } from 'pino';
 import { beforeEach, expect, test } from 'vitest';
-import { createNodePages } from '../../../src/peer/pages.ts';
-import type { Handlers } from '../../../src/rpc/handler.ts';
-import { strangersPatience } from '../../../src/rpc/strangers.ts';
-import { createPeople } from '../rpc/tokens.ts';
+import { createWebUiServer } from '../../../src/peer/pages.ts';
+import type { RpcHandlers } from '../../../src/rpc/handler.ts';
+import { UNAUTHENTICATED_LIMITS } from '../../../src/rpc/strangers.ts';
+import { createTestUsers } from '../rpc/tokens.ts';
 import { apps, cleanup, node1, start, useCertificates } from './server-clients.ts';
 
 useCertificates();
 
 /** Starts a peer with one user. `ask` sends a request as a browser that trusts the peer's CA. */
-async function startPeer(Cluster: Partial<Handlers['Cluster']>, limits = strangersPatience) {
-  const users = createPeople();
+async function startPeer(Cluster: Partial<RpcHandlers['Cluster']>, limits = UNAUTHENTICATED_LIMITS) {
+  const users = createTestUsers();
   const token = users.tokenFor({ name: 'bob', role: 'viewer' });
   const listeners: (() => void)[] = [];
   users.admission.onRightsChanged(() => {
@@ -24,7 +24,7 @@ async function startPeer(Cluster: Partial<Handlers['Cluster']>, limits = strange
     ...users.admission,
     onRightsChanged: (each: () => void) => void listeners.push(each),
   };
-  const pages = createNodePages({
+  const pages = createWebUiServer({
     node: 'node1',
     ca: () => node1.ca,
     access,

@@ -2,7 +2,7 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { kv } from '../../support/one-consul.ts';
-import { cluster, commit, folder, git, usePushing } from './pushing.ts';
+import { commit, folder, git, startPushCluster, usePushing } from './pushing.ts';
 
 usePushing();
 
@@ -10,7 +10,7 @@ const eventually = (check: () => Promise<void>) => vi.waitFor(check, { timeout: 
 
 describe('covey push', () => {
   it('copies the commits to the master and the slave and deploys them, and a second push needs no options', async () => {
-    const { push, on, record, kept: readPushed, deployed, app } = await cluster();
+    const { push, on, record, kept: readPushed, deployed, app } = await startPushCluster();
     const first = await commit('services: {}\n', 'docker-compose.yml');
     await writeFile(join(folder, 'shop', 'notes'), 'mine');
     const { stdout, stderr, exitCode } = await push('n3', '--master', 'n1', '--slave', 'n2');
@@ -38,7 +38,7 @@ describe('covey push', () => {
   });
 
   it('does not overwrite commits that are missing from the local branch without --force', async () => {
-    const { push, kept: readPushed } = await cluster();
+    const { push, kept: readPushed } = await startPushCluster();
     const first = await commit('one');
     expect((await push('n1', '--master', 'n1', '--name', 'shop')).exitCode).toBe(0);
     await git('checkout', '--quiet', '--orphan', 'other');
@@ -59,7 +59,7 @@ describe('covey push', () => {
 
 describe('pushed commits', () => {
   it('are copied to a new master, and later deleted from nodes that no longer need them', async () => {
-    const { push, on, record, kept: readPushed, deployed } = await cluster();
+    const { push, on, record, kept: readPushed, deployed } = await startPushCluster();
     const tip = await commit('one');
     expect((await push('n3', '--master', 'n1')).exitCode).toBe(0);
     expect(deployed).toHaveLength(1);
@@ -78,7 +78,7 @@ describe('pushed commits', () => {
   });
 
   it('must be pushed again if no reachable node has them', async () => {
-    const { push, on, app } = await cluster();
+    const { push, on, app } = await startPushCluster();
     await expect(on('n1').checkout()).rejects.toThrow(
       'Branch master of covey:shop has not been pushed to this cluster.',
     );
@@ -98,7 +98,7 @@ describe('pushed commits', () => {
     ['../other', 'The submodule lib has a relative URL, which cannot be resolved for a pushed app.'],
     ['file:///etc', "transport 'file' not allowed"],
   ])("cannot read this node's files through the submodule URL %s", async (url, message) => {
-    const { push, on } = await cluster();
+    const { push, on } = await startPushCluster();
     const tip = await commit(`[submodule "lib"]\n\tpath = lib\n\turl = ${url}\n`, '.gitmodules');
     await git('update-index', '--add', '--cacheinfo', `160000,${tip},lib`);
     await git('commit', '--quiet', '--message', 'lib');

@@ -8,21 +8,21 @@ import { identify } from '../../../src/app/identity.ts';
 import { PUSHED_PREFIX } from '../../../src/app/keys.ts';
 import { parsePushed } from '../../../src/app/pushed.ts';
 import { formatRecord, recordSchema } from '../../../src/app/record.ts';
-import { readApps, type View } from '../../../src/cluster/view.ts';
+import { type ClusterView, readApps } from '../../../src/cluster/view.ts';
 import type { Kv } from '../../../src/consul/kv.ts';
-import { createCopies } from '../../../src/git/copies.ts';
-import { makeGit } from '../../../src/git/git.ts';
-import { push, pushedHere } from '../../../src/handlers/apps/push.ts';
+import { createPushedRepositories } from '../../../src/git/copies.ts';
+import { createGit } from '../../../src/git/git.ts';
+import { pushedHandler, pushHandler } from '../../../src/handlers/apps/push.ts';
 import type { Deps } from '../../../src/handlers/deps.ts';
-import { run } from '../../../src/lib/command.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { createWatched } from '../../../src/lib/watched.ts';
-import { createPushed } from '../../../src/peer/releases/pushed.ts';
-import { runSchedule } from '../../../src/peer/schedule/schedule.ts';
-import { createChannels } from '../../../src/rpc/channels.ts';
-import type { Handlers } from '../../../src/rpc/handler.ts';
+import { createPushedCommits } from '../../../src/peer/releases/pushed.ts';
+import { runScheduler } from '../../../src/peer/schedule/schedule.ts';
+import { createPeerChannels } from '../../../src/rpc/channels.ts';
+import type { RpcHandlers } from '../../../src/rpc/handler.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
 import { kv, useConsul } from '../../support/one-consul.ts';
-import { main } from '../cli/runs.ts';
+import { cliPath } from '../cli/runs.ts';
 import { createCertificates, createCleanup, logger, startServer } from './support.ts';
 
 const NODES = ['n1', 'n2', 'n3'] as const;
@@ -73,7 +73,7 @@ export function usePushing(): void {
 export async function git(...args: string[]): Promise<string> {
   const identity = ['-c', 'user.name=a', '-c', 'user.email=a@example.com', '-c', 'init.defaultBranch=master'];
   await mkdir(join(folder, 'shop'), { recursive: true });
-  return (await run('git', [...identity, ...args], { cwd: join(folder, 'shop') })).stdout.trim();
+  return (await runCommand('git', [...identity, ...args], { cwd: join(folder, 'shop') })).stdout.trim();
 }
 
 /** Commits a file in `shop` and returns the commit hash. */
@@ -95,15 +95,15 @@ interface PushNode {
  * Starts three peers that accept pushes and replicate them to each other. They run no apps. In the
  * result, `kept` reads the app's push state from Consul.
  */
-export async function cluster() {
+export async function startPushCluster() {
   const changes = createWatched<void>(undefined);
-  const view = createWatched<View | undefined>(undefined);
+  const view = createWatched<ClusterView | undefined>(undefined);
   const refreshView = async () => {
     view.set({ apps: readApps(await kv.list('app/')), maintenance: new Set(), members: [] });
     changes.set();
   };
   await refreshView();
-  const deployed: Parameters<Handlers['Cluster']['Deploy']>[0][] = [];
+  const deployed: Parameters<RpcHandlers['Cluster']['Deploy']>[0][] = [];
   const nodes = new Map<NodeName, PushNode>();
   const members = NODES.map((name) => ({
     name,
@@ -114,9 +114,9 @@ export async function cluster() {
   let port = 0;
   for (const name of NODES) {
     const tls = keys.get(name);
-    const channels = createChannels({ tls });
+    const channels = createPeerChannels({ tls });
     const root = join(folder, name);
-    const copies = createCopies(root);
+    const copies = createPushedRepositories(root);
     const address = async (node: string) => addresses[node];
     const peerAccess = {
       channels,
@@ -125,25 +125,27 @@ export async function cluster() {
         return port;
       },
     };
-    const pushed = createPushed(Object.assign(peerAccess, { node: name, kv: slowKv(), copies, logger }));
+    const pushed = createPushedCommits(
+      Object.assign(peerAccess, { node: name, kv: slowKv(), copies, logger }),
+    );
     const deps = { node: name, kv, logger, pushed: pushed.here, members: async () => members };
     const handlers = {
       Cluster: {
-        Push: push(deps as unknown as Deps),
+        Push: pushHandler(deps as unknown as Deps),
         Apps: async () => ({ apps: [] }),
         Deploy: async function* (request: (typeof deployed)[number]) {
           deployed.push(request);
           yield { outcome: { app: identify(request.repo, request.branch).name, deployId: 'id' } };
         },
       },
-      Peer: { Pushed: pushedHere(deps as unknown as Deps) },
+      Peer: { Pushed: pushedHandler(deps as unknown as Deps) },
     };
     const config = { listen: { host: addresses[name] ?? '', port }, insecure: false };
     const server = await startServer(tls, handlers, { config });
     port = server.port;
     const stopping = new AbortController();
     const kinds = [pushed.jobKind];
-    const scheduler = runSchedule({ kinds, view, volumes: changes, kv, logger }, stopping.signal);
+    const scheduler = runScheduler({ kinds, view, volumes: changes, kv, logger }, stopping.signal);
     let checkouts = 0;
     const stop = async () => {
       const member = members.find((each) => each.name === name);
@@ -154,7 +156,7 @@ export async function cluster() {
       channels.close();
     };
     cleanup.add(stop);
-    const pushedGit = pushed.wrapGit(makeGit());
+    const pushedGit = pushed.wrapGit(createGit());
     nodes.set(name, {
       stop,
       checkout: async () => {
@@ -181,7 +183,7 @@ export async function cluster() {
     },
     /** Runs `covey push` against `node` in the directory `shop`. */
     push: (node: NodeName, ...args: string[]) =>
-      execa(process.execPath, [main, 'push', '--peer', `${addresses[node]}:${port}`, ...args], {
+      execa(process.execPath, [cliPath, 'push', '--peer', `${addresses[node]}:${port}`, ...args], {
         cwd: join(folder, 'shop'),
         env: { PATH: '/usr/bin:/bin', HOME: folder, COVEY_TLS_DIR: certificates.dir('alice') },
         extendEnv: false,

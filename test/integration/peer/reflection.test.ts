@@ -1,8 +1,8 @@
 import protobuf from 'protobufjs';
 import descriptors, { type IFileDescriptorProto } from 'protobufjs/ext/descriptor/index.js';
 import { describe, expect, test } from 'vitest';
-import { clusterMethods, type Method, peerMethods } from '../../../src/rpc/proto.ts';
-import { problemsOf } from '../../support/strict-descriptors.ts';
+import { clusterMethods, peerMethods, type RpcMethod } from '../../../src/rpc/proto.ts';
+import { descriptorProblems } from '../../support/strict-descriptors.ts';
 import { alice, client, start, useCertificates } from './server-clients.ts';
 
 useCertificates();
@@ -26,7 +26,7 @@ interface ReflectionReply {
 }
 
 describe.each(['v1', 'v1alpha'])('reflection %s', (version) => {
-  const method: Method<object, ReflectionReply> = {
+  const method: RpcMethod<object, ReflectionReply> = {
     path: `/grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`,
     requestSerialize: (request) => Buffer.from(Request.encode(Request.create(request)).finish()),
     responseDeserialize: (bytes) =>
@@ -65,7 +65,7 @@ describe.each(['v1', 'v1alpha'])('reflection %s', (version) => {
   test('returns descriptors that pass strict validation and contain every method', async () => {
     const { port } = await start({});
     const { files } = await discover(port);
-    expect(problemsOf([...files.values()])).toEqual([]);
+    expect(descriptorProblems([...files.values()])).toEqual([]);
     const calls = [...files.values()].flatMap((file) =>
       (file.service ?? []).flatMap(({ name, method }) =>
         (method ?? []).map((each) => `/${file.package}.${name}/${each.name}`),
@@ -91,6 +91,6 @@ describe.each(['v1', 'v1alpha'])('reflection %s', (version) => {
       ['covey/v1/peer.proto', 'covey/v1/cluster.proto'],
       ['grpc/health/v1/health.proto'],
     ]);
-    expect(fileSets.flatMap(problemsOf)).toEqual([]);
+    expect(fileSets.flatMap(descriptorProblems)).toEqual([]);
   });
 });

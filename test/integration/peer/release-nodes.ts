@@ -2,21 +2,21 @@ import { chmod, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach } from 'vitest';
-import { pack } from '../../../src/docker/archive.ts';
-import { deploymentsOf } from '../../../src/docker/folder.ts';
+import { createTarStream } from '../../../src/docker/archive.ts';
+import { listReleaseDirs } from '../../../src/docker/folder.ts';
 import { openFences } from '../../../src/engine/guards/fences.ts';
-import { createTurns } from '../../../src/engine/guards/turns.ts';
+import { createStepTurns } from '../../../src/engine/guards/turns.ts';
 import { remotePerformer } from '../../../src/engine/operations/remote-steps.ts';
 import type { Action, Step } from '../../../src/engine/plan.ts';
-import { makeGit } from '../../../src/git/git.ts';
-import { putAwayOf } from '../../../src/git/put-away.ts';
-import { runStep, undoStep } from '../../../src/handlers/operations/run-step.ts';
-import { type ReleaseDeps, release } from '../../../src/handlers/releases/release.ts';
-import { run } from '../../../src/lib/command.ts';
+import { createGit } from '../../../src/git/git.ts';
+import { listArchivedReleases } from '../../../src/git/put-away.ts';
+import { runStepHandler, undoStepHandler } from '../../../src/handlers/operations/run-step.ts';
+import { type ReleaseDeps, releaseHandler } from '../../../src/handlers/releases/release.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { faultsIn } from '../../../src/lib/faults.ts';
 import { startReleaseTransfers } from '../../../src/peer/releases/releases.ts';
-import { createChannels } from '../../../src/rpc/channels.ts';
-import type { Handlers } from '../../../src/rpc/handler.ts';
+import { createPeerChannels } from '../../../src/rpc/channels.ts';
+import type { RpcHandlers } from '../../../src/rpc/handler.ts';
 import { createPeerClients } from '../../../src/rpc/peer-client.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
 import type { StepFakes } from '../../support/steps.ts';
@@ -24,8 +24,8 @@ import { actionsWith } from '../../support/steps.ts';
 import { createCertificates, createCleanup, logger, startServer } from './support.ts';
 
 export const APP = 'foo_master.12345';
-export const FOLDER = `${APP}-0b9f`;
-export const git = makeGit({ allowFile: true });
+export const RELEASE_NAME = `${APP}-0b9f`;
+export const git = createGit({ allowFile: true });
 
 let certificates: Awaited<ReturnType<typeof createCertificates>>;
 let sourceTls: TlsMaterial;
@@ -41,19 +41,19 @@ export let commit: string;
 export let given: string;
 export let taken: string;
 
-export const inWork = async (...args: string[]) => {
+export const gitInWorkTree = async (...args: string[]) => {
   const identity = ['-c', 'user.name=a', '-c', 'user.email=a@example.com'];
-  return (await run('git', [...identity, ...args], { cwd: join(folder, 'work') })).stdout.trim();
+  return (await runCommand('git', [...identity, ...args], { cwd: join(folder, 'work') })).stdout.trim();
 };
 
-export const fetch = (overrides: Partial<Extract<Action, { kind: 'fetch' }>> = {}): Step => ({
+export const fetchStep = (overrides: Partial<Extract<Action, { kind: 'fetch' }>> = {}): Step => ({
   id: 'fetch@taker',
   node: 'taker',
   title: 'fetch',
   afterCommit: false,
   action: {
     kind: 'fetch',
-    folder: join(taken, FOLDER),
+    folder: join(taken, RELEASE_NAME),
     project: 'foo12345',
     repo: 'https://git.invalid/foo',
     branch: 'master',
@@ -69,24 +69,24 @@ export const fetch = (overrides: Partial<Extract<Action, { kind: 'fetch' }>> = {
  * @param grpcHandler if set, the source serves releases only through this gRPC handler, as version
  * 0.1.0 does
  */
-export async function cluster(
+export async function startReleaseCluster(
   sourceOverrides: Partial<ReleaseDeps> = {},
-  grpcHandler?: Handlers['Peer']['Release'],
+  grpcHandler?: RpcHandlers['Peer']['Release'],
 ) {
   const releaseDeps: ReleaseDeps = {
-    deployments: (app) => deploymentsOf(given, app),
-    putAway: (app) => putAwayOf(given, app),
-    pack,
+    deployments: (app) => listReleaseDirs(given, app),
+    putAway: (app) => listArchivedReleases(given, app),
+    pack: createTarStream,
     ...sourceOverrides,
   };
   const address = async (node: string) => (node === 'nobody' ? undefined : '127.0.0.1');
-  const targetChannels = createChannels({ tls: taker });
+  const targetChannels = createPeerChannels({ tls: taker });
   cleanup.add(() => targetChannels.close());
   const transferDeps = { kept: releaseDeps, channels: targetChannels, address, logger };
   const { protocols } = startReleaseTransfers({ ...transferDeps, port: 0, tls: sourceTls });
   const sourceServer = await startServer(
     sourceTls,
-    { Peer: { Release: grpcHandler ?? release(releaseDeps) } },
+    { Peer: { Release: grpcHandler ?? releaseHandler(releaseDeps) } },
     grpcHandler ? {} : { protocols },
   );
   cleanup.add(() => sourceServer.stop(0));
@@ -100,22 +100,22 @@ export async function cluster(
     actions,
     fences,
     faults: faultsIn(join(folder, 'state')),
-    turns: createTurns(),
+    turns: createStepTurns(),
     watch: () => undefined,
   };
   const targetServer = await startServer(taker, {
-    Peer: { RunStep: runStep(steps), UndoStep: undoStep(steps) },
+    Peer: { RunStep: runStepHandler(steps), UndoStep: undoStepHandler(steps) },
   });
   cleanup.add(() => targetServer.stop(0));
-  const channels = createChannels({ tls: coordinator });
+  const channels = createPeerChannels({ tls: coordinator });
   cleanup.add(() => channels.close());
   const peer = createPeerClients({ channels, port: targetServer.port, address });
   const performer = remotePerformer(peer, { app: APP, id: 'o', fence: 1 });
   const options = (signal: AbortSignal) => ({ signal, report: () => undefined, results: new Map() });
   return {
     port: sourceServer.port,
-    take: (step = fetch(), signal = new AbortController().signal) => performer.run(step, options(signal)),
-    undo: (step = fetch()) => performer.undo(step, undefined, options(new AbortController().signal)),
+    take: (step = fetchStep(), signal = new AbortController().signal) => performer.run(step, options(signal)),
+    undo: (step = fetchStep()) => performer.undo(step, undefined, options(new AbortController().signal)),
   };
 }
 
@@ -140,16 +140,16 @@ export function useRelease(): void {
     taken = join(folder, 'taken');
     await mkdir(taken);
     const work = join(folder, 'work');
-    await run('git', ['init', '-q', '-b', 'master', work]);
+    await runCommand('git', ['init', '-q', '-b', 'master', work]);
     await mkdir(join(work, 'bin'));
     await writeFile(join(work, 'bin', 'run.sh'), 'echo hello\n');
     await chmod(join(work, 'bin', 'run.sh'), 0o755);
     await writeFile(join(work, 'docker-compose.yml'), 'services: {}\n');
     await symlink('bin/run.sh', join(work, 'inside'));
     await symlink('/no/such/place', join(work, 'outside'));
-    await inWork('add', '.');
-    await inWork('commit', '-qm', 'one');
-    commit = await git.checkout(`file://${work}`, 'master', null, join(given, FOLDER));
-    await mkdir(join(given, FOLDER, 'empty'));
+    await gitInWorkTree('add', '.');
+    await gitInWorkTree('commit', '-qm', 'one');
+    commit = await git.checkout(`file://${work}`, 'master', null, join(given, RELEASE_NAME));
+    await mkdir(join(given, RELEASE_NAME, 'empty'));
   });
 }

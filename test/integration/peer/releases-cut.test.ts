@@ -1,10 +1,18 @@
 import { readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { pack } from '../../../src/docker/archive.ts';
-import { run } from '../../../src/lib/command.ts';
+import { createTarStream } from '../../../src/docker/archive.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { cluster, FOLDER, fetch, folder, given, taken, useRelease } from './release-nodes.ts';
+import {
+  fetchStep,
+  folder,
+  given,
+  RELEASE_NAME,
+  startReleaseCluster,
+  taken,
+  useRelease,
+} from './release-nodes.ts';
 
 useRelease();
 
@@ -13,32 +21,32 @@ describe('a failed release transfer leaves no files on the target', () => {
 
   it('if the source has another commit, or no commit is specified', async () => {
     const other = '0123456789012345678901234567890123456789';
-    const { take: fetchRelease } = await cluster();
-    await expect(fetchRelease(fetch({ commit: other }))).rejects.toMatchObject({
+    const { take: fetchRelease } = await startReleaseCluster();
+    await expect(fetchRelease(fetchStep({ commit: other }))).rejects.toMatchObject({
       code: 'failed',
       message: expect.stringContaining(`on giver does not contain the complete commit ${other}`),
     });
-    await expect(fetchRelease(fetch({ commit: '' }))).rejects.toThrow(
+    await expect(fetchRelease(fetchStep({ commit: '' }))).rejects.toThrow(
       /^Cannot copy a release from \S+: no commit was specified\.$/,
     );
     await expectEmptyTarget();
   });
 
   it('if the source does not have the release, or the source node is unknown', async () => {
-    const { take: fetchRelease } = await cluster();
-    await rm(join(given, FOLDER), { recursive: true });
+    const { take: fetchRelease } = await startReleaseCluster();
+    await rm(join(given, RELEASE_NAME), { recursive: true });
     await expect(fetchRelease()).rejects.toMatchObject({
       code: 'not-found',
-      message: expect.stringContaining(FOLDER),
+      message: expect.stringContaining(RELEASE_NAME),
     });
-    await expect(fetchRelease(fetch({ from: 'nobody' }))).rejects.toMatchObject({ code: 'not-found' });
+    await expect(fetchRelease(fetchStep({ from: 'nobody' }))).rejects.toMatchObject({ code: 'not-found' });
     await expectEmptyTarget();
   });
 
   it('if tar fails on the source', async () => {
-    const { take: fetchRelease } = await cluster({
+    const { take: fetchRelease } = await startReleaseCluster({
       async *pack(dir, signal) {
-        yield* pack(dir, signal);
+        yield* createTarStream(dir, signal);
         throw new CoveyError('failed', 'tar --create exited with 1: file changed as we read it');
       },
     });
@@ -50,8 +58,9 @@ describe('a failed release transfer leaves no files on the target', () => {
   });
 
   it('if the stream has no end marker, even though the archive is complete', async () => {
-    const { take: fetchRelease } = await cluster({}, async function* () {
-      for await (const data of pack(join(given, FOLDER), new AbortController().signal)) yield { data };
+    const { take: fetchRelease } = await startReleaseCluster({}, async function* () {
+      for await (const data of createTarStream(join(given, RELEASE_NAME), new AbortController().signal))
+        yield { data };
     });
     await expect(fetchRelease()).rejects.toMatchObject({
       code: 'failed',
@@ -63,9 +72,9 @@ describe('a failed release transfer leaves no files on the target', () => {
   it('if the caller cancels, which also stops the source', async () => {
     const started = Promise.withResolvers<void>();
     const sourceStopped = Promise.withResolvers<void>();
-    const { take: fetchRelease } = await cluster({
+    const { take: fetchRelease } = await startReleaseCluster({
       async *pack(dir, signal) {
-        const archive = pack(dir, signal);
+        const archive = createTarStream(dir, signal);
         yield (await archive.next()).value as Uint8Array;
         started.resolve();
         try {
@@ -79,7 +88,7 @@ describe('a failed release transfer leaves no files on the target', () => {
       },
     });
     const controller = new AbortController();
-    const fetching = fetchRelease(fetch(), controller.signal);
+    const fetching = fetchRelease(fetchStep(), controller.signal);
     await started.promise;
     controller.abort(new CoveyError('cancelled', 'enough'));
     await expect(fetching).rejects.toThrow('enough');
@@ -90,10 +99,10 @@ describe('a failed release transfer leaves no files on the target', () => {
 
   it('if the archive contains a path outside the release directory', async () => {
     const evil = join(folder, 'evil.tar');
-    await run('tar', ['-cPf', evil, '--transform=s,^,../,', 'docker-compose.yml'], {
+    await runCommand('tar', ['-cPf', evil, '--transform=s,^,../,', 'docker-compose.yml'], {
       cwd: join(folder, 'work'),
     });
-    const { take: fetchRelease } = await cluster({
+    const { take: fetchRelease } = await startReleaseCluster({
       async *pack() {
         yield await readFile(evil);
       },

@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll } from 'vitest';
-import { connect } from '../../../src/rpc/connection.ts';
-import type { Handlers } from '../../../src/rpc/handler.ts';
+import { connectToPeer } from '../../../src/rpc/connection.ts';
+import type { RpcHandlers } from '../../../src/rpc/handler.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
 import { createCertificates, createCleanup, startServer } from './support.ts';
 
@@ -21,17 +21,19 @@ export async function start(
 
 export function client(port: number, tls: TlsMaterial | undefined, name?: string) {
   const target = { host: '127.0.0.1', port, ...(name === undefined ? {} : { name }) };
-  const connection = connect(target, { tls });
+  const connection = connectToPeer(target, { tls });
   cleanup.add(() => connection.close());
   return connection;
 }
 
-export const hello: Handlers['Peer']['Hello'] = async (_, { caller }) => ({
+export const hello: RpcHandlers['Peer']['Hello'] = async (_, { caller }) => ({
   name: caller.name,
   version: caller.role,
 });
 
-export const apps: Handlers['Cluster']['Apps'] = async (_, { caller }) => ({ apps: [{ name: caller.name }] });
+export const apps: RpcHandlers['Cluster']['Apps'] = async (_, { caller }) => ({
+  apps: [{ name: caller.name }],
+});
 
 export function keys({ ca, cert, key }: TlsMaterial) {
   return { ca, cert, key };

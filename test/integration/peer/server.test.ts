@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { networkInterfaces } from 'node:os';
 import { connect as connectTls } from 'node:tls';
 import { describe, expect, test } from 'vitest';
-import { connect } from '../../../src/rpc/connection.ts';
-import type { Handlers } from '../../../src/rpc/handler.ts';
+import { connectToPeer } from '../../../src/rpc/connection.ts';
+import type { RpcHandlers } from '../../../src/rpc/handler.ts';
 import { clusterMethods, healthMethods, peerMethods } from '../../../src/rpc/proto.ts';
 import {
   alice,
@@ -145,7 +145,7 @@ describe('a server without TLS', () => {
       .flat()
       .find((entry) => entry !== undefined && !entry.internal && entry.family === 'IPv4');
     if (outside !== undefined) {
-      const connection = connect({ host: outside.address, port: server.port }, { tls: undefined });
+      const connection = connectToPeer({ host: outside.address, port: server.port }, { tls: undefined });
       await expect(connection.call(peerMethods.Hello, {})).rejects.toMatchObject({ code: 'unavailable' });
       connection.close();
     }
@@ -157,7 +157,7 @@ describe('a server without TLS', () => {
     cleanup.add(() => server.stop(0));
     for (const entry of Object.values(networkInterfaces()).flat()) {
       if (entry?.family !== 'IPv4') continue;
-      const connection = connect({ host: entry.address, port: server.port }, { tls: undefined });
+      const connection = connectToPeer({ host: entry.address, port: server.port }, { tls: undefined });
       expect(await connection.call(peerMethods.Hello, {})).toMatchObject({ version: 'peer' });
       connection.close();
     }
@@ -197,7 +197,7 @@ test('fails with an error that names the port if the port is in use', async () =
 test('fails to start if a method has no handler', async () => {
   const { Cluster, Peer } = handlersWith({});
   const { Hello: _, ...incomplete } = Peer;
-  const handlers = { Cluster, Peer: incomplete } as Handlers;
+  const handlers = { Cluster, Peer: incomplete } as RpcHandlers;
   await expect(start({}, { handlers })).rejects.toMatchObject({
     code: 'internal',
     message: 'No handler is registered for /covey.v1.Peer/Hello.',

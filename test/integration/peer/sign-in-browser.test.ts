@@ -1,12 +1,12 @@
 import type { Browser } from 'puppeteer-core';
 import { afterAll, expect, test } from 'vitest';
-import { removeToken, tokens } from '../../../src/handlers/access/tokens.ts';
+import { removeTokenHandler, tokensHandler } from '../../../src/handlers/access/tokens.ts';
 import { launchChromium } from '../../support/chromium.ts';
 import { kv } from '../../support/one-consul.ts';
-import { SITE, startNode, useCompany } from './login-node.ts';
+import { SITE, startNode, useIdentityProvider } from './login-node.ts';
 import { logger } from './support.ts';
 
-useCompany();
+useIdentityProvider();
 
 let browser: Browser | undefined;
 afterAll(() => browser?.close());
@@ -18,8 +18,8 @@ test('a user signs in through the identity provider, returns to the requested pa
       Apps: async () => ({ apps: [] }),
       Nodes: async () => ({ nodes: [] }),
       Users: async () => ({ users: [] }),
-      Tokens: tokens({ kv }),
-      RemoveToken: removeToken({ kv, logger }),
+      Tokens: tokensHandler({ kv }),
+      RemoveToken: removeTokenHandler({ kv, logger }),
     },
   );
   browser = await launchChromium(

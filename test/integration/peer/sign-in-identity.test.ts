@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { kv } from '../../support/one-consul.ts';
-import { company, startNode, useCompany } from './login-node.ts';
+import { company, startNode, useIdentityProvider } from './login-node.ts';
 
-useCompany();
+useIdentityProvider();
 
 type Node = Awaited<ReturnType<typeof startNode>>;
 

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { readToken } from '../../../src/access/token.ts';
 import { kv } from '../../support/one-consul.ts';
-import { company, folder, SITE, startNode, useCompany } from './login-node.ts';
-import { startCompany } from './login-provider.ts';
+import { company, folder, SITE, startNode, useIdentityProvider } from './login-node.ts';
+import { startIdentityProvider } from './login-provider.ts';
 import { node1 } from './server-clients.ts';
 
-useCompany();
+useIdentityProvider();
 
 /**
  * Returns the WhoAmI reply for a token. It polls, because a new token takes a moment to reach the
@@ -123,7 +123,7 @@ test('reports an unreachable or invalid provider, an unreadable secret file and 
     const { error } = name ? await node.signIn(name) : await node.ask('sign-in/begin', { site: SITE });
     return error.message;
   };
-  const stoppedProvider = await startCompany(node1, { redirects: [SITE] });
+  const stoppedProvider = await startIdentityProvider(node1, { redirects: [SITE] });
   stoppedProvider.close();
   expect(await messageOf({ COVEY_LOGIN_ISSUER: stoppedProvider.issuer })).toContain(
     'Cannot reach the identity provider ',

@@ -10,7 +10,7 @@ const script =
  * Returns a port whose accept queue is full, so that the kernel drops every further SYN packet, as
  * a dead machine would. By default, any free port is used.
  */
-export async function silentPort(
+export async function unresponsivePort(
   cleanup: ReturnType<typeof createCleanup>,
   requestedPort = 0,
 ): Promise<number> {

@@ -3,34 +3,34 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { projectOf } from '../../../src/app/identity.ts';
-import { type View, viewOf } from '../../../src/cluster/view.ts';
+import { type ClusterView, viewOf } from '../../../src/cluster/view.ts';
 import { createKv, type Kv } from '../../../src/consul/kv.ts';
 import { createLocks } from '../../../src/consul/lock.ts';
-import { pack } from '../../../src/docker/archive.ts';
-import { makeCompose } from '../../../src/docker/compose/compose.ts';
-import { deploymentsOf } from '../../../src/docker/folder.ts';
-import { keptName } from '../../../src/docker/images/image-name.ts';
+import { createTarStream } from '../../../src/docker/archive.ts';
+import { createCompose } from '../../../src/docker/compose/compose.ts';
+import { listReleaseDirs } from '../../../src/docker/folder.ts';
+import { retainedImageName } from '../../../src/docker/images/image-name.ts';
 import { openFences } from '../../../src/engine/guards/fences.ts';
-import { createTurns } from '../../../src/engine/guards/turns.ts';
+import { createStepTurns } from '../../../src/engine/guards/turns.ts';
 import { type FencedOperation, remotePerformer } from '../../../src/engine/operations/remote-steps.ts';
 import type { Action } from '../../../src/engine/plan.ts';
-import { makeGit } from '../../../src/git/git.ts';
-import { putAwayOf } from '../../../src/git/put-away.ts';
-import { releaseArchitecture, standBy } from '../../../src/handlers/apps/follow-release.ts';
+import { createGit } from '../../../src/git/git.ts';
+import { listArchivedReleases } from '../../../src/git/put-away.ts';
+import { releaseArchitecture, syncSlaveRelease } from '../../../src/handlers/apps/follow-release.ts';
 import type { Deps } from '../../../src/handlers/deps.ts';
-import { runStep } from '../../../src/handlers/operations/run-step.ts';
-import { run } from '../../../src/lib/command.ts';
+import { runStepHandler } from '../../../src/handlers/operations/run-step.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { faultsIn } from '../../../src/lib/faults.ts';
 import { createWatched } from '../../../src/lib/watched.ts';
 import { startImageTransfers } from '../../../src/peer/images/images.ts';
-import { createLoop } from '../../../src/peer/reconcile/loop.ts';
-import { createReleases } from '../../../src/peer/reconcile/releases.ts';
+import { createReconcileLoop } from '../../../src/peer/reconcile/loop.ts';
+import { createStandbyReleases } from '../../../src/peer/reconcile/releases.ts';
 import { startReleaseTransfers } from '../../../src/peer/releases/releases.ts';
-import { createChannels } from '../../../src/rpc/channels.ts';
+import { createPeerChannels } from '../../../src/rpc/channels.ts';
 import { createPeerClients } from '../../../src/rpc/peer-client.ts';
 import { startConsul } from '../../support/consul.ts';
 import { dockerTools } from '../../support/docker-tools.ts';
-import { startOwnEngine } from '../../support/engines.ts';
+import { startTestEngine } from '../../support/engines.ts';
 import { freePort } from '../../support/free-port.ts';
 import type { StepFakes } from '../../support/steps.ts';
 import { actionsWith } from '../../support/steps.ts';
@@ -40,7 +40,7 @@ import { createCertificates, createCleanup, logger, startServer } from './suppor
 const APP = 'shop_master.12345';
 const PROJECT = projectOf(APP);
 const HOSTS: Record<string, string> = { n1: '127.0.0.2', n2: '127.0.0.3' };
-const git = makeGit({ allowFile: true });
+const git = createGit({ allowFile: true });
 const cleanup = createCleanup();
 const { signal } = new AbortController();
 
@@ -61,21 +61,21 @@ async function startNode(
   port: number,
   certificates: Awaited<ReturnType<typeof createCertificates>>,
 ) {
-  const testEngine = await startOwnEngine();
+  const testEngine = await startTestEngine();
   cleanup.add(() => testEngine.stop());
   const root = await mkdtemp(join(tmpdir(), `covey-${name}-`));
   cleanup.add(() => rm(root, { recursive: true }));
   const tls = await certificates.of(name);
-  const channels = createChannels({ tls });
+  const channels = createPeerChannels({ tls });
   cleanup.add(() => channels.close());
   const address = async (node: string) => HOSTS[node];
   const images = startImageTransfers({ engine: testEngine.engine, port, address, tls, logger });
   const { dockerConfig } = await dockerTools();
   const deployRoot = join(root, 'deploy');
   const releaseDeps = {
-    deployments: (app: string) => deploymentsOf(deployRoot, app),
-    putAway: (app: string) => putAwayOf(deployRoot, app),
-    pack,
+    deployments: (app: string) => listReleaseDirs(deployRoot, app),
+    putAway: (app: string) => listArchivedReleases(deployRoot, app),
+    pack: createTarStream,
   };
   const releases = startReleaseTransfers({ releases: releaseDeps, channels, port, address, tls, logger });
   const actions = actionsWith({
@@ -84,15 +84,15 @@ async function startNode(
     deployRoot,
     takeImages: images.take,
     logBounds: undefined,
-    compose: makeCompose({ dockerConfig, socket: testEngine.host.replace('unix://', '') }),
+    compose: createCompose({ dockerConfig, socket: testEngine.host.replace('unix://', '') }),
     takeRelease: releases.take,
     tenants: { ownerOf: () => undefined },
   } as unknown as StepFakes);
   const fences = await openFences(join(root, 'state'));
-  const steps = { actions, fences, faults: faultsIn(root), turns: createTurns(), watch: () => undefined };
+  const steps = { actions, fences, faults: faultsIn(root), turns: createStepTurns(), watch: () => undefined };
   const server = await startServer(
     tls,
-    { Peer: { RunStep: runStep(steps) } },
+    { Peer: { RunStep: runStepHandler(steps) } },
     {
       config: { listen: { host: HOSTS[name] ?? '', port }, insecure: false },
       protocols: { ...images.protocols, ...releases.protocols },
@@ -129,10 +129,10 @@ beforeAll(async () => {
 
   work = await mkdtemp(join(tmpdir(), 'covey-work-'));
   cleanup.add(() => rm(work, { recursive: true, force: true }));
-  await run('git', ['init', '-q', '-b', 'master', work]);
+  await runCommand('git', ['init', '-q', '-b', 'master', work]);
 
   // Run the slave's reconcile loop.
-  let view: View | undefined;
+  let view: ClusterView | undefined;
   const changes = createWatched<void>(undefined);
   const stop = new AbortController();
   const records = kv.watch('app/', stop.signal);
@@ -152,15 +152,15 @@ beforeAll(async () => {
     fenceOfNobody: locks.fenceWithoutLock,
   } as unknown as Deps;
   const local = { node: 'n2', engine: slave.engine, deployRoot: slave.deployRoot };
-  const releases = createReleases({
+  const releases = createStandbyReleases({
     ...local,
     sourceArchitecture: (app, stopSignal) => releaseArchitecture(deps, app, stopSignal),
-    standBy: (app, stopSignal) => standBy(deps, app, stopSignal),
+    standBy: (app, stopSignal) => syncSlaveRelease(deps, app, stopSignal),
     publishMissing: (missing) => {
       missingReleases = Object.fromEntries(missing);
     },
   });
-  const loop = createLoop(loopDeps({ ...local, releases, logger, view: () => view, changes }));
+  const loop = createReconcileLoop(loopDeps({ ...local, releases, logger, view: () => view, changes }));
   const looping = loop.run(stop.signal);
   cleanup.add(async () => {
     stop.abort();
@@ -177,8 +177,8 @@ async function deploy(id: string, text: string) {
   await writeFile(join(work, 'docker-compose.yml'), 'services: {web: {image: "house/web:1"}}\n');
   await writeFile(join(work, 'release'), text);
   const identity = ['-c', 'user.name=a', '-c', 'user.email=a@example.com'];
-  await run('git', ['add', '.'], { cwd: work });
-  await run('git', [...identity, 'commit', '-qm', text], { cwd: work });
+  await runCommand('git', ['add', '.'], { cwd: work });
+  await runCommand('git', [...identity, 'commit', '-qm', text], { cwd: work });
   const directory = join(master.deployRoot, `${APP}-${id}`);
   await mkdir(master.deployRoot, { recursive: true });
   const commit = await git.checkout(`file://${work}`, 'master', null, directory);
@@ -212,7 +212,7 @@ const imagesOnSlave = () => slave.engine.imageNames(`covey-kept/${PROJECT}`);
 it('a slave fetches a release that it missed or lost, and can then take over without the master or the repository', async () => {
   const { image, commit, record } = await deploy('one', 'first');
   const directory = join(slave.deployRoot, `${APP}-one`);
-  await eventually(async () => expect(await imagesOnSlave()).toEqual([keptName(PROJECT, image)]));
+  await eventually(async () => expect(await imagesOnSlave()).toEqual([retainedImageName(PROJECT, image)]));
   await eventually(async () => expect(await readdir(directory)).toContain('covey.compose.yml'));
   expect(await git.commitOf(directory)).toBe(commit);
 
@@ -221,7 +221,7 @@ it('a slave fetches a release that it missed or lost, and can then take over wit
   await rm(directory, { recursive: true });
   // Any change of the record makes the slave check the release immediately.
   await kv.put(`app/${APP}`, JSON.stringify({ ...record, domains: ['shop.example.com'] }));
-  await eventually(async () => expect(await imagesOnSlave()).toEqual([keptName(PROJECT, image)]));
+  await eventually(async () => expect(await imagesOnSlave()).toEqual([retainedImageName(PROJECT, image)]));
   await eventually(async () => expect(await readdir(directory)).toContain('covey.compose.yml'));
   // If the slave saw the deletion during an earlier check, it reported the release as missing. It
   // then withdraws that report.
@@ -243,5 +243,7 @@ it('a slave fetches a release that it missed or lost, and can then take over wit
   );
   expect(built).toMatchObject({ services: { web: image } });
   expect(await readFile(join(next, 'release'), 'utf8')).toBe('first');
-  expect(await readFile(join(next, 'covey.compose.yml'), 'utf8')).toContain(keptName(PROJECT, image));
+  expect(await readFile(join(next, 'covey.compose.yml'), 'utf8')).toContain(
+    retainedImageName(PROJECT, image),
+  );
 });

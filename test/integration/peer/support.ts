@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { initCa, issue } from '../../../src/rpc/ca.ts';
-import type { Handlers, Role } from '../../../src/rpc/handler.ts';
+import { initCa, issueCertificate } from '../../../src/rpc/ca.ts';
+import type { CertificateRole, RpcHandlers } from '../../../src/rpc/handler.ts';
 import { clusterMethods, peerMethods } from '../../../src/rpc/proto.ts';
-import { type Served, serve } from '../../../src/rpc/server.ts';
+import { type RpcServer, serveRpc } from '../../../src/rpc/server.ts';
 import { loadTls, type TlsMaterial } from '../../../src/rpc/tls.ts';
 
 export const logger = createLogger({ level: 'silent' });
@@ -30,7 +30,7 @@ export function createCleanup(): { add(undo: () => unknown): void; run(): Promis
  */
 export async function createCertificates(): Promise<{
   dir: (name: string) => string;
-  of: (name: string, role?: Role, san?: string[]) => Promise<TlsMaterial>;
+  of: (name: string, role?: CertificateRole, san?: string[]) => Promise<TlsMaterial>;
   remove: () => Promise<void>;
 }> {
   const root = await mkdtemp(join(tmpdir(), 'covey-tls-'));
@@ -39,7 +39,7 @@ export async function createCertificates(): Promise<{
   return {
     dir,
     of: async (name, role = 'peer', san = []) => {
-      const { cert, key } = await issue({ name, role, san, dir: dir('ca'), out: dir(name) });
+      const { cert, key } = await issueCertificate({ name, role, san, dir: dir('ca'), out: dir(name) });
       return await loadTls({ ca: join(dir(name), 'ca.pem'), cert, key });
     },
     remove: () => rm(root, { recursive: true }),
@@ -50,9 +50,9 @@ export async function createCertificates(): Promise<{
  * Returns `handlers`, completed with a handler that fails with `refused` for every other method.
  */
 export function handlersWith(handlers: {
-  Cluster?: Partial<Handlers['Cluster']>;
-  Peer?: Partial<Handlers['Peer']>;
-}): Handlers {
+  Cluster?: Partial<RpcHandlers['Cluster']>;
+  Peer?: Partial<RpcHandlers['Peer']>;
+}): RpcHandlers {
   const refuse = async (): Promise<never> => {
     throw new CoveyError('refused', 'not in this test');
   };
@@ -66,8 +66,8 @@ export function handlersWith(handlers: {
       ),
     );
   return {
-    Cluster: { ...refuseAll(clusterMethods), ...handlers.Cluster } as Handlers['Cluster'],
-    Peer: { ...refuseAll(peerMethods), ...handlers.Peer } as Handlers['Peer'],
+    Cluster: { ...refuseAll(clusterMethods), ...handlers.Cluster } as RpcHandlers['Cluster'],
+    Peer: { ...refuseAll(peerMethods), ...handlers.Peer } as RpcHandlers['Peer'],
   };
 }
 
@@ -75,9 +75,9 @@ export function handlersWith(handlers: {
 export async function startServer(
   tls: TlsMaterial | undefined,
   handlers: Parameters<typeof handlersWith>[0],
-  options: Partial<Parameters<typeof serve>[0]> = {},
-): Promise<Served> {
-  const server = await serve({
+  options: Partial<Parameters<typeof serveRpc>[0]> = {},
+): Promise<RpcServer> {
+  const server = await serveRpc({
     config: { listen: { host: '127.0.0.1', port: 0 }, insecure: false },
     tls,
     handlers: handlersWith(handlers),

@@ -1,14 +1,14 @@
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import type { ExecInput } from '../../../src/generated/covey/v1/ExecInput.ts';
-import { guard } from '../../../src/handlers/access/guard.ts';
-import { connect } from '../../../src/rpc/connection.ts';
-import type { Caller, Handlers } from '../../../src/rpc/handler.ts';
+import { guardClusterHandlers } from '../../../src/handlers/access/guard.ts';
+import { connectToPeer } from '../../../src/rpc/connection.ts';
+import type { Caller, RpcHandlers } from '../../../src/rpc/handler.ts';
 import { clusterMethods } from '../../../src/rpc/proto.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
-import { memoryOf } from '../../support/memory.ts';
-import { plainKv } from '../../support/plain-kv.ts';
-import { foreign, limits, own, records } from '../../support/tenants.ts';
-import { held, of, result, stdin } from './exec-nodes.ts';
+import { fakeMemory } from '../../support/memory.ts';
+import { fakeKv } from '../../support/plain-kv.ts';
+import { foreignApps, limits, ownApp, records } from '../../support/tenants.ts';
+import { collectOutput, inputOf, openInputOf, stdin } from './exec-nodes.ts';
 import { createCertificates, createCleanup, startServer } from './support.ts';
 
 let certificates: Awaited<ReturnType<typeof createCertificates>>;
@@ -28,52 +28,60 @@ const caller: Caller = { name: 'agency', role: 'tenant', tenant: { name: 'agency
 /**
  * Runs an exec as the tenant against this handler, behind the access guard, and returns the output.
  */
-async function exec(Exec: Handlers['Cluster']['Exec'], app: string, inputs: ReturnType<typeof held>) {
+async function exec(
+  Exec: RpcHandlers['Cluster']['Exec'],
+  app: string,
+  inputs: ReturnType<typeof openInputOf>,
+) {
   const texts = Object.entries(records).map(([name, record]) => [name, JSON.stringify(record)] as const);
-  const kv = plainKv();
+  const kv = fakeKv();
   for (const [name, text] of texts) kv.write(`app/${name}`, text);
-  const memory = memoryOf({ records: Object.fromEntries(texts), members: [] });
-  const guarded = guard({ Exec } as Handlers['Cluster'], { kv, memory, methods: clusterMethods });
+  const memory = fakeMemory({ records: Object.fromEntries(texts), members: [] });
+  const guarded = guardClusterHandlers({ Exec } as RpcHandlers['Cluster'], {
+    kv,
+    memory,
+    methods: clusterMethods,
+  });
   const asTenant: typeof Exec = (requests, { signal }) => guarded.Exec(requests, { signal, caller });
   const server = await startServer(node1, { Cluster: { Exec: asTenant } });
   cleanup.add(() => server.stop(0));
-  const connection = connect({ host: '127.0.0.1', port: server.port }, { tls: agency });
+  const connection = connectToPeer({ host: '127.0.0.1', port: server.port }, { tls: agency });
   cleanup.add(connection.close);
   const requests = async function* (finished: AbortSignal): AsyncGenerator<ExecInput, void> {
     yield { start: { app, argv: ['cat'] } };
     yield* inputs(finished);
   };
-  return await result(
+  return await collectOutput(
     connection.exchange(clusterMethods.Exec, requests, { signal: AbortSignal.timeout(20_000) }),
   );
 }
 
-const echo: Handlers['Cluster']['Exec'] = async function* (inputs) {
+const echo: RpcHandlers['Cluster']['Exec'] = async function* (inputs) {
   for await (const { start, stdin: bytes } of inputs)
     yield { stdout: Buffer.from(start ? `${start.argv}:` : (bytes ?? '')) };
   yield { exitCode: 7 };
 };
 
 test('a tenant can run a command with input in their own app', async () => {
-  const inputs = of(stdin('one '), stdin('two'));
-  expect(await exec(echo, own, inputs)).toEqual({ stdout: 'cat:one two', stderr: '', exitCode: 7 });
+  const inputs = inputOf(stdin('one '), stdin('two'));
+  expect(await exec(echo, ownApp, inputs)).toEqual({ stdout: 'cat:one two', stderr: '', exitCode: 7 });
 });
 
 test('a command that stops reading finishes even though its input stays open', async () => {
-  const first: Handlers['Cluster']['Exec'] = async function* (inputs) {
+  const first: RpcHandlers['Cluster']['Exec'] = async function* (inputs) {
     for await (const { start } of inputs) {
       yield { stdout: Buffer.from(String(start?.argv)) };
       break;
     }
     yield { exitCode: 0 };
   };
-  expect(await exec(first, own, held())).toMatchObject({ stdout: 'cat', exitCode: 0 });
+  expect(await exec(first, ownApp, openInputOf())).toMatchObject({ stdout: 'cat', exitCode: 0 });
 });
 
 test("a tenant's exec in another owner's app fails with not-found and does not reach the handler", async () => {
-  const never: Handlers['Cluster']['Exec'] = () => expect.unreachable();
-  await expect(exec(never, foreign[0], held())).rejects.toMatchObject({
+  const never: RpcHandlers['Cluster']['Exec'] = () => expect.unreachable();
+  await expect(exec(never, foreignApps[0], openInputOf())).rejects.toMatchObject({
     code: 'not-found',
-    message: `There is no app ${foreign[0]}.`,
+    message: `There is no app ${foreignApps[0]}.`,
   });
 });

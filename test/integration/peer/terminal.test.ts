@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import type { Browser } from 'puppeteer-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { createDesk, type Desk } from '../../../src/ui/desk.ts';
+import { createUiSession, type UiSession } from '../../../src/ui/desk.ts';
 import { serveUi } from '../../../src/ui/server.ts';
 import { launchChromium } from '../../support/chromium.ts';
 import { app, cleanup, startContainer, useNodes } from './app-nodes.ts';
-import { cluster, SLEEPER } from './exec-nodes.ts';
+import { SLEEP_SCRIPT, startExecCluster } from './exec-nodes.ts';
 
 useNodes();
 
@@ -17,9 +17,12 @@ afterAll(() => browser?.close());
 
 /** Serves the web UI as `covey ui` does, for an app with one running container. */
 async function startUi() {
-  const container = await startContainer('node2', 'web', SLEEPER, ['--volume', '/usr/bin/stty:/bin/stty:ro']);
-  const { node1 } = await cluster();
-  const desk = createDesk({ connection: async () => node1, discard: () => undefined });
+  const container = await startContainer('node2', 'web', SLEEP_SCRIPT, [
+    '--volume',
+    '/usr/bin/stty:/bin/stty:ro',
+  ]);
+  const { node1 } = await startExecCluster();
+  const desk = createUiSession({ connection: async () => node1, discard: () => undefined });
   const responses: Record<string, object> = {
     WhoAmI: { name: 'alice', role: 'admin' },
     Apps: { apps: [] },
@@ -47,7 +50,7 @@ async function startUi() {
       ],
     },
   };
-  const ask: Desk['call'] = async function* (method) {
+  const ask: UiSession['call'] = async function* (method) {
     if (responses[method]) yield responses[method];
   };
   const key = randomBytes(16).toString('hex');

@@ -3,11 +3,11 @@ import { formatOperations } from '../../../src/app/history.ts';
 import { JOURNAL_PREFIX, OPERATIONS_PREFIX } from '../../../src/app/keys.ts';
 import type { NodeStatus } from '../../../src/generated/covey/v1/NodeStatus.ts';
 import type { Occurrence__Output as Occurrence } from '../../../src/generated/covey/v1/Occurrence.ts';
-import { watch } from '../../../src/handlers/status/watch.ts';
-import { connect } from '../../../src/rpc/connection.ts';
+import { watchHandler } from '../../../src/handlers/status/watch.ts';
+import { connectToPeer } from '../../../src/rpc/connection.ts';
 import { clusterMethods } from '../../../src/rpc/proto.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
-import { followedKeys, livingMemory } from '../../support/living-memory.ts';
+import { mutableMemory, watchableKeys } from '../../support/living-memory.ts';
 import { createCertificates, createCleanup, startServer } from './support.ts';
 
 const APP = 'shop_master.ddb14';
@@ -43,12 +43,12 @@ const nodes = (state = 'running') => [node('node1'), node('node2', { containers:
 
 /** Starts a peer that streams cluster events. `open` calls Watch as an operator. */
 async function startWatchServer(request: object = {}, maxBacklog?: number) {
-  const memory = livingMemory({ nodes: nodes() });
-  const kv = followedKeys();
+  const memory = mutableMemory({ nodes: nodes() });
+  const kv = watchableKeys();
   const deps = { node: 'node1', memory, kv, ...(maxBacklog !== undefined && { most: maxBacklog }) };
-  const server = await startServer(peer, { Cluster: { Watch: watch(deps) } });
+  const server = await startServer(peer, { Cluster: { Watch: watchHandler(deps) } });
   cleanup.add(() => server.stop(0));
-  const connection = connect({ host: '127.0.0.1', port: server.port }, { tls: alice });
+  const connection = connectToPeer({ host: '127.0.0.1', port: server.port }, { tls: alice });
   cleanup.add(() => connection.close());
   const disconnect = new AbortController();
   cleanup.add(() => disconnect.abort());

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { run, until } from '../../../lab/run.ts';
 import { images } from '../../../lab/settings.ts';
-import { type Lookup, serveNames } from '../../../src/proxy/haproxy/dns.ts';
-import { initCa, issue } from '../../../src/rpc/ca.ts';
+import { type DnsLookup, serveContainerDns } from '../../../src/proxy/haproxy/dns.ts';
+import { initCa, issueCertificate } from '../../../src/rpc/ca.ts';
 import { visitTls } from './visitors.ts';
 
 /** A private CA with an ACME server, like one that an operator runs inside a company. */
@@ -28,17 +28,17 @@ const MANAGEMENT_PORT = 15_000;
  * Starts Pebble on a Docker network. Pebble resolves the hosts that it challenges through `lookup`,
  * and connects to their standard ports.
  */
-export async function startAcmeCa(network: string, lookup: Lookup): Promise<AcmeCa> {
+export async function startAcmeCa(network: string, lookup: DnsLookup): Promise<AcmeCa> {
   await using cleanup = new AsyncDisposableStack();
   const dir = await mkdtemp(join(tmpdir(), 'covey-acme-'));
   cleanup.defer(() => rm(dir, { recursive: true }));
   const { cert: serverRoot } = await initCa({ dir });
-  await issue({ name: HOST, role: 'peer', dir, out: dir });
+  await issueCertificate({ name: HOST, role: 'peer', dir, out: dir });
   await writeFile(join(dir, 'pebble.json'), JSON.stringify({ pebble: settings }));
 
   const format = '{{(index .IPAM.Config 0).Gateway}}';
   const gateway = (await run(['docker', 'network', 'inspect', '--format', format, network])).trim();
-  const dns = await serveNames({ host: gateway, port: 0 }, lookup);
+  const dns = await serveContainerDns({ host: gateway, port: 0 }, lookup);
   cleanup.defer(() => dns.close());
 
   const id = await run([

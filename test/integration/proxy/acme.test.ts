@@ -7,10 +7,10 @@ import { run } from '../../../lab/run.ts';
 import { viewOf } from '../../../src/cluster/view.ts';
 import { loadConfig } from '../../../src/config/load.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { caddySettings } from '../../../src/peer/proxies/settings.ts';
+import { caddySettingsOf } from '../../../src/peer/proxies/settings.ts';
 import { type Applier, createApplier } from '../../../src/proxy/applier.ts';
 import { openCaddyStorage } from '../../../src/proxy/certificates/storage.ts';
-import { goodPartsIn } from '../../../src/proxy/good-parts.ts';
+import { createGoodPartsStore } from '../../../src/proxy/good-parts.ts';
 import { type AcmeCa, startAcmeCa } from './acme-ca.ts';
 import { type Node, startNode } from './support.ts';
 
@@ -63,8 +63,8 @@ function newApplier(name: 'n1' | 'n2', root = '/etc/covey/acme/root.pem'): Appli
     node: name,
     caddy: nodes[name].caddy,
     haproxy: nodes[name].haproxy,
-    settings: caddySettings(loadConfig({ env, readFile: () => undefined })),
-    goodParts: goodPartsIn(join(state, name), createLogger({ level: 'silent' })),
+    settings: caddySettingsOf(loadConfig({ env, readFile: () => undefined })),
+    goodParts: createGoodPartsStore(join(state, name), createLogger({ level: 'silent' })),
   });
 }
 

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { createAdapter, type Pieces } from '../../../src/proxy/caddy/adapter.ts';
-import { askCaddy, assertTaken } from '../../../src/proxy/caddy/admin.ts';
-import { type CaddyConfig, configOf } from '../../../src/proxy/caddy/config.ts';
-import { type CaddySettings, caddyPieces } from '../../../src/render/caddy.ts';
+import { type CaddyfileSections, createCaddyfileAdapter } from '../../../src/proxy/caddy/adapter.ts';
+import { assertCaddyAccepted, callCaddyAdmin } from '../../../src/proxy/caddy/admin.ts';
+import { type CaddyConfig, parseAdaptResponse } from '../../../src/proxy/caddy/config.ts';
+import { type CaddySettings, renderCaddySections } from '../../../src/render/caddy.ts';
 import { type Node, startNode } from './support.ts';
 
 let node: Node;
@@ -17,14 +17,14 @@ let adaptedApps: number[] = [];
 const adaptInCaddy = async (text: string): Promise<CaddyConfig> => {
   adaptedApps.push(text.split('\n# app ').length - 1);
   const sent = { type: 'text/caddyfile', text };
-  const response = await askCaddy(
+  const response = await callCaddyAdmin(
     `${node.run}/caddy-admin.sock`,
     '/adapt',
     AbortSignal.timeout(20_000),
     sent,
   );
-  assertTaken(response);
-  return configOf(response);
+  assertCaddyAccepted(response);
+  return parseAdaptResponse(response);
 };
 
 const settingsVariants: Record<string, CaddySettings> = {
@@ -48,8 +48,8 @@ const sites: readonly ((host: string) => string)[] = [
   (host) => `https://${host} {\n tls /srv/a.pem /srv/a.key\n respond x\n}`,
 ];
 
-const piecesOf = (apps: ReadonlyMap<number, number>, settings: CaddySettings): Pieces =>
-  caddyPieces({
+const piecesOf = (apps: ReadonlyMap<number, number>, settings: CaddySettings): CaddyfileSections =>
+  renderCaddySections({
     node: 'n1',
     settings,
     apps: [...apps].map(([number, kind]) => {
@@ -105,7 +105,7 @@ it.each(Object.entries(settingsVariants))(
       fc.asyncProperty(
         fc.array(fc.array(change, { minLength: 1, maxLength: 3 }), { maxLength: 8 }),
         async (steps) => {
-          const { adapt } = createAdapter(adaptInCaddy);
+          const { adapt } = createCaddyfileAdapter(adaptInCaddy);
           const apps = new Map<number, number>();
           for (const changes of steps) {
             for (const { app, kind } of changes) kind < 0 ? apps.delete(app) : apps.set(app, kind);
@@ -126,7 +126,7 @@ it.each(Object.entries(settingsVariants))(
 );
 
 it('has Caddy adapt only the sections that changed', async () => {
-  const { adapt } = createAdapter(adaptInCaddy);
+  const { adapt } = createCaddyfileAdapter(adaptInCaddy);
   const apps = new Map([0, 1, 2, 3].map((app) => [app, 0]));
   await adapt(piecesOf(apps, { internalCa: true }));
   adaptedApps = [];

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach } from 'vitest';
 import { viewOf } from '../../../src/cluster/view.ts';
 import type { Applier } from '../../../src/proxy/applier.ts';
-import { host, onFirst, sites } from '../../support/records.ts';
+import { host, recordOnFirstNode, sites } from '../../support/records.ts';
 import { nodeApplier } from './node-applier.ts';
 import { type Node, startNode } from './support.ts';
 
@@ -22,7 +22,7 @@ export let maintenance: Set<string>;
 const newApplier = () => nodeApplier('n1', node, state);
 
 export const record = (name: string, body: string, more: object = {}) => ({
-  ...onFirst(name),
+  ...recordOnFirstNode(name),
   caddyfile: `${sites(name)} {\n\trespond "${body}"\n}`,
   ...more,
 });
@@ -46,7 +46,7 @@ export const view = () =>
 export const apply = async () =>
   (await applier.apply(view(), signal)).map(({ app, part, error }) => ({ who: `${app} ${part}`, error }));
 
-export const said = async (name: string) => (await node.visit(host(name))).body;
+export const siteBody = async (name: string) => (await node.visit(host(name))).body;
 
 /** Simulates a restart of the peer, which loses its in-memory state. */
 export function restartPeer(): void {

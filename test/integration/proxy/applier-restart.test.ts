@@ -1,7 +1,17 @@
 import { expect, it } from 'vitest';
 import { run } from '../../../lab/run.ts';
 import { host } from '../../support/records.ts';
-import { applier, apply, broken, node, put, restartPeer, said, useApplier, view } from './applier-node.ts';
+import {
+  applier,
+  apply,
+  broken,
+  node,
+  put,
+  restartPeer,
+  siteBody,
+  useApplier,
+  view,
+} from './applier-node.ts';
 
 useApplier();
 
@@ -44,7 +54,7 @@ it('applies the full configuration again after a proxy has restarted and the cac
   applier.invalidate();
   put('foo', 'second');
   await apply();
-  expect(await said('foo')).toBe('second');
+  expect(await siteBody('foo')).toBe('second');
 });
 
 it("continues to serve a broken app's last valid section after a restart of the peer", async () => {
@@ -55,7 +65,7 @@ it("continues to serve a broken app's last valid section after a restart of the 
   await apply();
   restartPeer();
   expect(await apply()).toEqual([{ who: 'bad caddy', error: expect.stringContaining('no_such_directive') }]);
-  expect([await said('good'), await said('bad')]).toEqual(['good 1', 'bad 1']);
+  expect([await siteBody('good'), await siteBody('bad')]).toEqual(['good 1', 'bad 1']);
 });
 
 it('leaves a port and a host with the app that already has them, also after a restart of the peer', async () => {
@@ -85,7 +95,7 @@ it('leaves a port and a host with the app that already has them, also after a re
   for (const restarted of [false, true]) {
     if (restarted) restartPeer();
     expect(await apply()).toEqual([]);
-    expect(await said('mine')).toBe('mine 1');
+    expect(await siteBody('mine')).toBe('mine 1');
     expect((await applier.show(view())).live['domains.map']).toBe(
       'greedy.example.com node-n2\nmine.example.com node-n1\n',
     );
@@ -102,5 +112,5 @@ it('quarantines an app whose port is in use, which only the reload reveals', asy
   const haproxy = { git: { frontend, backends: [{ port: 22, peer_port: 2222, ct: 'greedy-git-1' }] } };
   put('greedy', 'greedy 1', { haproxy });
   expect(await apply()).toEqual([{ who: 'greedy haproxy', error: expect.stringMatching(/:2299/) }]);
-  expect(await said('good')).toBe('good 1');
+  expect(await siteBody('good')).toBe('good 1');
 });

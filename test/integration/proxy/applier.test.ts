@@ -10,8 +10,8 @@ import {
   put,
   record,
   records,
-  said,
   signal,
+  siteBody,
   useApplier,
   view,
 } from './applier-node.ts';
@@ -22,13 +22,13 @@ it("continues to serve a broken app's last valid section, and updates all other 
   put('good', 'good 1');
   put('bad', 'bad 1');
   expect(await apply()).toEqual([]);
-  expect([await said('good'), await said('bad')]).toEqual(['good 1', 'bad 1']);
+  expect([await siteBody('good'), await siteBody('bad')]).toEqual(['good 1', 'bad 1']);
 
   put('good', 'good 2');
   put('bad', '', broken('bad'));
   put('newer', 'newer 1');
   expect(await apply()).toEqual([{ who: 'bad caddy', error: expect.stringContaining('no_such_directive') }]);
-  expect([await said('good'), await said('bad'), await said('newer')]).toEqual([
+  expect([await siteBody('good'), await siteBody('bad'), await siteBody('newer')]).toEqual([
     'good 2',
     'bad 1',
     'newer 1',
@@ -36,12 +36,12 @@ it("continues to serve a broken app's last valid section, and updates all other 
 
   put('bad', 'bad 2');
   expect(await apply()).toEqual([]);
-  expect(await said('bad')).toBe('bad 2');
+  expect(await siteBody('bad')).toBe('bad 2');
 
   records.delete('bad');
   expect(await apply()).toEqual([]);
   expect((await node.visit(host('bad'))).status).toBe(503);
-  expect(await said('good')).toBe('good 2');
+  expect(await siteBody('good')).toBe('good 2');
 });
 
 it('quarantines a new app that Caddy or HAProxy rejects, and serves the others', async () => {
@@ -59,7 +59,7 @@ it('quarantines a new app that Caddy or HAProxy rejects, and serves the others',
     { who: 'keyless caddy', error: expect.stringContaining('open /nowhere.pem: no such file') },
     { who: 'worse haproxy', error: expect.stringContaining('no-such-option') },
   ]);
-  expect(await said('good')).toBe('good 1');
+  expect(await siteBody('good')).toBe('good 1');
 });
 
 it('serves the maintenance page for every path and method until maintenance ends, without reloading HAProxy', async () => {
@@ -78,14 +78,14 @@ it('serves the maintenance page for every path and method until maintenance ends
     expect([status, headers['retry-after']]).toEqual([503, '60']);
     expect(body).toMatch(/<html/i);
   }
-  expect(await said('bar')).toBe('too');
+  expect(await siteBody('bar')).toBe('too');
   const open = await node.open(host('foo'));
   expect(await open.get()).toMatch(/<html/i);
   open.close();
 
   maintenance.delete('foo');
   await apply();
-  expect(await said('foo')).toBe('at work');
+  expect(await siteBody('foo')).toBe('at work');
   // Neither entering nor leaving maintenance mode has reloaded HAProxy.
   expect(await node.info('Pid')).toBe(worker);
 });
@@ -125,7 +125,7 @@ it("removes an app's HAPROXY sections during maintenance, including those in bui
     .toEqual({ found: [], listening: false, rule: expect.stringContaining('503') });
   const { status, headers, body } = await node.visit(host('foo'), '/any/path');
   expect([status, headers['retry-after'], /<html/i.test(body)]).toEqual([503, '60', true]);
-  expect(await said('bar')).toBe('too');
+  expect(await siteBody('bar')).toBe('too');
 
   maintenance.delete('foo');
   expect(await apply()).toEqual([]);
@@ -138,17 +138,17 @@ it('applies a manually edited record, and reports an unreadable one once while s
   await apply();
   put('foo', 'edited');
   expect(await apply()).toEqual([]);
-  expect(await said('foo')).toBe('edited');
+  expect(await siteBody('foo')).toBe('edited');
 
   records.set('foo', '{"repo_url": "https://git.example.com/foo", ');
   expect(await apply()).toEqual([{ who: 'foo record', error: expect.stringContaining('app/foo') }]);
   put('bar', 'other again');
   expect(await apply()).toEqual([{ who: 'foo record', error: expect.stringContaining('app/foo') }]);
-  expect([await said('foo'), await said('bar')]).toEqual(['edited', 'other again']);
+  expect([await siteBody('foo'), await siteBody('bar')]).toEqual(['edited', 'other again']);
 
   put('foo', 'mended');
   expect(await apply()).toEqual([]);
-  expect(await said('foo')).toBe('mended');
+  expect(await siteBody('foo')).toBe('mended');
 });
 
 it('routes to another node after an app moves there, and serves it again after it moves back', async () => {
@@ -159,7 +159,7 @@ it('routes to another node after an app moves there, and serves it again after i
   expect(await node.runtime('show map /var/lib/covey/haproxy/domains.map', signal)).toContain('node-n2');
   put('foo', 'here again');
   await apply();
-  expect(await said('foo')).toBe('here again');
+  expect(await siteBody('foo')).toBe('here again');
 });
 
 it('updates routes to other nodes while Caddy is down, and fails with `unavailable` until it is back', async () => {
@@ -176,7 +176,7 @@ it('updates routes to other nodes while Caddy is down, and fails with `unavailab
   expect(map).toMatch(/foo\.example\.com node-n2/);
   await node.start('caddy');
   expect(await apply()).toEqual([]);
-  expect(await said('bar')).toBe('here');
+  expect(await siteBody('bar')).toBe('here');
 });
 
 it('validates a record without changing the live configuration', async () => {
@@ -206,6 +206,6 @@ it('validates a record without changing the live configuration', async () => {
     code: 'invalid',
     message: expect.stringContaining('no-such-option'),
   });
-  expect(await said('foo')).toBe('live');
+  expect(await siteBody('foo')).toBe('live');
   expect(await node.info('Pid')).toBe(worker);
 });

@@ -13,7 +13,7 @@ import {
   httpRequest,
   sendAll,
 } from '../../support/bad-input.ts';
-import { PROOF } from '../../support/proof.ts';
+import { NODE_SECRET } from '../../support/proof.ts';
 import { type Node, startNode } from './support.ts';
 import { httpUpstream, type Upstream } from './upstream.ts';
 
@@ -63,7 +63,7 @@ beforeAll(async () => {
       { ...app, name: 'shop', domains: [HOST], haproxy },
       { ...app, name: 'blog', domains: [], haproxy: resumed, ports: 'open' },
     ],
-    settings: { ...haproxyDefaults, proof: PROOF },
+    settings: { ...haproxyDefaults, proof: NODE_SECRET },
   });
   // Docker cannot publish a port that is bound to a loopback address of the container.
   const config = rendered.replace(/^(\s*bind) 127[\d.]+:7756 /m, '$1 *:7756 ');
@@ -106,7 +106,7 @@ async function expectStillServing(): Promise<void> {
 }
 
 describe('the ports for other nodes', () => {
-  const secretTlv: Tlv = [SECRET_TLV, PROOF.secret];
+  const secretTlv: Tlv = [SECRET_TLV, NODE_SECRET.secret];
 
   it('accept a connection with the right shared secret', async () => {
     expect(await exchange(1080, proxyHeader([APP_TLV, 'other'], secretTlv), GET)).toMatch(/^HTTP\/1.1 200/);
@@ -119,8 +119,8 @@ describe('the ports for other nodes', () => {
   it.each<[string, Tlv[]]>([
     ['a wrong secret', [[SECRET_TLV, 'b'.repeat(48)]]],
     ['an empty secret', [[SECRET_TLV, '']]],
-    ['a truncated secret', [[SECRET_TLV, PROOF.secret.slice(0, -1)]]],
-    ['an oversized secret', [[SECRET_TLV, PROOF.secret.repeat(20)]]],
+    ['a truncated secret', [[SECRET_TLV, NODE_SECRET.secret.slice(0, -1)]]],
+    ['an oversized secret', [[SECRET_TLV, NODE_SECRET.secret.repeat(20)]]],
     ['many wrong secrets', Array<Tlv>(200).fill([SECRET_TLV, 'b'])],
     ['no secret', []],
   ])('reject a connection with %s, and HAProxy keeps running', async (_, tlvs) => {
@@ -161,7 +161,7 @@ describe("a condition on fc_pp_tlv in an app's HAPROXY", () => {
   it('selects a backend of http-in only for the right value', async () => {
     const request = httpRequest('GET /', ['Host: other.example.com']);
     const send = (value: string) =>
-      exchange(1080, proxyHeader([SECRET_TLV, PROOF.secret], [APP_TLV, value]), request);
+      exchange(1080, proxyHeader([SECRET_TLV, NODE_SECRET.secret], [APP_TLV, value]), request);
     expect(await send('good')).toMatch(/^HTTP\/1.1 200/);
     expect(await send('wrong')).toMatch(/^HTTP\/1.1 503/);
     await expectStillServing();
@@ -180,7 +180,7 @@ describe('wrong, truncated, repeated and oversized input', () => {
     async (port) => {
       const headers = [1080, 1443, APP_PORTS.acl].includes(port)
         ? [
-            proxyHeader([SECRET_TLV, PROOF.secret], [APP_TLV, 'good']),
+            proxyHeader([SECRET_TLV, NODE_SECRET.secret], [APP_TLV, 'good']),
             Buffer.from('PROXY TCP4 203.0.113.9 192.0.2.1 5 80\r\n'),
           ]
         : [Buffer.alloc(0)];

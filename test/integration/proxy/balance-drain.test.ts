@@ -1,7 +1,21 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
-import { apply, ask, askH2, both, keeping, slowness, useBalance } from './balance-nodes.ts';
-import { answered, asking, everyone, only, untilAll } from './balance-visits.ts';
+import {
+  apply,
+  both,
+  checkDelayMs,
+  keepAliveClient,
+  requestVia,
+  requestViaHttp2,
+  useBalance,
+} from './balance-nodes.ts';
+import {
+  bothResponding,
+  onlyResponding,
+  sampleResponders,
+  startClients,
+  untilBothRespond,
+} from './balance-visits.ts';
 
 useBalance();
 
@@ -14,12 +28,12 @@ const SLOW_PATH = '/after/6000';
  * each kind of connection.
  */
 async function startSlowRequests() {
-  const keepAliveClients = Array.from({ length: 4 }, () => keeping('n1'));
+  const keepAliveClients = Array.from({ length: 4 }, () => keepAliveClient('n1'));
   for (const { get: first } of keepAliveClients) await first();
   const pending: Record<string, Promise<string>[]> = {
-    http: keepAliveClients.map(() => ask('n1', 'http', SLOW_PATH)),
-    https: keepAliveClients.map(() => ask('n1', 'https', SLOW_PATH)),
-    h2: keepAliveClients.map(() => askH2('n1', SLOW_PATH)),
+    http: keepAliveClients.map(() => requestVia('n1', 'http', SLOW_PATH)),
+    https: keepAliveClients.map(() => requestVia('n1', 'https', SLOW_PATH)),
+    h2: keepAliveClients.map(() => requestViaHttp2('n1', SLOW_PATH)),
     keepAlive: keepAliveClients.map((client) => client.get(SLOW_PATH)),
   };
   return async () => {
@@ -33,35 +47,35 @@ async function startSlowRequests() {
 const fromBoth = { http: [...both], https: [...both], h2: [...both], keepAlive: [...both] };
 
 afterEach(async () => {
-  for (const name of both) slowness[name] = 0;
+  for (const name of both) checkDelayMs[name] = 0;
   await apply();
 });
 
 describe('in-flight requests to an app on two nodes', () => {
   it('finish on a node that is removed from load balancing, while new requests go to the other node', async () => {
-    await untilAll();
+    await untilBothRespond();
     const slowResponders = await startSlowRequests();
     await apply({ n2: { out: 'leaving' } });
     // The delay is intended: after it, every HAProxy has checked the node, as in the `balance`
     // step.
     await pause(2_000);
     await apply({ n2: { out: 'gone' } });
-    expect(await answered(4)).toEqual(only('n1'));
+    expect(await sampleResponders(4)).toEqual(onlyResponding('n1'));
     expect(await slowResponders()).toEqual(fromBoth);
-    expect(await answered(4)).toEqual(only('n1'));
+    expect(await sampleResponders(4)).toEqual(onlyResponding('n1'));
   });
 
   it('finish if both nodes respond slowly to checks, and both nodes still receive new requests', async () => {
-    await untilAll();
-    for (const name of both) slowness[name] = 1_500;
+    await untilBothRespond();
+    for (const name of both) checkDelayMs[name] = 1_500;
     const slowResponders = await startSlowRequests();
-    const clients = asking();
+    const clients = startClients();
     await pause(4_000); // The delay is intended: it is longer than HAProxy needs to detect a lost node.
     const { failures } = await clients.stop();
     expect(failures.map(({ what }) => what)).toEqual([]);
     // Send these after the other clients have stopped. With other requests in between, round-robin
     // could send all of them to the same node.
-    expect(await answered(6)).toEqual(everyone);
+    expect(await sampleResponders(6)).toEqual(bothResponding);
     expect(await slowResponders()).toEqual(fromBoth);
   });
 });

@@ -8,15 +8,15 @@ import { basename, dirname, join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
 import type { HoldState } from '../../../src/app/hold.ts';
 import { parseRecord } from '../../../src/app/record.ts';
-import { type BalanceState, type View, viewOf } from '../../../src/cluster/view.ts';
+import { type BalanceState, type ClusterView, viewOf } from '../../../src/cluster/view.ts';
 import type { Applier } from '../../../src/proxy/applier.ts';
-import { askCheck } from '../../../src/proxy/ask-check.ts';
-import { asidesIn } from '../../../src/proxy/cutover/asides.ts';
-import { serveQuestions } from '../../../src/proxy/cutover/questions.ts';
+import { probeCheckSite } from '../../../src/proxy/ask-check.ts';
+import { createDiversions } from '../../../src/proxy/cutover/asides.ts';
+import { serveHoldSubrequests } from '../../../src/proxy/cutover/questions.ts';
 import type { CaddySettings } from '../../../src/render/caddy.ts';
 import { haproxyDefaults } from '../../../src/render/haproxy/settings.ts';
-import { AT_ONCE } from '../../support/at-once.ts';
-import { PROOF } from '../../support/proof.ts';
+import { IDLE_APP_LIMITS } from '../../support/at-once.ts';
+import { NODE_SECRET } from '../../support/proof.ts';
 import { type Scheme, visitAt } from './direct-visitor.ts';
 import { nodeApplier } from './node-applier.ts';
 import { type Node, startNode } from './support.ts';
@@ -37,7 +37,7 @@ const host = 'shop.example.com';
 export let nodes: Record<Name, Node>;
 let appliers: Record<Name, Applier>;
 /** The peers' servers for hold subrequests, which release the requests held on the master. */
-const holdServers: Awaited<ReturnType<typeof serveQuestions>>[] = [];
+const holdServers: Awaited<ReturnType<typeof serveHoldSubrequests>>[] = [];
 let addresses: Record<Name, string>;
 let servers: Record<Name, Server>;
 /** The address of this machine on which each node's server listens. */
@@ -46,10 +46,10 @@ let port = 0;
 let state = '';
 
 /** How long each node's server delays its response to a health check. */
-export const slowness: Record<Name, number> = { n1: 0, n2: 0 };
+export const checkDelayMs: Record<Name, number> = { n1: 0, n2: 0 };
 
 /** The nodes whose servers have received `/end`, in order. */
-export const ended: Name[] = [];
+export const receivedEnd: Name[] = [];
 
 /**
  * Creates a server that responds with its node's name. `/after/4000` responds after 4 s, and `/end`
@@ -58,11 +58,11 @@ export const ended: Name[] = [];
 const newServer = (name: Name) =>
   createServer(({ method, url = '', socket }, response) => {
     if (url === '/end') {
-      ended.push(name);
+      receivedEnd.push(name);
       socket.destroy();
       return;
     }
-    const delayMs = method === 'HEAD' ? slowness[name] : Number(/^\/after\/(\d+)$/.exec(url)?.[1] ?? 0);
+    const delayMs = method === 'HEAD' ? checkDelayMs[name] : Number(/^\/after\/(\d+)$/.exec(url)?.[1] ?? 0);
     setTimeout(() => response.end(name), delayMs);
   });
 
@@ -80,7 +80,7 @@ export async function stopServer(name: Name): Promise<void> {
 }
 
 /** Returns the record fields of an app that serves these hosts. */
-export const ofHosts = (hosts: readonly string[]) => ({
+export const fieldsForHosts = (hosts: readonly string[]) => ({
   domains: hosts,
   urls: hosts.map((each) => `http://${each},https://${each}`).join(),
   caddyfile: `${hosts.map((each) => `http://${each}, https://${each}`).join(', ')} {\n\treverse_proxy shop-web-1:${port}\n}`,
@@ -92,14 +92,14 @@ const record = (more: object = {}) => ({
   branch: 'master',
   master: 'n1',
   ip: addresses.n1,
-  ...ofHosts([host]),
+  ...fieldsForHosts([host]),
   ct: { web: 'shop-web-1' },
   ...more,
 });
 
 /** Returns the record fields of a release with a second upstream, which accepts no connections. */
-export const withSecond = () => ({
-  caddyfile: ofHosts([host]).caddyfile.replace(
+export const withDeadUpstream = () => ({
+  caddyfile: fieldsForHosts([host]).caddyfile.replace(
     '{',
     '{\n\thandle /second {\n\t\treverse_proxy shop-web-1:1\n\t}',
   ),
@@ -127,7 +127,7 @@ export async function apply(
   await Promise.all(
     both.map(async (name) => {
       const balanceState = states[name];
-      const own: View = {
+      const own: ClusterView = {
         ...view,
         ...(balanceState && { balance: new Map([['shop', balanceState]]) }),
         ...(hold && { holds: new Map([['shop', { ...redeploy, state: hold, index: 8 }]]) }),
@@ -144,15 +144,15 @@ export function forget(name: Name): void {
 }
 
 /** Returns whether the node's check site reports the app as up. Queries it as the peer does. */
-export async function answersOn(name: Name, scheme: Scheme = 'http'): Promise<boolean> {
+export async function isUpOn(name: Name, scheme: Scheme = 'http'): Promise<boolean> {
   const { run: runDir, haproxyConfig } = nodes[name];
   // The link's target is the socket's path inside the containers.
   const socket = basename(await readlink(join(dirname(haproxyConfig), 'caddy-http.sock')));
-  return askCheck(join(runDir, socket), 'shop', { checks: 1, scheme }, new AbortController().signal);
+  return probeCheckSite(join(runDir, socket), 'shop', { checks: 1, scheme }, new AbortController().signal);
 }
 
 /** Sends a request through `node`. Returns the name of the responding server, or the error. */
-export async function ask(node: Name, scheme: Scheme, path = '/', hostName = host): Promise<string> {
+export async function requestVia(node: Name, scheme: Scheme, path = '/', hostName = host): Promise<string> {
   try {
     const { status, body } = await visitAt(addresses[node], scheme, hostName, { path });
     return status === 200 ? body : `status ${status}`;
@@ -162,7 +162,7 @@ export async function ask(node: Name, scheme: Scheme, path = '/', hostName = hos
 }
 
 /** Returns a client that reuses one TLS connection until the server asks it to reconnect. */
-export function keeping(node: Name) {
+export function keepAliveClient(node: Name) {
   const agent = new Agent({ keepAlive: true, maxSockets: 1, rejectUnauthorized: false });
   const get = (path = '/'): Promise<string> =>
     new Promise((resolve) => {
@@ -185,7 +185,7 @@ export function keeping(node: Name) {
 }
 
 /** Like `requestVia`, but on a new HTTP/2 connection. */
-export function askH2(node: Name, path: string): Promise<string> {
+export function requestViaHttp2(node: Name, path: string): Promise<string> {
   return new Promise((resolve) => {
     const options = { servername: host, rejectUnauthorized: false };
     const session = connect(`https://${addresses[node]}`, options);
@@ -229,13 +229,13 @@ export function useBalance(settings: Partial<Record<Name, CaddySettings>> = {}):
     for (const name of both) await startServer(name);
     state = await mkdtemp(join(tmpdir(), 'covey-balance-'));
     const applier = async (node: Name) => {
-      const asides = asidesIn(nodes[node].run, AT_ONCE);
-      const holdServer = await serveQuestions(asides, { host: serverAddresses.n1, port: 0 });
+      const asides = createDiversions(nodes[node].run, IDLE_APP_LIMITS);
+      const holdServer = await serveHoldSubrequests(asides, { host: serverAddresses.n1, port: 0 });
       holdServers.push(holdServer);
       const haproxySettings = {
         ...haproxyDefaults,
         questions: `${serverAddresses.n1}:${holdServer.port}`,
-        proof: PROOF,
+        proof: NODE_SECRET,
       };
       const own = settings[node] ?? { internalCa: true };
       return nodeApplier(node, nodes[node], state, { settings: own, haproxySettings, diversions: asides });

@@ -2,17 +2,17 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { openCaddyStorage } from '../../../src/proxy/certificates/storage.ts';
 import {
-  answersOn,
   apply,
-  ask,
   both,
+  fieldsForHosts,
   forget,
+  isUpOn,
   nodes,
-  ofHosts,
   recordOf,
+  requestVia,
   useBalance,
 } from './balance-nodes.ts';
-import { asking, schemes } from './balance-visits.ts';
+import { schemes, startClients } from './balance-visits.ts';
 
 // n1 has certificates. n2 waits for an unreachable CA, so like a real node other than the master it
 // cannot obtain any.
@@ -21,7 +21,7 @@ const ISSUER = '127.0.0.1-9-directory';
 
 const [FIRST, SECOND] = ['shop.example.com', 'more.example.com'] as const;
 /** Returns the record fields of a release with a second host. */
-const withSecondHost = () => ofHosts([FIRST, SECOND]);
+const withSecondHost = () => fieldsForHosts([FIRST, SECOND]);
 
 /** Copies a certificate from n1 to n2 and reloads n2's Caddy, as a copy from the master does. */
 async function copy(host: string, hosts: object): Promise<void> {
@@ -39,7 +39,7 @@ async function respondersByScheme(host: string): Promise<Record<string, string[]
   const entries = schemes.map(async (scheme) => {
     const responders = new Set<string>();
     for (let count = 0; count < 6; count += 1)
-      for (const node of both) responders.add(await ask(node, scheme, '/', host));
+      for (const node of both) responders.add(await requestVia(node, scheme, '/', host));
     return [scheme, [...responders].toSorted()];
   });
   return Object.fromEntries(await Promise.all(entries));
@@ -53,26 +53,26 @@ const httpsOnMasterOnly = { http: [...both], https: ['n1'] };
 describe('a node without a certificate', () => {
   it('serves only HTTP, and its check site reports HTTPS as down', async () => {
     await expectResponders(FIRST, httpsOnMasterOnly);
-    expect(await answersOn('n2', 'http')).toBe(true);
-    expect(await answersOn('n2', 'https')).toBe(false);
-    expect(await answersOn('n1', 'https')).toBe(true);
+    expect(await isUpOn('n2', 'http')).toBe(true);
+    expect(await isUpOn('n2', 'https')).toBe(false);
+    expect(await isUpOn('n1', 'https')).toBe(true);
   });
 
   it('serves HTTPS within 5 s after it receives the certificate', async () => {
-    await copy(FIRST, ofHosts([FIRST]));
+    await copy(FIRST, fieldsForHosts([FIRST]));
     const copied = performance.now();
     await expectResponders(FIRST, all);
     expect(performance.now() - copied).toBeLessThan(5_000);
-    expect(await answersOn('n2', 'https')).toBe(true);
+    expect(await isUpOn('n2', 'https')).toBe(true);
   });
 
   it('stops serving HTTPS only for the host whose certificate is missing, and finishes in-flight requests', async () => {
     await expectResponders(FIRST, all);
-    const slowRequests = Array.from({ length: 4 }, () => ask('n1', 'https', '/after/6000'));
-    const clients = asking();
+    const slowRequests = Array.from({ length: 4 }, () => requestVia('n1', 'https', '/after/6000'));
+    const clients = startClients();
     await apply({}, withSecondHost());
-    await expect.poll(() => answersOn('n1', 'https'), { timeout: 20_000 }).toBe(true);
-    expect(await answersOn('n2', 'https')).toBe(false);
+    await expect.poll(() => isUpOn('n1', 'https'), { timeout: 20_000 }).toBe(true);
+    expect(await isUpOn('n2', 'https')).toBe(false);
     await expectResponders(SECOND, httpsOnMasterOnly);
     await expectResponders(FIRST, all);
     // Check again to rule out a chance result. Check the hosts one after the other: they share the
@@ -83,7 +83,7 @@ describe('a node without a certificate', () => {
     await copy(SECOND, withSecondHost());
     await expectResponders(SECOND, all);
     // Go back to a single HTTPS host.
-    await apply({}, ofHosts([FIRST]));
+    await apply({}, fieldsForHosts([FIRST]));
     await expectResponders(FIRST, all);
     expect((await clients.stop()).failures).toEqual([]);
     await apply({}, withSecondHost());
@@ -92,9 +92,9 @@ describe('a node without a certificate', () => {
 
   it('stays in HTTPS load balancing if only its uncommitted release has the host without a certificate', async () => {
     await expectResponders(FIRST, all);
-    const next = ofHosts([FIRST, SECOND, 'next.example.com']);
+    const next = fieldsForHosts([FIRST, SECOND, 'next.example.com']);
     await apply({ n2: { record: recordOf(next), index: 7 } }, withSecondHost());
-    expect(await answersOn('n2', 'https')).toBe(true);
+    expect(await isUpOn('n2', 'https')).toBe(true);
     await apply({}, withSecondHost());
   });
 });

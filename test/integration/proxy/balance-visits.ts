@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { ask, both, keeping } from './balance-nodes.ts';
+import { both, keepAliveClient, requestVia } from './balance-nodes.ts';
 
 export const schemes = ['http', 'https'] as const;
 const routes = both.flatMap((node) => schemes.map((scheme) => [node, scheme] as const));
@@ -8,31 +8,35 @@ const routes = both.flatMap((node) => schemes.map((scheme) => [node, scheme] as 
  * Sends `count` requests through each node and scheme. Returns the distinct results as `NODE SCHEME
  * RESPONDER`.
  */
-export async function answered(count: number): Promise<string[]> {
+export async function sampleResponders(count: number): Promise<string[]> {
   const results = new Set<string>();
   for (let index = 0; index < count; index += 1)
-    for (const [node, scheme] of routes) results.add(`${node} ${scheme} ${await ask(node, scheme)}`);
+    for (const [node, scheme] of routes) results.add(`${node} ${scheme} ${await requestVia(node, scheme)}`);
   return [...results].toSorted();
 }
 
-export const everyone = routes
+export const bothResponding = routes
   .flatMap(([node, scheme]) => both.map((by) => `${node} ${scheme} ${by}`))
   .toSorted();
-export const only = (by: string) => routes.map(([node, scheme]) => `${node} ${scheme} ${by}`).toSorted();
-export const untilAll = async () =>
-  expect.poll(() => answered(6), { timeout: 20_000, interval: 100 }).toEqual(everyone);
+export const onlyResponding = (by: string) =>
+  routes.map(([node, scheme]) => `${node} ${scheme} ${by}`).toSorted();
+export const untilBothRespond = async () =>
+  expect.poll(() => sampleResponders(6), { timeout: 20_000, interval: 100 }).toEqual(bothResponding);
 
 /**
  * Sends requests continuously through each node and scheme. `stop` returns the number of requests
  * and each failure with its start time and duration.
  */
-export function asking() {
+export function startClients() {
   let isRunning = true;
   let count = 0;
   const failures: { at: number; what: string; took: number }[] = [];
-  const keepAliveClients = both.map((node) => ({ node, ...keeping(node) }));
+  const keepAliveClients = both.map((node) => ({ node, ...keepAliveClient(node) }));
   const clients = [
-    ...routes.map(([node, scheme]) => ({ label: `${node} ${scheme}`, visit: () => ask(node, scheme) })),
+    ...routes.map(([node, scheme]) => ({
+      label: `${node} ${scheme}`,
+      visit: () => requestVia(node, scheme),
+    })),
     ...keepAliveClients.map(({ node, get: visit }) => ({ label: `${node} keep-alive https`, visit })),
   ];
   const done = Promise.all(

@@ -1,74 +1,89 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { run } from '../../../lab/run.ts';
-import { askCheck } from '../../../src/proxy/ask-check.ts';
+import { probeCheckSite } from '../../../src/proxy/ask-check.ts';
 import {
-  answersOn,
   apply,
-  ask,
-  ended,
+  isUpOn,
   nodes,
+  receivedEnd,
+  requestVia,
   startServer,
   stopServer,
   useBalance,
-  withSecond,
+  withDeadUpstream,
 } from './balance-nodes.ts';
-import { answered, asking, only, schemes, untilAll } from './balance-visits.ts';
+import {
+  onlyResponding,
+  sampleResponders,
+  schemes,
+  startClients,
+  untilBothRespond,
+} from './balance-visits.ts';
 
 useBalance();
 
 describe('an app on two nodes', () => {
   it('is reported as up to a peer only while it responds on that node and is in load balancing', async () => {
-    expect(await answersOn('n2')).toBe(true);
+    expect(await isUpOn('n2')).toBe(true);
     await apply({ n2: { out: 'leaving' } });
-    expect(await answersOn('n2')).toBe(false);
+    expect(await isUpOn('n2')).toBe(false);
     await apply();
     await stopServer('n2');
-    expect(await answersOn('n2')).toBe(false);
+    expect(await isUpOn('n2')).toBe(false);
     await startServer('n2');
-    expect(await answersOn('n2')).toBe(true);
+    expect(await isUpOn('n2')).toBe(true);
     expect(
-      await askCheck('/nowhere.sock', 'shop', { checks: 1, scheme: 'http' }, new AbortController().signal),
+      await probeCheckSite(
+        '/nowhere.sock',
+        'shop',
+        { checks: 1, scheme: 'http' },
+        new AbortController().signal,
+      ),
     ).toBe(false);
   });
 
   it('is served by both nodes, whichever node receives the request', async () => {
-    await untilAll();
+    await untilBothRespond();
   });
 
   it('drops a node within 3 s if its container stops responding, and adds it back when it recovers', async () => {
-    await untilAll();
-    const clients = asking();
+    await untilBothRespond();
+    const clients = startClients();
     const stoppedAt = performance.now();
     await stopServer('n2');
-    await expect.poll(() => answered(3), { timeout: 20_000, interval: 100 }).toEqual(only('n1'));
+    await expect
+      .poll(() => sampleResponders(3), { timeout: 20_000, interval: 100 })
+      .toEqual(onlyResponding('n1'));
     const { failures } = await clients.stop();
     expect(Math.max(0, ...failures.map(({ at }) => at - stoppedAt))).toBeLessThan(3_000);
     // HAProxy retries a GET on another node.
     expect(failures.filter(({ what }) => what.endsWith('http status 502'))).toEqual([]);
     expect(Math.max(0, ...failures.map(({ took }) => took))).toBeLessThan(3_000);
     await startServer('n2');
-    await untilAll();
+    await untilBothRespond();
   });
 
   it('retries a request that kills its connection on at most one other node', async () => {
-    await untilAll();
-    ended.length = 0;
-    expect(await ask('n1', 'http', '/end')).toBe('status 502');
+    await untilBothRespond();
+    receivedEnd.length = 0;
+    expect(await requestVia('n1', 'http', '/end')).toBe('status 502');
     // On a keep-alive connection, Caddy retries the same server once, so ignore repetitions.
-    expect(ended.filter((name, index) => name !== ended[index - 1])).toHaveLength(2);
+    expect(receivedEnd.filter((name, index) => name !== receivedEnd[index - 1])).toHaveLength(2);
   });
 
   it('falls back to the master if no node has all of its containers responding', async () => {
-    await untilAll();
-    await apply({}, withSecond());
-    await expect.poll(() => answered(3), { timeout: 20_000, interval: 100 }).toEqual(only('n1'));
+    await untilBothRespond();
+    await apply({}, withDeadUpstream());
+    await expect
+      .poll(() => sampleResponders(3), { timeout: 20_000, interval: 100 })
+      .toEqual(onlyResponding('n1'));
     await apply();
-    await untilAll();
+    await untilBothRespond();
   });
 
   it('drops a node within 3 s if the node stops responding entirely', async () => {
-    await untilAll();
+    await untilBothRespond();
     const { haproxyContainer } = nodes.n2.settings;
     const stoppedAt = performance.now();
     // A paused HAProxy still accepts connections but never responds, which is worse than a dead
@@ -79,19 +94,19 @@ describe('an app on two nodes', () => {
       while (performance.now() - stoppedAt < 6_000) {
         for (const scheme of schemes) {
           const startedAt = performance.now();
-          if ((await ask('n1', scheme)) !== 'n1') failures.push(startedAt - stoppedAt);
+          if ((await requestVia('n1', scheme)) !== 'n1') failures.push(startedAt - stoppedAt);
         }
       }
     } finally {
       await run(['docker', 'unpause', haproxyContainer]);
     }
     expect(Math.max(0, ...failures)).toBeLessThan(3_000);
-    await untilAll();
+    await untilBothRespond();
   });
 
   it('loses no request while a node is updated, if the node is first removed from load balancing', async () => {
-    await untilAll();
-    const clients = asking();
+    await untilBothRespond();
+    const clients = startClients();
     await apply({ n2: { out: 'leaving' } });
     // The delay is intended: after it, every HAProxy has checked the node, as in the `balance`
     // step.
@@ -99,27 +114,27 @@ describe('an app on two nodes', () => {
     await apply({ n2: { out: 'gone' } });
     await nodes.n2.caddy.idle();
     await stopServer('n2');
-    expect(await answered(4)).toEqual(only('n1'));
+    expect(await sampleResponders(4)).toEqual(onlyResponding('n1'));
     await startServer('n2');
     await apply();
-    await untilAll();
+    await untilBothRespond();
     const { count, failures } = await clients.stop();
     expect(failures.map(({ what }) => what)).toEqual([]);
     expect(count).toBeGreaterThan(100);
   });
 
   it('is served by the other node while the master holds requests, and by both after the hold', async () => {
-    await untilAll();
-    const clients = asking();
+    await untilBothRespond();
+    const clients = startClients();
     await apply({}, {}, 'held');
     await stopServer('n1');
     // The delay is intended, as above. After it, no new request goes to the master, and the
     // requests held there must still be connected.
     await pause(2_000);
-    expect(await answered(4)).toEqual(only('n2'));
+    expect(await sampleResponders(4)).toEqual(onlyResponding('n2'));
     await startServer('n1');
     await apply({}, {}, 'returned');
-    await untilAll();
+    await untilBothRespond();
     await apply();
     const { failures } = await clients.stop();
     expect(failures.map(({ what }) => what)).toEqual([]);
@@ -127,10 +142,10 @@ describe('an app on two nodes', () => {
 
   it('loses no request when a second node is added', async () => {
     await apply({}, { balanced: { nodes: ['n1'], services: ['web'], hosts: ['shop.example.com'] } });
-    expect(await answered(4)).toEqual(only('n1'));
-    const clients = asking();
+    expect(await sampleResponders(4)).toEqual(onlyResponding('n1'));
+    const clients = startClients();
     await apply();
-    await untilAll();
+    await untilBothRespond();
     const { failures } = await clients.stop();
     expect(failures.map(({ what }) => what)).toEqual([]);
   });

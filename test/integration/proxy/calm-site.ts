@@ -9,7 +9,7 @@ export const BODY = 'all is well '.repeat(100);
  * Starts a node whose HAProxy routes to the site, and whose Caddy keeps its old servers up as long
  * as on a real node.
  */
-export async function calmNode(signal: AbortSignal): Promise<Node> {
+export async function startStableNode(signal: AbortSignal): Promise<Node> {
   const node = await startNode({ leaving: 500 });
   const members = [{ name: 'n1', address: '192.0.2.7' }];
   const config = renderHaproxy({ node: 'n1', members, apps: [] });
@@ -21,7 +21,7 @@ export async function calmNode(signal: AbortSignal): Promise<Node> {
  * Renders a Caddyfile with the unchanged app under test and a second app that differs for each
  * `number`.
  */
-export const text = (number: number) => {
+export const caddyfileVersion = (number: number) => {
   const site = (host: string, body: string) =>
     `http://${host}, https://${host} {\n\trespond ${JSON.stringify(body)}\n}`;
   const app = (name: string, caddyfile: string) => ({ name, master: 'n1', caddyfile, maintenance: false });

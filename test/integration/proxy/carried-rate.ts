@@ -1,6 +1,6 @@
-import type { Target } from '../../../src/drill/connections/asker.ts';
-import { startLoad } from '../../../src/drill/load.ts';
-import { lanesOf } from '../../../src/drill/look.ts';
+import type { DrillTarget } from '../../../src/drill/connections/asker.ts';
+import { startDrillLoad } from '../../../src/drill/load.ts';
+import { openDrillLanes } from '../../../src/drill/look.ts';
 
 /** A request that takes longer than this was waiting for a CPU. */
 const MAX_WAIT_MS = 100;
@@ -11,8 +11,8 @@ const MIN_RATE = 20;
  * A test that measures the cost of a reload must not exceed it: in-flight requests would queue for
  * the CPUs and finally be cut off.
  */
-export async function carriedRate(
-  targets: readonly Target[],
+export async function sustainableRate(
+  targets: readonly DrillTarget[],
   maxRate: number,
   signal: AbortSignal,
 ): Promise<number> {
@@ -22,7 +22,10 @@ export async function carriedRate(
     const onSample = ({ wait }: { wait: number }) => {
       if (waits.push(wait) >= 2 * rate) enough.resolve();
     };
-    const load = startLoad({ lanes: await lanesOf(targets, { signal, probeIntervalMs: 0 }), rate, onSample }, 'trial');
+    const load = startDrillLoad(
+      { lanes: await openDrillLanes(targets, { signal, probeIntervalMs: 0 }), rate, onSample },
+      'trial',
+    );
     await load.waitForAllLanes(signal);
     await enough.promise;
     await load.stop();

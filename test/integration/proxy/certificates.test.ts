@@ -2,9 +2,9 @@ import { X509Certificate } from 'node:crypto';
 import { rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { createReissuer } from '../../../src/peer/certificates/reissue.ts';
-import { servedCertificate } from '../../../src/peer/certificates/served.ts';
-import { pathsOf } from '../../../src/peer/proxies/settings.ts';
+import { createCertificateReissuer } from '../../../src/peer/certificates/reissue.ts';
+import { probeServedCertificate } from '../../../src/peer/certificates/served.ts';
+import { proxyPathsOf } from '../../../src/peer/proxies/settings.ts';
 import { type CaddyStorage, openCaddyStorage } from '../../../src/proxy/certificates/storage.ts';
 import { renderCaddy } from '../../../src/render/caddy.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
@@ -134,7 +134,7 @@ async function reissueUnderLoad(failsAt = 0): Promise<{ outcome: unknown; loads:
   const { n2 } = nodes;
   const root = await rootOf('n2');
   let loads = 0;
-  const reissue = createReissuer({
+  const reissue = createCertificateReissuer({
     storage: storages.n2,
     detour: (work) =>
       n2.caddy.detour((live, go) =>
@@ -206,9 +206,9 @@ it('Caddy creates a new root on restart if its root was removed, and still serve
 });
 
 it('the certificate that Caddy serves for a host can be read, and a missing one is detected', async () => {
-  const link = pathsOf(nodes.n1.settings).haproxy.caddyHttps;
+  const link = proxyPathsOf(nodes.n1.settings).haproxy.caddyHttps;
   const read = (host: string, directory = nodes.n1.run) =>
-    servedCertificate({ directory, link }, host, signal);
+    probeServedCertificate({ directory, link }, host, signal);
   await serve('n1', HOST);
   await expect.poll(() => read(HOST), { timeout: 30_000 }).not.toBeNull();
   const { issuedAt = 0, expiresAt = 0 } = (await read(HOST)) ?? {};

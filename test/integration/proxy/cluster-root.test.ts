@@ -4,12 +4,19 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { viewOf } from '../../../src/cluster/view.ts';
 import { createKv } from '../../../src/consul/kv.ts';
-import type { Members } from '../../../src/consul/members.ts';
-import { certificates, internalRoot, rootCertificate } from '../../../src/handlers/nodes/certificates.ts';
-import { type Certificates, createCertificates } from '../../../src/peer/certificates/certificates.ts';
+import type { ConsulMembers } from '../../../src/consul/members.ts';
+import {
+  certificatesHandler,
+  internalRootHandler,
+  rootCertificateHandler,
+} from '../../../src/handlers/nodes/certificates.ts';
+import {
+  createSiteCertificates,
+  type SiteCertificates,
+} from '../../../src/peer/certificates/certificates.ts';
 import { createApplier } from '../../../src/proxy/applier.ts';
-import { goodPartsIn } from '../../../src/proxy/good-parts.ts';
-import { createChannels } from '../../../src/rpc/channels.ts';
+import { createGoodPartsStore } from '../../../src/proxy/good-parts.ts';
+import { createPeerChannels } from '../../../src/rpc/channels.ts';
 import { startConsul, type TestConsul } from '../../support/consul.ts';
 import { createCertificates as createTls, logger, startServer } from '../peer/support.ts';
 import { type Node, startNode } from './support.ts';
@@ -29,7 +36,7 @@ let consul: TestConsul;
 let tls: Awaited<ReturnType<typeof createTls>>;
 let state: string;
 let nodes: Record<Name, Node>;
-let peers: Record<Name, { certificates: Certificates; apply: () => Promise<unknown> }>;
+let peers: Record<Name, { certificates: SiteCertificates; apply: () => Promise<unknown> }>;
 /** The master of the app `moving`. The app does not exist at first. */
 let master: Name | undefined;
 
@@ -76,12 +83,12 @@ const host = (app: string) => `${app}.example.com`;
  */
 async function startPeer(name: Name, port: number) {
   const { caddy, haproxy, data } = nodes[name];
-  const goodParts = goodPartsIn(join(state, name), logger);
+  const goodParts = createGoodPartsStore(join(state, name), logger);
   const applier = createApplier({ node: name, caddy, haproxy, settings: { internalCa: true }, goodParts });
   const apply = () => applier.apply(view(), signal);
   const material = await tls.of(name);
-  const channels = cleanup.adopt(createChannels({ tls: material }), (each) => each.close());
-  let own: Certificates | undefined;
+  const channels = cleanup.adopt(createPeerChannels({ tls: material }), (each) => each.close());
+  let own: SiteCertificates | undefined;
   const here = () => {
     if (own === undefined) throw new Error('not yet');
     return own.here;
@@ -90,14 +97,14 @@ async function startPeer(name: Name, port: number) {
     material,
     {
       Peer: {
-        Certificates: (request, context) => certificates(here())(request, context),
-        InternalRoot: (request, context) => internalRoot(here())(request, context),
+        Certificates: (request, context) => certificatesHandler(here())(request, context),
+        InternalRoot: (request, context) => internalRootHandler(here())(request, context),
       },
     },
     { config: { listen: { host: ADDRESSES[name], port }, insecure: false } },
   );
   cleanup.defer(() => server.stop(0));
-  own = createCertificates({
+  own = createSiteCertificates({
     config: { node: name, caddyStorage: join(data, 'caddy') },
     encrypted: true,
     channels,
@@ -106,7 +113,7 @@ async function startPeer(name: Name, port: number) {
     kv: createKv(consul.client),
     members: {
       list: async () => names.map((each) => ({ name: each, state: 'alive' })),
-    } as unknown as Members,
+    } as unknown as ConsulMembers,
     proxies: {
       waitForView: async () => view(),
       show: () => applier.show(view()),
@@ -130,7 +137,8 @@ function run(name: Name): void {
     await running;
   });
 }
-const root = async () => (await rootCertificate({ kv: createKv(consul.client) })({}, call)).certificate ?? '';
+const root = async () =>
+  (await rootCertificateHandler({ kv: createKv(consul.client) })({}, call)).certificate ?? '';
 const servedSerial = async (at: Name, app: string) => {
   const visit = async () => nodes[at].visitTls(host(app), [await root()]);
   await expect.poll(visit, { timeout: 30_000, interval: 50 }).toMatchObject({ status: 200, body: app });

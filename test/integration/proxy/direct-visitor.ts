@@ -4,7 +4,7 @@ import { request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import { connect, type Socket } from 'node:net';
 import { until } from '../../../lab/run.ts';
-import type { Visited } from './visitors.ts';
+import type { HttpResponse } from './visitors.ts';
 
 export type Scheme = 'http' | 'https';
 
@@ -30,8 +30,8 @@ export function visitAt(
     localAddress,
     timeoutMs = 10_000,
   }: VisitOptions = {},
-): Promise<Visited> {
-  const { promise, resolve, reject } = Promise.withResolvers<Visited>();
+): Promise<HttpResponse> {
+  const { promise, resolve, reject } = Promise.withResolvers<HttpResponse>();
   const options = {
     host: address,
     path,
@@ -95,7 +95,7 @@ export async function upgrade(address: string, scheme: Scheme, host: string) {
  * Sends text over TCP and returns everything received until the connection closes. Returns an empty
  * string if there is no response.
  */
-export function say(host: string, port: number, line: string): Promise<string> {
+export function sendTcp(host: string, port: number, line: string): Promise<string> {
   const { promise, resolve } = Promise.withResolvers<string>();
   const socket = connect({ host, port }, () => socket.write(line));
   let received = '';

@@ -1,9 +1,9 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { askCaddy } from '../../../src/proxy/caddy/admin.ts';
+import { callCaddyAdmin } from '../../../src/proxy/caddy/admin.ts';
 import { renderCaddy } from '../../../src/render/caddy.ts';
-import { unsafeIn } from '../../../src/render/caddyfile/problems.ts';
+import { caddyfileViolations } from '../../../src/render/caddyfile/problems.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
 import { ordinarySites } from '../../support/ordinary-sites.ts';
 import { type Node, startNode } from './support.ts';
@@ -57,7 +57,7 @@ describe("a CADDYFILE that can read the node's files or Caddy's admin socket", (
     [`reverse_proxy {\n to ${admin}`, '/config/'],
     [`reverse_proxy {\n max_fails 1 to ${admin}`, '/config/'],
   ])('is rejected, and would expose the secret if it were loaded: %j', async (lines, path) => {
-    expect(unsafeIn(site(lines))).not.toEqual([]);
+    expect(caddyfileViolations(site(lines))).not.toEqual([]);
     expect(await loadAndVisit(lines, path)).toContain(SECRET);
   });
 });
@@ -77,7 +77,7 @@ describe('a CADDYFILE that passes validation', () => {
     ['error "{query.f}" 400\nhandle_errors {\n respond "{err.message}"\n}', `/?f=${placeholder}`],
     ['vars f {query.f}\n@f vars_regexp f {vars.f} (.*)\nrespond @f "{re.f.1}"', `/?f=${placeholder}`],
   ])("does not expose the node's files to a crafted request: %j", async (lines, path) => {
-    expect(unsafeIn(site(lines))).toEqual([]);
+    expect(caddyfileViolations(site(lines))).toEqual([]);
     expect(await loadAndVisit(lines, path)).not.toContain(SECRET);
   });
 });
@@ -85,6 +85,6 @@ describe('a CADDYFILE that passes validation', () => {
 it.each(ordinarySites)('Caddy adapts the allowlisted site %j', async (lines) => {
   const text = rendered(site(lines)).replaceAll('$CONTAINER', 'shop-web-1');
   const sent = { type: 'text/caddyfile', text };
-  const { status, body } = await askCaddy(join(node.run, 'caddy-admin.sock'), '/adapt', signal, sent);
+  const { status, body } = await callCaddyAdmin(join(node.run, 'caddy-admin.sock'), '/adapt', signal, sent);
   expect({ status, body: status === 200 ? '' : body }).toEqual({ status: 200, body: '' });
 });

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { Target } from '../../../src/drill/connections/asker.ts';
-import { startLoad } from '../../../src/drill/load.ts';
-import { type Lane, lanesOf } from '../../../src/drill/look.ts';
-import type { Sample } from '../../../src/drill/report.ts';
-import { calmNode, HOST, text } from './calm-site.ts';
-import { carriedRate } from './carried-rate.ts';
+import type { DrillTarget } from '../../../src/drill/connections/asker.ts';
+import { startDrillLoad } from '../../../src/drill/load.ts';
+import { type DrillLane, openDrillLanes } from '../../../src/drill/look.ts';
+import type { DrillSample } from '../../../src/drill/report.ts';
+import { caddyfileVersion, HOST, startStableNode } from './calm-site.ts';
+import { sustainableRate } from './carried-rate.ts';
 import type { Node } from './support.ts';
 
 const LOADS = 10;
@@ -16,11 +16,11 @@ const GOAWAY_GRACE_MS = 250;
 const signal = AbortSignal.timeout(120_000);
 let node: Node;
 beforeAll(async () => {
-  node = await calmNode(signal);
+  node = await startStableNode(signal);
 });
 afterAll(() => node.dispose());
 
-const closeLanes = (lanes: readonly Lane[]): number => {
+const closeLanes = (lanes: readonly DrillLane[]): number => {
   for (const { client: asker } of lanes) asker.close();
   return lanes.length;
 };
@@ -29,7 +29,7 @@ const closeLanes = (lanes: readonly Lane[]): number => {
  * Returns the largest number of overlapping requests. Each of them has its own keep-alive
  * connection, and over HTTP/2 each may be sent twice.
  */
-const maxConcurrent = (samples: readonly Sample[]): number =>
+const maxConcurrent = (samples: readonly DrillSample[]): number =>
   Math.max(
     ...samples.map(({ at }) => samples.filter((each) => each.at <= at && at <= each.at + each.wait).length),
   );
@@ -54,8 +54,8 @@ function watchStalls(): () => number {
 }
 
 it('a drill counts no failed requests while Caddy reloads', async () => {
-  await node.caddy.load(text(0), signal);
-  const target = (scheme: 'http' | 'https', port: number): Target => ({
+  await node.caddy.load(caddyfileVersion(0), signal);
+  const target = (scheme: 'http' | 'https', port: number): DrillTarget => ({
     node: 'n1',
     address: '127.0.0.1',
     port,
@@ -64,19 +64,21 @@ it('a drill counts no failed requests while Caddy reloads', async () => {
   const targets = [target('http', await node.port(80)), target('https', await node.port(443))];
   // Caddy must issue its certificate first.
   await expect
-    .poll(() => lanesOf(targets, { signal, probeIntervalMs: 0 }).then(closeLanes, String), { timeout: 20_000 })
+    .poll(() => openDrillLanes(targets, { signal, probeIntervalMs: 0 }).then(closeLanes, String), {
+      timeout: 20_000,
+    })
     .toBe(5);
-  const rate = await carriedRate(targets, 300, signal);
-  const samples: Sample[] = [];
+  const rate = await sustainableRate(targets, 300, signal);
+  const samples: DrillSample[] = [];
   let stall: () => number;
   do {
     // Repeat the run if this process stalled, because the resulting failures are not Caddy's fault.
     samples.length = 0;
-    const lanes = await lanesOf(targets, { signal });
+    const lanes = await openDrillLanes(targets, { signal });
     stall = watchStalls();
-    const load = startLoad({ lanes, rate, onSample: (sample) => samples.push(sample) }, 'reloads');
+    const load = startDrillLoad({ lanes, rate, onSample: (sample) => samples.push(sample) }, 'reloads');
     await load.waitForAllLanes(signal);
-    for (let number = 1; number <= LOADS; number++) await node.caddy.load(text(number), signal);
+    for (let number = 1; number <= LOADS; number++) await node.caddy.load(caddyfileVersion(number), signal);
     await node.caddy.idle();
     await load.stop();
   } while (stall() > GOAWAY_GRACE_MS);

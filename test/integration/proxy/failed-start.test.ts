@@ -4,16 +4,16 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { run } from '../../../lab/run.ts';
 import { viewOf } from '../../../src/cluster/view.ts';
-import { type Container, makeEngine } from '../../../src/docker/engine.ts';
+import { type Container, createDockerEngine } from '../../../src/docker/engine.ts';
 import type { Applier } from '../../../src/proxy/applier.ts';
-import { isFailingToStart } from '../../../src/proxy/haproxy/haproxy.ts';
+import { isHaproxyFailingToStart } from '../../../src/proxy/haproxy/haproxy.ts';
 import { nodeApplier } from './node-applier.ts';
 import { type Node, startNode } from './support.ts';
 import { get as request } from './visitors.ts';
 
 const signal = AbortSignal.timeout(600_000);
 const POLL = { timeout: 60_000, interval: 200 };
-const engine = makeEngine();
+const engine = createDockerEngine();
 
 let directory: string;
 let node: Node;
@@ -24,7 +24,9 @@ beforeAll(async () => {
   directory = await mkdtemp(join(tmpdir(), 'covey-failed-start-'));
   const haproxyRun = ['--restart', 'always', '--volume', `${directory}:/etc/haproxy/lists:ro`];
   node = await startNode({ publish: [2222], haproxyRun });
-  applier = nodeApplier('n1', node, directory, { haproxyFailsToStart: () => isFailingToStart(container) });
+  applier = nodeApplier('n1', node, directory, {
+    haproxyFailsToStart: () => isHaproxyFailingToStart(container),
+  });
 });
 afterAll(async () => {
   await node?.dispose();

@@ -3,14 +3,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { until } from '../../../lab/run.ts';
-import { followSources, lastKnownIn } from '../../../src/cluster/follow.ts';
-import { createServed } from '../../../src/cluster/served.ts';
+import { openSourcesCache, watchSources } from '../../../src/cluster/follow.ts';
+import { createServedRoutes } from '../../../src/cluster/served.ts';
 import { createKv } from '../../../src/consul/kv.ts';
-import { createMembers } from '../../../src/consul/members.ts';
+import { createConsulMembers } from '../../../src/consul/members.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { createApplier } from '../../../src/proxy/applier.ts';
-import { goodPartsIn } from '../../../src/proxy/good-parts.ts';
-import { createRoutes } from '../../../src/proxy/routes.ts';
+import { createGoodPartsStore } from '../../../src/proxy/good-parts.ts';
+import { createProxyRoutes } from '../../../src/proxy/routes.ts';
 import { startConsul, type TestConsul } from '../../support/consul.ts';
 import { type Node, startNode } from './support.ts';
 
@@ -29,14 +29,14 @@ beforeAll(async () => {
     caddy: node.caddy,
     haproxy: node.haproxy,
     settings: { internalCa: true },
-    goodParts: goodPartsIn(state, logger),
+    goodParts: createGoodPartsStore(state, logger),
   });
-  const deps = { applier, served: createServed(), lastKnown: lastKnownIn(state, logger), logger };
-  const routes = createRoutes({ node: 'n1', ...deps, signal: shutdown.signal });
-  const [kv, members] = [createKv(consul.client), createMembers(consul.client)];
+  const deps = { applier, served: createServedRoutes(), lastKnown: openSourcesCache(state, logger), logger };
+  const routes = createProxyRoutes({ node: 'n1', ...deps, signal: shutdown.signal });
+  const [kv, members] = [createKv(consul.client), createConsulMembers(consul.client)];
   for (let index = 0; index < 100; index++)
     await put(`app/foo${index}`, JSON.stringify(record(`foo${index}`)));
-  following = followSources({ kv, members, logger }, shutdown.signal, routes.update);
+  following = watchSources({ kv, members, logger }, shutdown.signal, routes.update);
   await until(async () => (await responseOf('foo0'))[1] === 'foo0' || undefined, {
     timeout: 20_000,
     every: 50,

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { withStandIns } from '../../../src/app/stand-ins.ts';
+import { withReplacedUpstreams } from '../../../src/app/stand-ins.ts';
 import { renderCaddy } from '../../../src/render/caddy.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
 import { type Node, startNode } from './support.ts';
@@ -18,7 +18,7 @@ beforeAll(async () => {
   const hosts = names.map((name, index) => [name, index === 11 ? 'host-gateway' : '127.0.0.1']);
   node = await startNode({ hosts: Object.fromEntries(hosts) });
   const proxy = `http://${HOST} {\n\treverse_proxy web-1:${web.address.split(':')[1]}\n}`;
-  const app = { name: 'a', master: 'n1', caddyfile: withStandIns(proxy, { 'web-1': names }) };
+  const app = { name: 'a', master: 'n1', caddyfile: withReplacedUpstreams(proxy, { 'web-1': names }) };
   const apps = [{ ...app, maintenance: false }];
   await node.caddy.load(renderCaddy({ node: 'n1', apps, settings: { internalCa: true } }), signal);
   const members = [{ name: 'n1', address: '192.0.2.7' }];

@@ -29,7 +29,7 @@ export interface HeldApp {
   finish(): void;
 }
 
-export async function heldApp(): Promise<HeldApp> {
+export async function startHeldApp(): Promise<HeldApp> {
   let http: Server | undefined;
   let tcp: TcpServer | undefined;
   const ports = { http: 0, tcp: 0 };

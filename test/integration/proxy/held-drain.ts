@@ -1,11 +1,11 @@
-import { makeEngine } from '../../../src/docker/engine.ts';
-import { drainOn } from '../../../src/engine/actions/drain.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
+import { createDrainStep } from '../../../src/engine/actions/drain.ts';
 import type { StepFakes } from '../../support/steps.ts';
 import { CONTAINER, type HoldNodes } from './hold-nodes.ts';
 
 /** Starts the `drain` step for the app on n1. The app runs on this machine, not in a container. */
-export function draining({ nodes, apps }: Pick<HoldNodes, 'nodes' | 'apps'>) {
-  const engine = makeEngine();
+export function startDrain({ nodes, apps }: Pick<HoldNodes, 'nodes' | 'apps'>) {
+  const engine = createDockerEngine();
   const lines: string[] = [];
   let isDrained = false;
   const { caddy, settings } = nodes.n1;
@@ -23,7 +23,7 @@ export function draining({ nodes, apps }: Pick<HoldNodes, 'nodes' | 'apps'>) {
     report: (_: number, line: string) => void lines.push(line),
     mandate: { app: 'held', fence: 1, operation: 'o' },
   };
-  const drained = drainOn('bridge')
+  const drained = createDrainStep('bridge')
     .run(deps, { kind: 'drain', project: 'held', sites: [] }, options)
     .then(() => {
       isDrained = true;

@@ -6,14 +6,14 @@ import { Agent, request } from 'node:https';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { until } from '../../../lab/run.ts';
-import { BODY, calmNode, HOST, text } from './calm-site.ts';
+import { BODY, caddyfileVersion, HOST, startStableNode } from './calm-site.ts';
 import type { Node } from './support.ts';
 
 const LOADS = 20;
 const signal = AbortSignal.timeout(600_000);
 let node: Node;
 beforeAll(async () => {
-  node = await calmNode(signal);
+  node = await startStableNode(signal);
 });
 afterAll(() => node.dispose());
 
@@ -64,7 +64,7 @@ function http2Client(port: number): { send: SendRequest; close(): void } {
 }
 
 it('loses no request to one app while Caddy reloads repeatedly for another', async () => {
-  await node.caddy.load(text(0), signal);
+  await node.caddy.load(caddyfileVersion(0), signal);
   const [http, https] = [await node.port(80), await node.port(443)];
   const httpsAgent = new Agent({ keepAlive: true, maxSockets: 1 });
   const httpAgent = new HttpAgent({ keepAlive: true, maxSockets: 1 });
@@ -89,7 +89,7 @@ it('loses no request to one app while Caddy reloads repeatedly for another', asy
     }
     return { name, count, failures };
   });
-  for (let number = 1; number <= LOADS; number++) await node.caddy.load(text(number), signal);
+  for (let number = 1; number <= LOADS; number++) await node.caddy.load(caddyfileVersion(number), signal);
   await node.caddy.idle();
   isRunning = false;
   const results = await Promise.all(visits);
@@ -102,7 +102,7 @@ it('loses no request to one app while Caddy reloads repeatedly for another', asy
 });
 
 it("points HAProxy at Caddy's current sockets, even if a previous peer left stale links", async () => {
-  const [a, b] = [text(101), text(102)];
+  const [a, b] = [caddyfileVersion(101), caddyfileVersion(102)];
   await node.caddy.load(a, signal);
   await node.caddy.idle();
   // Make the links stale, as after a reboot that lost their update, or after a peer was killed

@@ -3,10 +3,10 @@ import { rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { asideName, stayName } from '../../../src/proxy/cutover/asides.ts';
+import { divertMarkerName, stayMarkerName } from '../../../src/proxy/cutover/asides.ts';
 import { renderCaddy } from '../../../src/render/caddy.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
-import { GOES_ON, holdId, holdSocket } from '../../../src/render/haproxy/hold.ts';
+import { HOLD_RELEASED_STATUS, holdId, holdSocket } from '../../../src/render/haproxy/hold.ts';
 import { type Node, startNode } from './support.ts';
 
 const signal = AbortSignal.timeout(120_000);
@@ -22,7 +22,8 @@ beforeAll(async () => {
     { name: app, master: 'n1', caddyfile: `http://${host} {\nrespond ok\n}`, maintenance: false },
   ];
   await node.caddy.load(renderCaddy({ node: 'n1', apps, settings: { internalCa: true } }), signal);
-  for (const name of [asideName, stayName]) await writeFile(join(node.run, name(holdId(app))), '');
+  for (const name of [divertMarkerName, stayMarkerName])
+    await writeFile(join(node.run, name(holdId(app))), '');
 }, 120_000);
 afterAll(() => node?.dispose());
 
@@ -36,7 +37,7 @@ it.each([
     let subrequests = 0;
     const peer = createServer((_, response) => {
       subrequests += 1;
-      response.writeHead(subrequests > failures ? GOES_ON : 502).end();
+      response.writeHead(subrequests > failures ? HOLD_RELEASED_STATUS : 502).end();
     });
     const path = holdSocket(node.run, holdId(app), 'http');
     await once(peer.listen(path), 'listening');

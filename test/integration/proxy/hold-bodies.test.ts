@@ -7,8 +7,8 @@ import { Readable } from 'node:stream';
 import { afterEach, expect, it } from 'vitest';
 import { run } from '../../../lab/run.ts';
 import { visitAt } from './direct-visitor.ts';
-import { draining } from './held-drain.ts';
-import { HOST, type HoldNodes, holdNodes, names } from './hold-nodes.ts';
+import { startDrain } from './held-drain.ts';
+import { HOST, type HoldNodes, names, startHoldNodes } from './hold-nodes.ts';
 import { openSlow } from './streams.ts';
 
 let held: HoldNodes;
@@ -82,7 +82,7 @@ async function memory(node: 'n1' | 'n3'): Promise<Record<string, number>> {
 }
 
 it('a held body that exceeds the buffers stays with its client, and arrives complete after the hold', async () => {
-  held = await holdNodes();
+  held = await startHoldNodes();
   await held.serving();
   const where = { node: 'n1', from: 'n1' } as const;
   await held.hold(where, 'held');
@@ -124,7 +124,7 @@ it('a held body that exceeds the buffers stays with its client, and arrives comp
 }, 120_000);
 
 it('in-flight responses finish during the drain, while new requests are held', async () => {
-  held = await holdNodes({ leaving: 500 });
+  held = await startHoldNodes({ leaving: 500 });
   await held.serving();
   const slow = await Promise.all(
     (['n1', 'n3'] as const).flatMap((node) =>
@@ -134,7 +134,7 @@ it('in-flight responses finish during the drain, while new requests are held', a
   const where = { node: 'n1', from: 'n1' } as const;
   await held.hold(where, 'held');
   const late = (['http', 'https'] as const).map((scheme) => visitAt(held.nodes.n3.address, scheme, HOST));
-  const { drained, isDrained, progress } = draining(held);
+  const { drained, isDrained, progress } = startDrain(held);
   await expect.poll(progress, { timeout: 10_000 }).toContain('4 in flight');
   // The app completes its in-flight responses. It must not receive the requests that arrived later.
   const remainders = slow.map((wire) => wire.exchange('', 'second half'));

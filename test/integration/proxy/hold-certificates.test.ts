@@ -2,24 +2,24 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { initCa, issue } from '../../../src/rpc/ca.ts';
-import { HOST, type HoldNodes, holdNodes, names } from './hold-nodes.ts';
-import { type RawVisitor, rawVisitor, type Shown } from './raw-visitor.ts';
+import { initCa, issueCertificate } from '../../../src/rpc/ca.ts';
+import { HOST, type HoldNodes, names, startHoldNodes } from './hold-nodes.ts';
+import { type ClientCertificate, connectRawClient, type RawClient } from './raw-visitor.ts';
 
 let held: HoldNodes;
-const clients: RawVisitor[] = [];
+const clients: RawClient[] = [];
 afterEach(async () => {
   for (const client of clients.splice(0)) client.close();
   await held.dispose();
 });
 
 let dir: string;
-let ann: Shown;
+let ann: ClientCertificate;
 let trusted: string;
 beforeAll(async () => {
   dir = await mkdtemp(join(tmpdir(), 'covey-visitors-'));
   const ca = await initCa({ dir });
-  const issued = await issue({ name: 'ann', role: 'operator', dir, out: dir });
+  const issued = await issueCertificate({ name: 'ann', role: 'operator', dir, out: dir });
   const [root, cert, key] = await Promise.all(
     [ca.cert, issued.cert, issued.key].map((at) => readFile(at, 'utf8')),
   );
@@ -31,7 +31,7 @@ afterAll(() => rm(dir, { recursive: true, force: true }));
 const USER_HEADER = 'header_up X-User {http.request.tls.client.subject}';
 const startNodes = async (mode: string) => {
   const clientAuth = `client_auth {\nmode ${mode}\ntrust_pool inline {\ntrust_der ${trusted}\n}\n}`;
-  held = await holdNodes({ proxied: USER_HEADER, secured: `tls internal {\n${clientAuth}\n}` });
+  held = await startHoldNodes({ proxied: USER_HEADER, secured: `tls internal {\n${clientAuth}\n}` });
   await held.apply(...names);
   for (const name of names)
     await expect
@@ -39,8 +39,11 @@ const startNodes = async (mode: string) => {
       .toMatch('ann');
 };
 
-async function connectClient(node: (typeof names)[number], certificate?: Shown): Promise<RawVisitor> {
-  const client = await rawVisitor(held.nodes[node].address, 'https', certificate);
+async function connectClient(
+  node: (typeof names)[number],
+  certificate?: ClientCertificate,
+): Promise<RawClient> {
+  const client = await connectRawClient(held.nodes[node].address, 'https', certificate);
   clients.push(client);
   return client;
 }
@@ -48,7 +51,7 @@ async function connectClient(node: (typeof names)[number], certificate?: Shown):
 /**
  * Returns the certificate subject that the app sees, or the status if the request did not reach it.
  */
-async function userOf(client: RawVisitor): Promise<string> {
+async function userOf(client: RawClient): Promise<string> {
   const { status, body } = await client.send(`GET /echo HTTP/1.1\r\nHost: ${HOST}\r\n\r\n`);
   if (status !== 200) return String(status);
   const { headers } = JSON.parse(body) as { headers: string[] };
@@ -61,7 +64,7 @@ describe('clients of a site that requests client certificates', () => {
   it('are held like other clients, and keep their identity when the app is back', async () => {
     await startNodes('require_and_verify');
     const authenticated = await Promise.all(names.map((name) => connectClient(name, ann)));
-    const before = await userOf(authenticated[0] as RawVisitor);
+    const before = await userOf(authenticated[0] as RawClient);
     await held.hold(redeploy, 'held');
     await held.apps.n1.stop();
     const waiting = [

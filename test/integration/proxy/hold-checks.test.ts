@@ -1,6 +1,6 @@
 import { afterEach, expect, it } from 'vitest';
 import { visitAt } from './direct-visitor.ts';
-import { HOST, type HoldNodes, holdNodes, names } from './hold-nodes.ts';
+import { HOST, type HoldNodes, names, startHoldNodes } from './hold-nodes.ts';
 
 let held: HoldNodes;
 afterEach(() => held.dispose());
@@ -17,7 +17,7 @@ it.each([
 ] as const)(
   'an app whose site has active health checks is served as soon as it is back, %s',
   async (_, node) => {
-    held = await holdNodes({ proxied: HEALTH_CHECKS });
+    held = await startHoldNodes({ proxied: HEALTH_CHECKS });
     await held.serving();
     const where = { node, from: 'n1' } as const;
     await held.apps[node === 'n1' ? 'n3' : node].stop();

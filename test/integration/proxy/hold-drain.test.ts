@@ -1,7 +1,7 @@
 import { afterEach, expect, it } from 'vitest';
 import { CLOSE_FRAME } from './held-app.ts';
-import { draining } from './held-drain.ts';
-import { HOST, type HoldNodes, holdNodes, names } from './hold-nodes.ts';
+import { startDrain } from './held-drain.ts';
+import { HOST, type HoldNodes, names, startHoldNodes } from './hold-nodes.ts';
 import { openEvents, openSlow, openWebsocket, type Wire } from './streams.ts';
 
 /**
@@ -39,12 +39,12 @@ const firstOf = (work: Promise<unknown>[]) =>
   Promise.race([...work, new Promise((resolve) => setTimeout(resolve, 1_000, 'none'))]);
 
 it('drain does not wait for streams, which close when the app stops, and new streams are held', async () => {
-  held = await holdNodes({ leaving: 500 });
+  held = await startHoldNodes({ leaving: 500 });
   await held.serving();
   const [open, listening] = [await Promise.all(sockets('first')), await Promise.all(events('first'))];
   await held.hold(where, 'held');
   const startedAt = performance.now();
-  const { drained, progress } = draining(held);
+  const { drained, progress } = startDrain(held);
   await drained;
   expect(progress()).toEqual([]);
   expect(performance.now() - startedAt).toBeLessThan(MAX_IDLE_DRAIN_MS);
@@ -72,14 +72,14 @@ const requests: [string, ...string[]][] = [
 ];
 
 it('drain waits for in-flight requests even when streams are open', async () => {
-  held = await holdNodes({ leaving: 500 });
+  held = await startHoldNodes({ leaving: 500 });
   await held.serving();
   await Promise.all([...sockets('first'), ...events('first')]);
   const slow = await Promise.all(
     requests.flatMap((request) => onEachRoute((port, tls) => openSlow(port, HOST, tls, request))),
   );
   await held.hold(where, 'held');
-  const { drained, isDrained, progress } = draining(held);
+  const { drained, isDrained, progress } = startDrain(held);
   await expect.poll(progress, { timeout: 10_000 }).toEqual(['12 in flight']);
   const remainders = slow.map((wire) => wire.exchange('', 'second half'));
   expect(isDrained()).toBe(false);

@@ -1,10 +1,10 @@
 import { afterEach, expect, it } from 'vitest';
 import type { Scheme } from './direct-visitor.ts';
-import { HOST, type HoldNodes, holdNodes, names } from './hold-nodes.ts';
-import { type RawVisitor, rawVisitor } from './raw-visitor.ts';
+import { HOST, type HoldNodes, names, startHoldNodes } from './hold-nodes.ts';
+import { connectRawClient, type RawClient } from './raw-visitor.ts';
 
 let held: HoldNodes;
-const clients: RawVisitor[] = [];
+const clients: RawClient[] = [];
 afterEach(async () => {
   for (const client of clients.splice(0)) client.close();
   await held.dispose();
@@ -60,7 +60,7 @@ const SCHEMES: readonly Scheme[] = ['http', 'https'];
 async function connectClients(address: string): Promise<{ all(): Promise<Record<string, unknown>> }> {
   const connecting = SCHEMES.flatMap((scheme) =>
     Object.entries(REQUESTS).map(async ([label, bytes]) => {
-      const client = await rawVisitor(address, scheme);
+      const client = await connectRawClient(address, scheme);
       clients.push(client);
       return async () => {
         const { status, body } = await client.send(bytes);
@@ -86,7 +86,7 @@ async function withoutHold(): Promise<Record<string, unknown>> {
 const redeploy = { node: 'n1', from: 'n1' } as const;
 
 it('held requests reach the app unmodified, even if the peer restarts during the hold', async () => {
-  held = await holdNodes({ proxied: PROXY_LINES });
+  held = await startHoldNodes({ proxied: PROXY_LINES });
   await held.serving();
   const { address } = held.nodes.n1;
   const baseline = await withoutHold();
@@ -107,7 +107,7 @@ const withoutHttp10 = (responses: Record<string, unknown>) =>
   Object.fromEntries(Object.entries(responses).filter(([label]) => !label.startsWith('HTTP/1.0')));
 
 it('held requests reach the app unmodified after a change of the site, and when an old master forwards them', async () => {
-  held = await holdNodes({ proxied: PROXY_LINES });
+  held = await startHoldNodes({ proxied: PROXY_LINES });
   await held.serving();
   const { address } = held.nodes.n1;
   held.change(`${PROXY_LINES}\nheader_up X-Release second`);

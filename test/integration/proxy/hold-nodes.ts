@@ -5,13 +5,13 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { formatHold, type HoldState } from '../../../src/app/hold.ts';
 import { viewOf } from '../../../src/cluster/view.ts';
-import { asidesIn } from '../../../src/proxy/cutover/asides.ts';
-import { serveQuestions } from '../../../src/proxy/cutover/questions.ts';
+import { createDiversions } from '../../../src/proxy/cutover/asides.ts';
+import { serveHoldSubrequests } from '../../../src/proxy/cutover/questions.ts';
 import { haproxyDefaults } from '../../../src/render/haproxy/settings.ts';
-import { AT_ONCE } from '../../support/at-once.ts';
-import { PROOF } from '../../support/proof.ts';
+import { IDLE_APP_LIMITS } from '../../support/at-once.ts';
+import { NODE_SECRET } from '../../support/proof.ts';
 import { visitAt } from './direct-visitor.ts';
-import { type HeldApp, heldApp } from './held-app.ts';
+import { type HeldApp, startHeldApp } from './held-app.ts';
 import { nodeApplier } from './node-applier.ts';
 import { startNode } from './support.ts';
 
@@ -56,7 +56,7 @@ interface HoldOptions {
 }
 
 /** Starts three nodes with real proxies, each with its own instance of the same app. */
-export async function holdNodes({
+export async function startHoldNodes({
   seconds = 120,
   queue = 1_000,
   leaving = 30,
@@ -71,19 +71,19 @@ export async function holdNodes({
     n2: await startNode(options),
     n3: await startNode(options),
   };
-  const apps = { n1: await heldApp(), n2: await heldApp(), n3: await heldApp() };
+  const apps = { n1: await startHeldApp(), n2: await startHeldApp(), n3: await startHeldApp() };
   const state = await mkdtemp(join(tmpdir(), 'covey-hold-'));
   const nameserver = dnsPort ? `${apps.n1.host}:${dnsPort}` : haproxyDefaults.nameserver;
   /** Starts the proxy-related components of a peer, without any cached state. */
   const startPeer = async (node: Name, port = 0) => {
-    const asides = asidesIn(nodes[node].run, AT_ONCE);
-    const questions = await serveQuestions(asides, { host: apps.n1.host, port });
+    const asides = createDiversions(nodes[node].run, IDLE_APP_LIMITS);
+    const questions = await serveHoldSubrequests(asides, { host: apps.n1.host, port });
     const hold = { seconds, queue };
     const haproxySettings = {
       ...haproxyDefaults,
       nameserver,
       hold,
-      proof: PROOF,
+      proof: NODE_SECRET,
       questions: `${apps.n1.host}:${questions.port}`,
     };
     return { ...nodeApplier(node, nodes[node], state, { haproxySettings, diversions: asides }), questions };
@@ -233,4 +233,4 @@ export async function holdNodes({
   };
 }
 
-export type HoldNodes = Awaited<ReturnType<typeof holdNodes>>;
+export type HoldNodes = Awaited<ReturnType<typeof startHoldNodes>>;

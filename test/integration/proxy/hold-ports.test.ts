@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { type HoldNodes, holdNodes, type Name, names } from './hold-nodes.ts';
+import { type HoldNodes, type Name, names, startHoldNodes } from './hold-nodes.ts';
 import { openWire, type Wire } from './streams.ts';
 
 const APP_PORT = 2222;
@@ -10,8 +10,8 @@ afterEach(async () => {
   await held.dispose();
 });
 
-const startNodes = async (options: Parameters<typeof holdNodes>[0] = {}) => {
-  held = await holdNodes({ tcp: APP_PORT, ...options });
+const startNodes = async (options: Parameters<typeof startHoldNodes>[0] = {}) => {
+  held = await startHoldNodes({ tcp: APP_PORT, ...options });
   await held.serving();
 };
 

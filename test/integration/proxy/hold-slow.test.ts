@@ -1,16 +1,16 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, expect, it } from 'vitest';
-import { HOST, type HoldNodes, holdNodes, names } from './hold-nodes.ts';
-import { rawVisitor } from './raw-visitor.ts';
+import { HOST, type HoldNodes, names, startHoldNodes } from './hold-nodes.ts';
+import { connectRawClient } from './raw-visitor.ts';
 
 let held: HoldNodes;
 afterEach(() => held.dispose());
 
 it('extends the hold timeout for an app that takes long to stop', async () => {
-  held = await holdNodes({ seconds: 1 });
+  held = await startHoldNodes({ seconds: 1 });
   await held.serving();
   const visit = async () => {
-    const client = await rawVisitor(held.nodes.n1.address, 'https');
+    const client = await connectRawClient(held.nodes.n1.address, 'https');
     return client.send(`GET / HTTP/1.1\r\nHost: ${HOST}\r\nConnection: close\r\n\r\n`);
   };
   const where = { node: 'n1', from: 'n1' } as const;

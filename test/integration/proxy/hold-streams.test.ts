@@ -1,6 +1,6 @@
 import { afterEach, expect, it } from 'vitest';
 import { CLOSE_FRAME } from './held-app.ts';
-import { HOST, type HoldNodes, holdNodes, names } from './hold-nodes.ts';
+import { HOST, type HoldNodes, names, startHoldNodes } from './hold-nodes.ts';
 import { openWebsocket, type Wire } from './streams.ts';
 
 let held: HoldNodes;
@@ -23,8 +23,8 @@ function open(by: string): Promise<Wire>[] {
   });
 }
 
-const startNodes = async (options?: Parameters<typeof holdNodes>[0]) => {
-  held = await holdNodes(options);
+const startNodes = async (options?: Parameters<typeof startHoldNodes>[0]) => {
+  held = await startHoldNodes(options);
   await held.serving();
 };
 

@@ -4,7 +4,7 @@ import { type ClientHttp2Session, connect } from 'node:http2';
 import { Agent, request } from 'node:https';
 import { afterEach, describe, expect, it } from 'vitest';
 import { visitAt } from './direct-visitor.ts';
-import { HOST, type HoldNodes, holdNodes, type Name, names } from './hold-nodes.ts';
+import { HOST, type HoldNodes, type Name, names, startHoldNodes } from './hold-nodes.ts';
 
 let held: HoldNodes;
 afterEach(() => held.dispose());
@@ -106,7 +106,7 @@ const untilServed = async (name: Name, tls: boolean) =>
 
 /** Starts the nodes, and waits until each serves the app over HTTP and HTTPS. */
 async function startNodes(): Promise<void> {
-  held = await holdNodes();
+  held = await startHoldNodes();
   await held.apply(...names);
   for (const name of names) for (const tls of [false, true]) await untilServed(name, tls);
 }
@@ -242,7 +242,7 @@ describe('requests to an app during its cutover', () => {
   }, 180_000);
 
   it('get the maintenance page when the hold times out or the queue is full', async () => {
-    held = await holdNodes({ seconds: 6, queue: 2 });
+    held = await startHoldNodes({ seconds: 6, queue: 2 });
     await held.apply(...names);
     await untilServed('n1', true);
     await held.hold({ node: 'n1', from: 'n1' }, 'held');

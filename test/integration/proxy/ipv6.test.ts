@@ -10,7 +10,7 @@ import { renderCaddy } from '../../../src/render/caddy.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
 import { readHaproxy } from '../../../src/render/haproxy/definition.ts';
 import { haproxyDefaults } from '../../../src/render/haproxy/settings.ts';
-import { say, visitAt } from './direct-visitor.ts';
+import { sendTcp, visitAt } from './direct-visitor.ts';
 import { echoUpstream } from './streams.ts';
 import { startNode } from './support.ts';
 
@@ -48,7 +48,7 @@ async function setUp(options: Parameters<typeof startNode>[0], ipv6: boolean) {
 }
 
 /** Returns the first line of the response on port 2222, which is the PROXY header. */
-const proxyLine = async (address: string) => (await say(address, 2222, 'hello')).split('\r\n')[0];
+const proxyLine = async (address: string) => (await sendTcp(address, 2222, 'hello')).split('\r\n')[0];
 
 it('serves IPv6 clients on all ports, and preserves their addresses', async () => {
   const id = randomBytes(3).toString('hex');

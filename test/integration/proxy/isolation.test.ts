@@ -5,8 +5,8 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { type Applier, createApplier } from '../../../src/proxy/applier.ts';
-import { goodPartsIn } from '../../../src/proxy/good-parts.ts';
-import { mutated } from '../../support/mutations.ts';
+import { createGoodPartsStore } from '../../../src/proxy/good-parts.ts';
+import { mutatedApp } from '../../support/mutations.ts';
 import { apps, host, viewOfRecords } from '../../support/records.ts';
 import { type Node, startNode } from './support.ts';
 
@@ -22,7 +22,7 @@ beforeAll(async () => {
     caddy: node.caddy,
     haproxy: node.haproxy,
     settings: { internalCa: true },
-    goodParts: goodPartsIn(state, createLogger({ level: 'silent' })),
+    goodParts: createGoodPartsStore(state, createLogger({ level: 'silent' })),
   });
 });
 afterAll(async () => {
@@ -85,7 +85,7 @@ it("an arbitrary change to one app's record does not affect the live configurati
   expect(alone).toMatchObject({ sections: { length: 3 }, rules: { length: 1 } });
   expect(before.get('alpha_master.11111')).toMatchObject({ response: 'alpha', sections: { length: 3 } });
 
-  for (const { app, record, maintenance } of fc.sample(mutated, { numRuns: 30, seed: 1 })) {
+  for (const { app, record, maintenance } of fc.sample(mutatedApp, { numRuns: 30, seed: 1 })) {
     const label = JSON.stringify({ app, record, maintenance });
     const quarantined = await applier.apply(
       viewOfRecords(new Map(apps).set(app, record), maintenance ? [app] : []),

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { haproxyDefaults } from '../../../src/render/haproxy/settings.ts';
 import { openAll, processes } from './pacing-connections.ts';
-import { none, PORT, setUp, signal } from './pacing-node.ts';
+import { noPacing, PORT, setUp, signal } from './pacing-node.ts';
 
 const start = async (linger = haproxyDefaults.linger) => {
-  const served = await setUp({ pace: { haproxy: none(), caddy: none() }, linger });
+  const served = await setUp({ pace: { haproxy: noPacing(), caddy: noPacing() }, linger });
   served.put('mine');
   served.put('other', { haproxy: served.port(PORT) });
   await served.follow();

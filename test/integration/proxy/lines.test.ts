@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { images } from '../../../lab/settings.ts';
-import { readText } from '../../../src/render/haproxy/lines.ts';
-import { attempts } from '../../unit/render/haproxy/attempts.ts';
+import { normalizeHaproxyText } from '../../../src/render/haproxy/lines.ts';
+import { forbiddenLines } from '../../unit/render/haproxy/attempts.ts';
 import { backendLines, checkLines, frontendLines } from '../../unit/render/haproxy/ordinary.ts';
 
 let dir: string;
@@ -66,7 +66,8 @@ async function inHaproxy(script: string): Promise<string> {
 
 it("HAProxy accepts ordinary lines, and parses covey's regenerated form of them identically", async () => {
   const options = { owner: 'app', refer: () => undefined } as const;
-  const regenerate = (lines: readonly string[]) => lines.map((line) => readText('line', line, options));
+  const regenerate = (lines: readonly string[]) =>
+    lines.map((line) => normalizeHaproxyText('line', line, options));
   const original = [frontendLines, backendLines, checkLines] as const;
   await writeFile(join(dir, 'given.cfg'), configuration(...original));
   const [frontend, backend, checked] = original;
@@ -93,7 +94,7 @@ const dangerous = [
 ];
 
 it('HAProxy itself would accept the lines that covey rejects', async () => {
-  expect(attempts.map(([line]) => line)).toEqual(expect.arrayContaining(dangerous));
+  expect(forbiddenLines.map(([line]) => line)).toEqual(expect.arrayContaining(dangerous));
   for (const [index, line] of dangerous.entries())
     await writeFile(join(dir, `${index}.try`), configuration([], [line], []));
   const script = 'for each in /c/*.try; do haproxy -c -q -f $each 2>&1 || echo $each; done';

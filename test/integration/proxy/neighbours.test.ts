@@ -5,7 +5,7 @@ import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { viewOf } from '../../../src/cluster/view.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { type Applier, createApplier } from '../../../src/proxy/applier.ts';
-import { goodPartsIn } from '../../../src/proxy/good-parts.ts';
+import { createGoodPartsStore } from '../../../src/proxy/good-parts.ts';
 import { type Node, startNode } from './support.ts';
 
 const signal = AbortSignal.timeout(900_000);
@@ -28,7 +28,7 @@ beforeEach(async () => {
     caddy: node.caddy,
     haproxy: node.haproxy,
     settings: { internalCa: true },
-    goodParts: goodPartsIn(await mkdtemp(join(state, 'peer-')), createLogger({ level: 'silent' })),
+    goodParts: createGoodPartsStore(await mkdtemp(join(state, 'peer-')), createLogger({ level: 'silent' })),
   });
   records = new Map();
 });

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { createApplier } from '../../../src/proxy/applier.ts';
-import { asidesIn } from '../../../src/proxy/cutover/asides.ts';
-import { goodPartsIn } from '../../../src/proxy/good-parts.ts';
-import { AT_ONCE } from '../../support/at-once.ts';
+import { createDiversions } from '../../../src/proxy/cutover/asides.ts';
+import { createGoodPartsStore } from '../../../src/proxy/good-parts.ts';
+import { IDLE_APP_LIMITS } from '../../support/at-once.ts';
 import type { Node } from './support.ts';
 
 /**
@@ -21,7 +21,7 @@ export const nodeApplier = (
     caddy,
     haproxy,
     settings: { internalCa: true },
-    diversions: asidesIn(run, AT_ONCE),
-    goodParts: goodPartsIn(join(state, name), createLogger({ level: 'silent' })),
+    diversions: createDiversions(run, IDLE_APP_LIMITS),
+    goodParts: createGoodPartsStore(join(state, name), createLogger({ level: 'silent' })),
     ...overrides,
   });

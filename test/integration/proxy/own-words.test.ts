@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { renderCaddy } from '../../../src/render/caddy.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
 import { type Node, startNode } from './support.ts';
-import { type Asked, httpUpstream, listening, type Upstream } from './upstream.ts';
+import { httpUpstream, listening, type Upstream, type UpstreamRequest } from './upstream.ts';
 
 const signal = AbortSignal.timeout(900_000);
 const host = 'a.example.com';
@@ -33,8 +33,8 @@ async function serve(directives: string, snippets = ''): Promise<void> {
 }
 
 /** Sends a request, and returns the headers that the upstream received. */
-const upstreamHeaders = async (headers: Record<string, string> = {}): Promise<Asked['headers']> =>
-  (JSON.parse((await node.visit(host, '/', 'GET', headers)).body) as Asked).headers;
+const upstreamHeaders = async (headers: Record<string, string> = {}): Promise<UpstreamRequest['headers']> =>
+  (JSON.parse((await node.visit(host, '/', 'GET', headers)).body) as UpstreamRequest).headers;
 
 /** The parts of Caddy's live configuration that these tests read. */
 interface LiveConfig {

@@ -46,7 +46,10 @@ export async function openAll(node: Node) {
     echo: async () => {
       for (const [name, wire] of Object.entries(echoing)) {
         sequence += 1;
-        await expect(wire.exchange(`${name} ${sequence}\n`, `${name} ${sequence}\n`), name).resolves.toBeDefined();
+        await expect(
+          wire.exchange(`${name} ${sequence}\n`, `${name} ${sequence}\n`),
+          name,
+        ).resolves.toBeDefined();
       }
     },
     /**
@@ -54,7 +57,9 @@ export async function openAll(node: Node) {
      * it, which servers are allowed to do.
      */
     reuseKeepAlive: async () => {
-      await expect(keepAlive.exchange(request, 'at once'), 'keep-alive connection').resolves.toContain('200 OK');
+      await expect(keepAlive.exchange(request, 'at once'), 'keep-alive connection').resolves.toContain(
+        '200 OK',
+      );
     },
     /** Completes the slow responses, and expects each to arrive in full. */
     finish: async (finish: () => void) => {

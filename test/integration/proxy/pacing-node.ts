@@ -2,15 +2,15 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { createServed } from '../../../src/cluster/served.ts';
-import type { Sources } from '../../../src/cluster/view.ts';
+import { createServedRoutes } from '../../../src/cluster/served.ts';
+import type { ViewSources } from '../../../src/cluster/view.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { createApplier } from '../../../src/proxy/applier.ts';
-import { goodPartsIn } from '../../../src/proxy/good-parts.ts';
+import { createGoodPartsStore } from '../../../src/proxy/good-parts.ts';
 import type { ReloadThrottle } from '../../../src/proxy/reload-throttle.ts';
-import { createRoutes } from '../../../src/proxy/routes.ts';
+import { createProxyRoutes } from '../../../src/proxy/routes.ts';
 import { type HaproxySettings, haproxyDefaults } from '../../../src/render/haproxy/settings.ts';
-import { host, onFirst } from '../../support/records.ts';
+import { host, recordOnFirstNode } from '../../support/records.ts';
 import { echoUpstream, streamUpstream } from './streams.ts';
 import { startNode } from './support.ts';
 
@@ -40,8 +40,8 @@ export async function setUp({
     await node.dispose();
     await rm(state, { recursive: true });
   });
-  const served = createServed();
-  const routes = createRoutes({
+  const served = createServedRoutes();
+  const routes = createProxyRoutes({
     node: 'n1',
     applier: createApplier({
       node: 'n1',
@@ -49,7 +49,7 @@ export async function setUp({
       haproxy: node.haproxy,
       settings: { internalCa: true },
       haproxySettings: { ...haproxyDefaults, linger },
-      goodParts: goodPartsIn(state, logger),
+      goodParts: createGoodPartsStore(state, logger),
     }),
     served,
     lastKnown: { load: async () => undefined, save: async () => undefined },
@@ -67,7 +67,7 @@ export async function setUp({
   const put = (name: string, more: object = {}) => {
     index += 1;
     const record = {
-      ...onFirst(name),
+      ...recordOnFirstNode(name),
       caddyfile: site(name),
       ...more,
     };
@@ -77,7 +77,7 @@ export async function setUp({
     const addresses = [host(name), ...hosts].flatMap((one) => [`http://${one}`, `https://${one}`]);
     return `${addresses.join(', ')} {\n\treverse_proxy ${http.address}\n}`;
   };
-  const sources = (): Sources => ({
+  const sources = (): ViewSources => ({
     apps: [...records].map(([name, { value, modifyIndex }]) => ({ key: `app/${name}`, value, modifyIndex })),
     maintenance: [...maintenance].map((name) => `maintenance/${name}`),
     members: [...members],
@@ -100,4 +100,7 @@ export async function setUp({
 }
 
 /** Returns a pace that never delays a reload. */
-export const none = (): ReloadThrottle => ({ waitForTurn: async () => undefined, pause: () => undefined });
+export const noPacing = (): ReloadThrottle => ({
+  waitForTurn: async () => undefined,
+  pause: () => undefined,
+});

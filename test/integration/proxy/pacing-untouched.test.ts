@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { host } from '../../support/records.ts';
 import { openAll, processes } from './pacing-connections.ts';
-import { domainsMap, none, PORT, setUp, signal } from './pacing-node.ts';
+import { domainsMap, noPacing, PORT, setUp, signal } from './pacing-node.ts';
 
 describe('HAProxy does not reload and no connection is closed', () => {
   const start = async () => {
-    const fixture = await setUp({ pace: { haproxy: none(), caddy: none() } });
+    const fixture = await setUp({ pace: { haproxy: noPacing(), caddy: noPacing() } });
     fixture.put('mine');
     fixture.put('other', { haproxy: fixture.port(PORT) });
     await fixture.follow();

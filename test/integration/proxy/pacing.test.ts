@@ -3,11 +3,13 @@ import { describe, expect, it } from 'vitest';
 import { createReloadThrottle } from '../../../src/proxy/reload-throttle.ts';
 import { host } from '../../support/records.ts';
 import { openAll, processes } from './pacing-connections.ts';
-import { domainsMap, none, PORT, setUp, signal } from './pacing-node.ts';
+import { domainsMap, noPacing, PORT, setUp, signal } from './pacing-node.ts';
 
 describe('a change that reloads HAProxy', () => {
   it('leaves existing connections of every kind with the old process', async () => {
-    const { node, http, put, port, follow } = await setUp({ pace: { haproxy: none(), caddy: none() } });
+    const { node, http, put, port, follow } = await setUp({
+      pace: { haproxy: noPacing(), caddy: noPacing() },
+    });
     put('mine');
     put('other', { haproxy: port(PORT) });
     await follow();
@@ -23,7 +25,7 @@ describe('a change that reloads HAProxy', () => {
 
   it('stops old processes after `edge.linger`, even if clients are still connected', async () => {
     const { node, put, port, follow } = await setUp({
-      pace: { haproxy: none(), caddy: none() },
+      pace: { haproxy: noPacing(), caddy: noPacing() },
       linger: { time: '1s', processes: 50 },
     });
     put('mine');
@@ -63,7 +65,7 @@ it('a burst of changes causes one immediate reload and then at most one per seco
 it('changes that need no HAProxy reload are applied while a reload is pending', async () => {
   let gate = Promise.resolve();
   const { node, put, port, follow, members, routes, sources } = await setUp({
-    pace: { haproxy: { waitForTurn: () => gate, pause: () => undefined }, caddy: none() },
+    pace: { haproxy: { waitForTurn: () => gate, pause: () => undefined }, caddy: noPacing() },
   });
   put('mine');
   put('other');

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { renderCaddy } from '../../../src/render/caddy.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
 import { type Node, startNode } from './support.ts';
-import { type Asked, httpUpstream, type Upstream } from './upstream.ts';
+import { httpUpstream, type Upstream, type UpstreamRequest } from './upstream.ts';
 
 const signal = AbortSignal.timeout(300_000);
 const hosts = ['a.example.com', 'b.example.com', 'c.example.com'];
@@ -63,7 +63,7 @@ it.each([
     'covey-upstream': other,
     'x-app': 'mine',
   });
-  const received = JSON.parse(body) as Asked;
+  const received = JSON.parse(body) as UpstreamRequest;
   expect({ by: received.by, host: received.headers.host, url: received.url }).toEqual({
     by: own,
     host,

@@ -4,20 +4,24 @@ import type { Scheme } from './direct-visitor.ts';
 import { HOST } from './hold-nodes.ts';
 
 /** A TLS client certificate and its key, in PEM. */
-export interface Shown {
+export interface ClientCertificate {
   cert: string;
   key: string;
 }
 
 /** A client with one keep-alive connection. */
-export interface RawVisitor {
+export interface RawClient {
   /** Sends exactly these bytes, and resolves with the complete response. */
   send(request: string): Promise<{ status: number; head: string; body: string }>;
   close(): void;
 }
 
 /** Connects directly to HAProxy's container address, to send requests byte for byte. */
-export async function rawVisitor(address: string, scheme: Scheme, certificate?: Shown): Promise<RawVisitor> {
+export async function connectRawClient(
+  address: string,
+  scheme: Scheme,
+  certificate?: ClientCertificate,
+): Promise<RawClient> {
   const { promise, resolve, reject } = Promise.withResolvers<void>();
   const options = { host: address, servername: HOST, rejectUnauthorized: false, ...certificate };
   const socket: Socket =

@@ -4,13 +4,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { createServed } from '../../../src/cluster/served.ts';
-import { type Compose, makeCompose } from '../../../src/docker/compose/compose.ts';
-import { makeEngine } from '../../../src/docker/engine.ts';
-import { run } from '../../../src/lib/command.ts';
+import { createServedRoutes } from '../../../src/cluster/served.ts';
+import { type Compose, createCompose } from '../../../src/docker/compose/compose.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { addressesOf, lookUp, serveNames } from '../../../src/proxy/haproxy/dns.ts';
-import { createRoutes } from '../../../src/proxy/routes.ts';
+import {
+  containerAddresses,
+  resolveContainerName,
+  serveContainerDns,
+} from '../../../src/proxy/haproxy/dns.ts';
+import { createProxyRoutes } from '../../../src/proxy/routes.ts';
 import { haproxyDefaults } from '../../../src/render/haproxy/settings.ts';
 import { dockerTools } from '../../support/docker-tools.ts';
 import { nodeApplier } from './node-applier.ts';
@@ -48,7 +52,7 @@ const service = {
   deploy: { replicas: 3 },
 };
 
-const engine = makeEngine();
+const engine = createDockerEngine();
 const shutdown = new AbortController();
 const { signal } = shutdown;
 let compose: Compose;
@@ -60,12 +64,12 @@ const cleanup = new AsyncDisposableStack();
 
 beforeAll(async () => {
   ({ dockerConfig } = await dockerTools());
-  compose = makeCompose({ dockerConfig });
+  compose = createCompose({ dockerConfig });
   dir = await mkdtemp(join(tmpdir(), 'covey-replicas-'));
   cleanup.defer(() => rm(dir, { recursive: true }));
-  await run('docker', ['network', 'create', network]);
+  await runCommand('docker', ['network', 'create', network]);
   cleanup.defer(async () => {
-    await run('docker', ['network', 'rm', network]);
+    await runCommand('docker', ['network', 'rm', network]);
   });
   node = await startNode({ network, leaving: 500, publish: Object.values(PORTS) });
   cleanup.defer(() => node.dispose());
@@ -74,14 +78,18 @@ beforeAll(async () => {
   cleanup.defer(() => compose.down(dir, project));
   await compose.up(dir, project);
 
-  const served = createServed();
+  const served = createServedRoutes();
   const format = '{{(index .IPAM.Config 0).Gateway}}';
-  const gateway = (await run('docker', ['network', 'inspect', '--format', format, network])).stdout.trim();
-  let addresses: ReturnType<typeof addressesOf> | undefined;
-  const dns = await serveNames({ host: gateway, port: 0 }, (name) => lookUp(name, addresses, routes.view()));
+  const gateway = (
+    await runCommand('docker', ['network', 'inspect', '--format', format, network])
+  ).stdout.trim();
+  let addresses: ReturnType<typeof containerAddresses> | undefined;
+  const dns = await serveContainerDns({ host: gateway, port: 0 }, (name) =>
+    resolveContainerName(name, addresses, routes.view()),
+  );
   cleanup.defer(() => dns.close());
   const haproxySettings = { ...haproxyDefaults, nameserver: `${gateway}:${dns.port}` };
-  const routes = createRoutes({
+  const routes = createProxyRoutes({
     node: 'n1',
     served,
     signal,
@@ -109,7 +117,7 @@ beforeAll(async () => {
   cleanup.defer(() => routes.idle());
   const following = (async () => {
     for await (const containers of engine.watchContainers({ signal })) {
-      addresses = addressesOf(containers, network);
+      addresses = containerAddresses(containers, network);
       routes.containers(containers);
     }
   })().catch((thrown) => {
@@ -211,7 +219,7 @@ function expectOnlyInFlightFailed(
 }
 
 const scale = (count: number) =>
-  run('docker', ['compose', '--project-name', project, 'up', '--detach', '--scale', `web=${count}`], {
+  runCommand('docker', ['compose', '--project-name', project, 'up', '--detach', '--scale', `web=${count}`], {
     cwd: dir,
     env: { DOCKER_CONFIG: dockerConfig },
   });
@@ -241,7 +249,7 @@ it.each([
   ['restarted', ['restart', '--time', '0']],
   ['killed', ['kill']],
 ])('only the in-flight requests of a container fail when it is %s', async (_, command) => {
-  expectOnlyInFlightFailed(await underLoad(() => run('docker', [...command, ...names(2)])));
+  expectOnlyInFlightFailed(await underLoad(() => runCommand('docker', [...command, ...names(2)])));
 });
 
 it('a request that crashes its container is retried on at most one other container', async () => {
@@ -255,7 +263,7 @@ it.each(['tcp', 'http'] as const)(
   'all containers serve an app port in %s mode, and a killed container causes no failure',
   async (mode) => {
     await expect.poll(() => portResponders(mode), { timeout: 10_000 }).toEqual(names(1, 2, 3));
-    await run('docker', ['kill', ...names(1)]);
+    await runCommand('docker', ['kill', ...names(1)]);
     expect(await portResponders(mode)).toEqual(names(2, 3));
   },
 );
@@ -266,7 +274,7 @@ it.each(['tcp', 'http'] as const)(
     const all = names(1, 2, 3);
     const execInAll = (...argv: string[]) => Promise.all(all.map((name) => engine.exec(name, argv)));
     await execInAll('touch', '/tmp/slow');
-    await run('docker', ['restart', '--time', '0', ...all]);
+    await runCommand('docker', ['restart', '--time', '0', ...all]);
     const visit = portResponders(mode, 1);
     await pause(500); // The delay is intended: after it, HAProxy has tried to connect to them.
     await execInAll('rm', '/tmp/slow');

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { run } from '../../../lab/run.ts';
-import { makeEngine } from '../../../src/docker/engine.ts';
-import { drainOn, untilQuiet } from '../../../src/engine/actions/drain.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
+import { createDrainStep, waitUntilDrained } from '../../../src/engine/actions/drain.ts';
 import { renderCaddy } from '../../../src/render/caddy.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
 import type { StepFakes } from '../../support/steps.ts';
@@ -33,7 +33,7 @@ require('node:http').createServer(({ url, headers }, response) => {
  * within it, and each poll starts a process in Caddy's container.
  */
 const DRAIN_TIMEOUT_MS = 3_000;
-const engine = makeEngine();
+const engine = createDockerEngine();
 const signal = AbortSignal.timeout(600_000);
 const wires: Wire[] = [];
 let node: Node;
@@ -84,8 +84,9 @@ async function runDrain(
   const report = (_: number, detail: string) => void messages.push(detail);
   const options = { signal, report, mandate: { app: 'shop', fence: 1, operation: 'o' } };
   const startedAt = performance.now();
-  if (by === 'requests') await drainOn(network).run(deps, { kind: 'drain', project, sites: [] }, options);
-  else await untilQuiet(deps, { project, network }, options);
+  if (by === 'requests')
+    await createDrainStep(network).run(deps, { kind: 'drain', project, sites: [] }, options);
+  else await waitUntilDrained(deps, { project, network }, options);
   return { progress: messages, took: performance.now() - startedAt };
 }
 

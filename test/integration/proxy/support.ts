@@ -3,22 +3,22 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { run } from '../../../lab/run.ts';
-import { makeEngine } from '../../../src/docker/engine.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
 import {
   type CaddyControl,
   type CaddyDetour,
   type CaddyRequests,
   createCaddy,
 } from '../../../src/proxy/caddy/caddy.ts';
-import type { Exec } from '../../../src/proxy/exec.ts';
+import type { ProxyExec } from '../../../src/proxy/exec.ts';
 import { createHaproxy, type HaproxyControl } from '../../../src/proxy/haproxy/haproxy.ts';
-import { type Command, commandSocket } from '../../../src/proxy/haproxy/runtime.ts';
+import { createHaproxyCommand, type HaproxyCommand } from '../../../src/proxy/haproxy/runtime.ts';
 import type { ReloadThrottle } from '../../../src/proxy/reload-throttle.ts';
-import { composeFolders, startProxyContainers } from '../../support/proxies.ts';
-import { get, openTls, type Trusted, type Visited, visitTls } from './visitors.ts';
+import { composeDirectories, startProxyContainers } from '../../support/proxies.ts';
+import { get, type HttpResponse, openTls, type TlsResponse, visitTls } from './visitors.ts';
 
-const inside = composeFolders;
-const engine = makeEngine();
+const inside = composeDirectories;
+const engine = createDockerEngine();
 const forever = new AbortController().signal;
 
 /**
@@ -29,9 +29,9 @@ export interface Node {
   haproxy: HaproxyControl;
   caddy: CaddyControl & CaddyDetour & CaddyRequests;
   /** HAProxy's runtime API. */
-  runtime: Command;
+  runtime: HaproxyCommand;
   /** The command socket of HAProxy's master process. */
-  master: Command;
+  master: HaproxyCommand;
   /** Returns a field of the worker's `show info`, such as `Pid` or `description`. */
   info(key: string): Promise<string | undefined>;
   /** The directory of the maintenance page. */
@@ -55,9 +55,14 @@ export interface Node {
   /** Returns the live configuration from Caddy's admin API. */
   caddyConfig(): Promise<unknown>;
   /** Sends a request to HAProxy's port 80. */
-  visit(host: string, path?: string, method?: string, headers?: Record<string, string>): Promise<Visited>;
+  visit(
+    host: string,
+    path?: string,
+    method?: string,
+    headers?: Record<string, string>,
+  ): Promise<HttpResponse>;
   /** Sends a request to HAProxy's port 443, as a client that trusts only the roots in `ca`. */
-  visitTls(host: string, ca: readonly string[]): Promise<Trusted>;
+  visitTls(host: string, ca: readonly string[]): Promise<TlsResponse>;
   /** Returns the host port at which one of HAProxy's ports is published. */
   port(containerPort: number): Promise<number>;
   /** Opens a keep-alive connection to HAProxy's port 443. */
@@ -135,14 +140,14 @@ export async function startNode({
   const toInside = (text: string) => text.replaceAll(outside('haproxy'), inside.haproxy);
   const toOutside = (text: string) => text.replaceAll(inside.haproxy, outside('haproxy'));
   const execIn =
-    (name: string): Exec =>
+    (name: string): ProxyExec =>
     async (argv, signal, input) => {
       const options = { signal, ...(input === undefined ? {} : { input }) };
       const { exitCode, stdout, stderr } = await engine.exec(name, argv.map(toInside), options);
       return { exitCode, stdout: toOutside(stdout), stderr: toOutside(stderr) };
     };
-  const command = (name: string): Command => {
-    const socket = commandSocket(outside(`run/${name}`));
+  const command = (name: string): HaproxyCommand => {
+    const socket = createHaproxyCommand(outside(`run/${name}`));
     return async (line, ...rest) => toOutside(await socket(toInside(line), ...rest));
   };
   const runtime = command('haproxy.sock');

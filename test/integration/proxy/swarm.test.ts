@@ -6,11 +6,15 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 import { run, until } from '../../../lab/run.ts';
 import { images } from '../../../lab/settings.ts';
 import { viewOf } from '../../../src/cluster/view.ts';
-import { makeEngine } from '../../../src/docker/engine.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { type Applier, createApplier } from '../../../src/proxy/applier.ts';
-import { goodPartsIn } from '../../../src/proxy/good-parts.ts';
-import { addressesOf, lookUp, serveNames } from '../../../src/proxy/haproxy/dns.ts';
+import { createGoodPartsStore } from '../../../src/proxy/good-parts.ts';
+import {
+  containerAddresses,
+  resolveContainerName,
+  serveContainerDns,
+} from '../../../src/proxy/haproxy/dns.ts';
 import { haproxyDefaults } from '../../../src/render/haproxy/settings.ts';
 import { type Node, startNode } from './support.ts';
 
@@ -18,12 +22,12 @@ const signal = AbortSignal.timeout(900_000);
 const suffix = randomBytes(3).toString('hex');
 const network = `covey-test-swarm-${suffix}`;
 const service = `covey-test-service-${suffix}`;
-const engine = makeEngine();
+const engine = createDockerEngine();
 
 let state: string;
 let node: Node;
 let applier: Applier;
-let dns: Awaited<ReturnType<typeof serveNames>>;
+let dns: Awaited<ReturnType<typeof serveContainerDns>>;
 /** The Consul keys below `app/` and `swarm/`, in the order in which they were written. */
 let written: Map<string, unknown>;
 let maintenance: string[];
@@ -55,15 +59,17 @@ beforeAll(async () => {
       service,
     ])
   ).trim();
-  const addresses = addressesOf(await engine.containers(), network);
-  dns = await serveNames({ host: gateway, port: 0 }, (name) => lookUp(name, addresses, undefined));
+  const addresses = containerAddresses(await engine.containers(), network);
+  dns = await serveContainerDns({ host: gateway, port: 0 }, (name) =>
+    resolveContainerName(name, addresses, undefined),
+  );
   applier = createApplier({
     node: 'n1',
     caddy: node.caddy,
     haproxy: node.haproxy,
     settings: { internalCa: true },
     haproxySettings: { ...haproxyDefaults, nameserver: `${gateway}:${dns.port}` },
-    goodParts: goodPartsIn(state, createLogger({ level: 'silent' })),
+    goodParts: createGoodPartsStore(state, createLogger({ level: 'silent' })),
   });
 }, 180_000);
 afterAll(async () => {

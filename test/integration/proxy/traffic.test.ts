@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { makeEngine } from '../../../src/docker/engine.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { createTraffic } from '../../../src/peer/proxies/traffic.ts';
+import { createTrafficCounter } from '../../../src/peer/proxies/traffic.ts';
 import { renderCaddy } from '../../../src/render/caddy.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
 import { type Node, startNode } from './support.ts';
@@ -22,9 +22,9 @@ beforeAll(async () => {
 afterAll(() => node.dispose());
 
 it("counts requests and errors from Caddy's access log, even if the site has its own log", async () => {
-  const engine = makeEngine();
+  const engine = createDockerEngine();
   const container = await engine.container(node.settings.caddyContainer);
-  const traffic = createTraffic({
+  const traffic = createTrafficCounter({
     caddy: () => container,
     engine,
     logger: createLogger({ level: 'silent' }),

@@ -10,7 +10,7 @@ import { readHaproxy } from '../../../src/render/haproxy/definition.ts';
 import { haproxyDefaults } from '../../../src/render/haproxy/settings.ts';
 import type { Scheme } from './direct-visitor.ts';
 import { type Node, startNode } from './support.ts';
-import { type Asked, httpUpstream, type Upstream } from './upstream.ts';
+import { httpUpstream, type Upstream, type UpstreamRequest } from './upstream.ts';
 
 const signal = AbortSignal.timeout(300_000);
 const HOST = 'a.example.com';
@@ -126,7 +126,7 @@ async function seenByApp(scheme: Scheme, from: ClientOptions) {
   const attempt = () => send(scheme, from).catch((error: Error) => error.message);
   await expect.poll(attempt, { timeout: 15_000 }).toMatchObject({ status: 200 });
   const { body, office } = await send(scheme, from);
-  const { headers } = JSON.parse(body) as Asked;
+  const { headers } = JSON.parse(body) as UpstreamRequest;
   return { for: headers['x-forwarded-for'], proto: headers['x-forwarded-proto'], office };
 }
 

@@ -5,13 +5,13 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { viewOf } from '../../../src/cluster/view.ts';
 import type { Applier } from '../../../src/proxy/applier.ts';
-import { serveNames } from '../../../src/proxy/haproxy/dns.ts';
+import { serveContainerDns } from '../../../src/proxy/haproxy/dns.ts';
 import { haproxyDefaults } from '../../../src/render/haproxy/settings.ts';
-import { PROOF } from '../../support/proof.ts';
-import { type Scheme, say, upgrade, type VisitOptions, visitAt } from './direct-visitor.ts';
+import { NODE_SECRET } from '../../support/proof.ts';
+import { type Scheme, sendTcp, upgrade, type VisitOptions, visitAt } from './direct-visitor.ts';
 import { nodeApplier } from './node-applier.ts';
 import { type Node, startNode } from './support.ts';
-import { type Asked, httpUpstream, type Upstream } from './upstream.ts';
+import { httpUpstream, type Upstream, type UpstreamRequest } from './upstream.ts';
 
 const signal = AbortSignal.timeout(900_000);
 /** n2 is the app's master, and n1 forwards requests to it. */
@@ -20,7 +20,7 @@ type Name = (typeof both)[number];
 
 let web: Upstream;
 let git: Server;
-let dns: Awaited<ReturnType<typeof serveNames>>;
+let dns: Awaited<ReturnType<typeof serveContainerDns>>;
 let state: string;
 /** The address of this machine as containers see it, which is the client's address. */
 let clientAddress: string;
@@ -38,13 +38,13 @@ beforeAll(async () => {
   // This server echoes the first data that it receives.
   git = createServer((socket) => socket.once('data', (data) => socket.end(data))).listen(0, '0.0.0.0');
   state = await mkdtemp(join(tmpdir(), 'covey-two-nodes-'));
-  dns = await serveNames({ host: clientAddress, port: 0 }, (name) =>
+  dns = await serveContainerDns({ host: clientAddress, port: 0 }, (name) =>
     name === 'foo_git_1' ? [clientAddress] : 'none',
   );
   addresses = { n1: nodes.n1.address, n2: nodes.n2.address };
   const applier = (node: Name) =>
     nodeApplier(node, nodes[node], state, {
-      haproxySettings: { ...haproxyDefaults, nameserver: `${clientAddress}:${dns.port}`, proof: PROOF },
+      haproxySettings: { ...haproxyDefaults, nameserver: `${clientAddress}:${dns.port}`, proof: NODE_SECRET },
     });
   appliers = { n1: applier('n1'), n2: applier('n2') };
   records = new Map([['foo', record('foo')]]);
@@ -113,10 +113,12 @@ const visit = (node: Name, scheme: Scheme, host: string, options?: VisitOptions)
  * Returns the request that the upstream received. Retries first, because Caddy issues certificates
  * in the background.
  */
-async function upstreamRequest(...[node, scheme, host, more]: Parameters<typeof visit>): Promise<Asked> {
+async function upstreamRequest(
+  ...[node, scheme, host, more]: Parameters<typeof visit>
+): Promise<UpstreamRequest> {
   const attempt = () => visit(node, scheme, host, more).catch((error: Error) => error.message);
   await expect.poll(attempt, { timeout: 15_000 }).toMatchObject({ status: 200 });
-  return JSON.parse((await visit(node, scheme, host, more)).body) as Asked;
+  return JSON.parse((await visit(node, scheme, host, more)).body) as UpstreamRequest;
 }
 
 describe.each(both)("the client's address reaches the app through %s", (node) => {
@@ -174,13 +176,13 @@ describe.each(both)("the client's address reaches the app through %s", (node) =>
     expect(await open.get('/before')).toContain('/before');
     await apply();
     await expect
-      .poll(() => say(addresses[node], 2222, 'hello'), { timeout: 15_000 })
+      .poll(() => sendTcp(addresses[node], 2222, 'hello'), { timeout: 15_000 })
       .toMatch(new RegExp(`^PROXY TCP4 ${clientAddress.replaceAll('.', '\\.')} `));
     // The change has not closed the existing connection.
     expect(await open.get('/after')).toContain('/after');
     open.close();
     expect(
-      await say(addresses[node], 80, 'PROXY TCP4 203.0.113.9 192.0.2.1 5 80\r\nGET / HTTP/1.0\r\n\r\n'),
+      await sendTcp(addresses[node], 80, 'PROXY TCP4 203.0.113.9 192.0.2.1 5 80\r\nGET / HTTP/1.0\r\n\r\n'),
     ).toMatch(/^HTTP\/1\.[01] 400 /);
     records.set('foo', record('foo'));
     await apply();
@@ -193,7 +195,7 @@ it.each([1080, 1443])(
     await upstreamRequest('n2', 'http', 'a.example.com');
     const claim = 'PROXY TCP4 203.0.113.9 192.0.2.1 5 80\r\n';
     const request = 'GET / HTTP/1.1\r\nHost: a.example.com\r\n\r\n';
-    expect(await say(addresses.n2, port, `${claim}${request}`)).toBe('');
+    expect(await sendTcp(addresses.n2, port, `${claim}${request}`)).toBe('');
   },
 );
 

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { createServer as createHttp, type Server as HttpServer } from 'node:http';
 import { createServer as createHttps } from 'node:https';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
-import { gateway } from '../../support/gateway.ts';
+import { dockerGateway } from '../../support/gateway.ts';
 
 /** A server that containers can reach at `address`. */
 export interface Upstream {
@@ -11,7 +11,7 @@ export interface Upstream {
 }
 
 /** The request that an HTTP upstream received, as reported in its response. */
-export interface Asked {
+export interface UpstreamRequest {
   by: string;
   method: string;
   url: string;
@@ -67,7 +67,7 @@ export async function fastcgiUpstream(): Promise<Upstream> {
 /** Makes the server listen on a free port, and returns its address as containers see it. */
 export async function listening(server: ReturnType<typeof createServer>): Promise<Upstream> {
   await new Promise<void>((resolve) => server.listen(0, '0.0.0.0', resolve));
-  const host = await gateway();
+  const host = await dockerGateway();
   return {
     address: `${host}:${(server.address() as AddressInfo).port}`,
     close: () => server.close(),

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ask, host, location, serve, status, useCaddy, visit } from './v1-site.ts';
+import { host, location, serve, status, upstreamRequest, useCaddy, visit } from './v1-site.ts';
 
 useCaddy();
 
@@ -25,7 +25,7 @@ describe('the version 1 directive proxy', () => {
       'x-more': 'some',
       'x-changed': 'abc',
     };
-    const received = await ask('/a/b?q=1', headers);
+    const received = await upstreamRequest('/a/b?q=1', headers);
     expect(received).toMatchObject({ by: 'one', method: 'GET', url: '/a/b?q=1' });
     expect(received.headers).toMatchObject({
       host,
@@ -47,19 +47,19 @@ describe('the version 1 directive proxy', () => {
 
   it('selects the longest matching path regardless of order, and honors `except`', async () => {
     await serve('proxy / ONE', 'proxy /api TWO {', 'except /v1 /v2/', '}');
-    expect((await ask('/')).by).toBe('one');
-    expect((await ask('/api/x')).by).toBe('two');
-    expect((await ask('/API/x')).by).toBe('two');
-    expect((await ask('/apix')).by).toBe('two');
-    expect((await ask('/api/v1/x')).by).toBe('one');
-    expect((await ask('/api/v2')).by).toBe('two');
+    expect((await upstreamRequest('/')).by).toBe('one');
+    expect((await upstreamRequest('/api/x')).by).toBe('two');
+    expect((await upstreamRequest('/API/x')).by).toBe('two');
+    expect((await upstreamRequest('/apix')).by).toBe('two');
+    expect((await upstreamRequest('/api/v1/x')).by).toBe('one');
+    expect((await upstreamRequest('/api/v2')).by).toBe('two');
   });
 
   it("rewrites the path with `without` and with a path in the upstream's URL", async () => {
     await serve('proxy /api http://ONE/base/ {', 'without /api', '}', 'proxy /plain http://ONE/other');
-    expect((await ask('/api/x?y=1')).url).toBe('/base/x?y=1');
-    expect((await ask('/api')).url).toBe('/base/');
-    expect((await ask('/plain/x')).url).toBe('/other/plain/x');
+    expect((await upstreamRequest('/api/x?y=1')).url).toBe('/base/x?y=1');
+    expect((await upstreamRequest('/api')).url).toBe('/base/');
+    expect((await upstreamRequest('/plain/x')).url).toBe('/other/plain/x');
     expect(await status('/else')).toBe(404);
   });
 
@@ -68,7 +68,7 @@ describe('the version 1 directive proxy', () => {
     async (policy) => {
       await serve('proxy / ONE TWO {', `policy ${policy}`, '}');
       const received = await Promise.all(
-        Array.from({ length: 40 }, (_, i) => ask('/same', { 'x-key': `${i}` })),
+        Array.from({ length: 40 }, (_, i) => upstreamRequest('/same', { 'x-key': `${i}` })),
       );
       const found = new Set(received.map(({ by }) => by));
       expect(found.size).toBe(policy === 'ip_hash' || policy === 'uri_hash' ? 1 : 2);
@@ -85,7 +85,7 @@ describe('the version 1 directive proxy', () => {
     ];
     const others = ['keepalive 5', 'timeout 2s', 'fallback_delay 300ms'];
     await serve('proxy / 127.0.0.1:1 {', 'upstream TWO', 'policy first', ...limits, ...others, '}');
-    expect((await ask('/')).by).toBe('two');
+    expect((await upstreamRequest('/')).by).toBe('two');
     await serve('proxy / 127.0.0.1:1 TWO {', 'policy first', 'keepalive 0', '}');
     expect(await status('/')).toBe(502);
   });
@@ -100,7 +100,7 @@ describe('the version 1 directive proxy', () => {
       'health_check_contains two',
       '}',
     );
-    await expect.poll(async () => (await ask('/')).by, { timeout: 10_000 }).toBe('two');
+    await expect.poll(async () => (await upstreamRequest('/')).by, { timeout: 10_000 }).toBe('two');
   });
 });
 
@@ -176,16 +176,16 @@ describe('the version 1 directive rewrite', () => {
       'to index.php?from={path}',
       '}',
     );
-    const received = await ask('/user/12/name?k=v');
+    const received = await upstreamRequest('/user/12/name?k=v');
     expect(received.url).toBe('/show?id=12&what=name&k=v');
     expect(received.headers['x-asked']).toBe('/user/12/name?k=v');
-    expect((await ask('/r/a/b?c')).url).toBe('/regexp/a/b?c');
-    expect((await ask('/blog/post-7.html')).url).toBe('/posts/7');
-    expect((await ask('/blog/post-7')).url).toBe('/posts/7');
-    expect((await ask('/blog/post-7.jpg')).url).toBe('/blog/post-7.jpg');
-    expect((await ask('/blog/deep/post-9')).url).toBe('/deep/9');
-    expect((await ask('/if/a', { 'x-mode': 'ax' })).url).toBe('/index.php?from=%2Fif%2Fa');
-    expect((await ask('/if/a', { 'x-mode': 'b' })).url).toBe('/if/a');
+    expect((await upstreamRequest('/r/a/b?c')).url).toBe('/regexp/a/b?c');
+    expect((await upstreamRequest('/blog/post-7.html')).url).toBe('/posts/7');
+    expect((await upstreamRequest('/blog/post-7')).url).toBe('/posts/7');
+    expect((await upstreamRequest('/blog/post-7.jpg')).url).toBe('/blog/post-7.jpg');
+    expect((await upstreamRequest('/blog/deep/post-9')).url).toBe('/deep/9');
+    expect((await upstreamRequest('/if/a', { 'x-mode': 'ax' })).url).toBe('/index.php?from=%2Fif%2Fa');
+    expect((await upstreamRequest('/if/a', { 'x-mode': 'b' })).url).toBe('/if/a');
   });
 
   it('tries files in order, and falls back to the last target', async () => {
@@ -204,7 +204,7 @@ describe('the version 1 directive rewrite', () => {
 
   it('can be negated with `not`', async () => {
     await serve('rewrite not ^/keep /other', 'proxy / ONE');
-    expect((await ask('/keep/x')).url).toBe('/keep/x');
-    expect((await ask('/x')).url).toBe('/other');
+    expect((await upstreamRequest('/keep/x')).url).toBe('/keep/x');
+    expect((await upstreamRequest('/x')).url).toBe('/other');
   });
 });

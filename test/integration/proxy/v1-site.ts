@@ -4,7 +4,7 @@ import { afterAll, beforeAll } from 'vitest';
 import { renderCaddy } from '../../../src/render/caddy.ts';
 import { renderHaproxy } from '../../../src/render/haproxy/config.ts';
 import { type Node, startNode } from './support.ts';
-import { type Asked, fastcgiUpstream, httpUpstream, type Upstream } from './upstream.ts';
+import { fastcgiUpstream, httpUpstream, type Upstream, type UpstreamRequest } from './upstream.ts';
 
 const signal = AbortSignal.timeout(900_000);
 export const host = 'a.example.com';
@@ -43,8 +43,8 @@ export const serve = (...lines: string[]) => load(`# caddy v1\nhttp://${host} {\
 export const visit = (url = '/', headers: Record<string, string> = {}, method = 'GET') =>
   node.visit(host, url, method, headers);
 
-export const ask = async (url?: string, headers?: Record<string, string>) =>
-  JSON.parse((await visit(url, headers)).body) as Asked;
+export const upstreamRequest = async (url?: string, headers?: Record<string, string>) =>
+  JSON.parse((await visit(url, headers)).body) as UpstreamRequest;
 
 export const params = async (url: string) => JSON.parse((await visit(url)).body) as Record<string, string>;
 export const status = async (url: string) => (await visit(url)).status;

@@ -1,6 +1,17 @@
 import { describe, expect, it } from 'vitest';
-import type { Asked } from './upstream.ts';
-import { ask, basic, host, load, node, params, serve, status, useCaddy, visit } from './v1-site.ts';
+import type { UpstreamRequest } from './upstream.ts';
+import {
+  basic,
+  host,
+  load,
+  node,
+  params,
+  serve,
+  status,
+  upstreamRequest,
+  useCaddy,
+  visit,
+} from './v1-site.ts';
 
 useCaddy();
 
@@ -57,7 +68,7 @@ describe('the version 1 directive fastcgi', () => {
   it('sends every request below its path to an upstream without the php preset', async () => {
     await serve('fastcgi /app PHP', 'proxy / ONE {', 'except /app', '}');
     expect(await params('/app/x')).toMatchObject({ PATH_INFO: '/app/x' });
-    expect((await ask('/x')).by).toBe('one');
+    expect((await upstreamRequest('/x')).by).toBe('one');
   });
 });
 
@@ -79,7 +90,7 @@ describe('the version 1 directive basicauth', () => {
     expect(denied.status).toBe(401);
     expect(denied.headers['www-authenticate']).toBe('Basic realm="Restricted"');
     expect((await visit('/members/x')).headers['www-authenticate']).toBe('Basic realm="Members only"');
-    expect((await ask('/admin', basic('joe', 'pass word'))).headers['x-user']).toBe('joe');
+    expect((await upstreamRequest('/admin', basic('joe', 'pass word'))).headers['x-user']).toBe('joe');
     expect((await visit('/admin', basic('joe', 'wrong'))).status).toBe(401);
     expect((await visit('/admin', basic('ann', 'secret'))).status).toBe(401);
     expect((await visit('/admin/members', basic('joe', 'pass word'))).status).toBe(200);
@@ -173,11 +184,11 @@ describe('the version 1 directives status, internal and errors', () => {
     expect([file.status, file.body]).toEqual([200, 'secret']);
     expect(file.headers).toMatchObject({ 'content-type': 'application/pdf', 'x-own': '1' });
     expect(file.headers).not.toHaveProperty('x-accel-redirect');
-    expect(await ask('/app?x-accel-redirect=/hidden/x')).toMatchObject({
+    expect(await upstreamRequest('/app?x-accel-redirect=/hidden/x')).toMatchObject({
       by: 'two',
       url: expect.stringMatching(/^\/hidden\/x/),
     });
-    expect((await ask('/app')).by).toBe('one');
+    expect((await upstreamRequest('/app')).by).toBe('one');
   });
 });
 
@@ -215,13 +226,13 @@ http://${host} {
   errors stderr
   proxy / ONE
 }`);
-    expect((await ask('/shop/x?y')).url).toBe('/x?y');
-    expect((await ask('/x')).url).toBe('/x');
+    expect((await upstreamRequest('/shop/x?y')).url).toBe('/x?y');
+    expect((await upstreamRequest('/x')).url).toBe('/x');
     // Caddy issues the certificate in the background.
     const overTls = async () => {
       const open = await node.open(host);
       const body = await open.get('/tls').finally(() => open.close());
-      return JSON.parse(body) as Asked;
+      return JSON.parse(body) as UpstreamRequest;
     };
     const response = () => overTls().catch(() => undefined); // The certificate is not ready yet.
     await expect

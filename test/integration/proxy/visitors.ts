@@ -2,14 +2,14 @@ import { request } from 'node:http';
 import { request as requestTls } from 'node:https';
 import { connect, TLSSocket } from 'node:tls';
 
-export interface Visited {
+export interface HttpResponse {
   status: number;
   headers: Record<string, string | string[] | undefined>;
   body: string;
 }
 
 /** A response over verified TLS, with the serial number of the server's certificate. */
-export interface Trusted extends Pick<Visited, 'status' | 'body'> {
+export interface TlsResponse extends Pick<HttpResponse, 'status' | 'body'> {
   serial: string;
 }
 
@@ -23,7 +23,7 @@ export function get(
     headers = {},
     body = '',
   }: { host: string; url: string; method: string; headers?: Record<string, string>; body?: string },
-): Promise<Visited> {
+): Promise<HttpResponse> {
   return new Promise((resolve, reject) => {
     const outgoing = request(
       {
@@ -98,7 +98,12 @@ export function openTls(
  * Sends a request over TLS. Rejects if the certificate does not chain to one of the roots in `ca`,
  * or does not match the host.
  */
-export function visitTls(port: number, host: string, ca: readonly string[], path = '/'): Promise<Trusted> {
+export function visitTls(
+  port: number,
+  host: string,
+  ca: readonly string[],
+  path = '/',
+): Promise<TlsResponse> {
   return new Promise((resolve, reject) => {
     const outgoing = requestTls(
       {

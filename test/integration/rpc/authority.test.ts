@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { pinOf } from '../../../src/access/token.ts';
-import { authorityOf } from '../../../src/rpc/authority.ts';
+import { caPinOf } from '../../../src/access/token.ts';
+import { fetchPinnedCa } from '../../../src/rpc/authority.ts';
 import { clusterMethods } from '../../../src/rpc/proto.ts';
 import { alice, apps, cleanup, node1, start, useCertificates } from '../peer/server-clients.ts';
 import { createCertificates, startServer } from '../peer/support.ts';
-import { createPeople, holder, startWithToken } from './tokens.ts';
+import { connectWithToken, createTestUsers, startWithToken } from './tokens.ts';
 
 useCertificates();
 
@@ -13,7 +13,7 @@ const targetAt = (port: number) => ({ host: '127.0.0.1', port });
 describe('the CA certificate of a cluster', () => {
   test.each(['with tokens', 'without any'])('can be fetched by its pin from a peer %s', async (kind) => {
     const { port } = kind === 'without any' ? await start({}) : await startWithToken({});
-    expect((await authorityOf(targetAt(port), pinOf(node1.ca))).trim()).toBe(node1.ca.trim());
+    expect((await fetchPinnedCa(targetAt(port), caPinOf(node1.ca))).trim()).toBe(node1.ca.trim());
   });
 
   test('is not accepted from a server of another cluster', async () => {
@@ -22,13 +22,13 @@ describe('the CA certificate of a cluster', () => {
     const other = await others.of('node1');
     const { port, stop } = await startServer(other, {});
     cleanup.add(() => stop(0));
-    await expect(authorityOf(targetAt(port), pinOf(node1.ca))).rejects.toMatchObject({
+    await expect(fetchPinnedCa(targetAt(port), caPinOf(node1.ca))).rejects.toMatchObject({
       code: 'unavailable',
       message: `127.0.0.1:${port} is not a node of the cluster that issued the token.`,
     });
     // A client that already has the right CA does not send its token to that server either.
-    const token = createPeople().tokenFor({ name: 'bob', role: 'viewer' });
-    await expect(holder(port, token).call(clusterMethods.Apps, {})).rejects.toMatchObject({
+    const token = createTestUsers().tokenFor({ name: 'bob', role: 'viewer' });
+    await expect(connectWithToken(port, token).call(clusterMethods.Apps, {})).rejects.toMatchObject({
       code: 'unavailable',
       message: expect.stringContaining('self-signed certificate'),
     });
@@ -37,18 +37,18 @@ describe('the CA certificate of a cluster', () => {
   test('cannot be fetched if nothing listens at the address', async () => {
     const { port, stop } = await startServer(node1, {});
     await stop(0);
-    await expect(authorityOf(targetAt(port), pinOf(node1.ca))).rejects.toMatchObject({
+    await expect(fetchPinnedCa(targetAt(port), caPinOf(node1.ca))).rejects.toMatchObject({
       code: 'unavailable',
       message: expect.stringContaining(`Cannot connect to 127.0.0.1:${port}: `),
     });
   });
 
   test("does not let an operator's certificate act as a peer", async () => {
-    const people = createPeople();
+    const people = createTestUsers();
     const token = people.tokenFor({ name: 'bob', role: 'viewer' });
     const { port, stop } = await startServer(alice, { Cluster: { Apps: apps } }, people.admission);
     cleanup.add(() => stop(0));
-    await expect(holder(port, token).call(clusterMethods.Apps, {})).rejects.toThrow(
+    await expect(connectWithToken(port, token).call(clusterMethods.Apps, {})).rejects.toThrow(
       /unsuitable certificate purpose|is not a node certificate/,
     );
   });
@@ -56,8 +56,8 @@ describe('the CA certificate of a cluster', () => {
 
 test('a client with a token gets a clear error from a peer that does not accept tokens', async () => {
   const { port } = await start({ Cluster: { Apps: apps } });
-  const token = createPeople().tokenFor({ name: 'bob', role: 'viewer' });
-  await expect(holder(port, token).call(clusterMethods.Apps, {})).rejects.toMatchObject({
+  const token = createTestUsers().tokenFor({ name: 'bob', role: 'viewer' });
+  await expect(connectWithToken(port, token).call(clusterMethods.Apps, {})).rejects.toMatchObject({
     // Another peer may accept it, for example during an upgrade.
     code: 'unavailable',
     message: `127.0.0.1:${port} does not accept tokens.`,

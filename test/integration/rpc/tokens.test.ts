@@ -5,8 +5,8 @@ import { Server } from '@grpc/grpc-js';
 import { describe, expect, test, vi } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import type { Logger } from '../../../src/lib/logger.ts';
-import { guard } from '../../../src/rpc/gate.ts';
-import type { CallContext, Recognise } from '../../../src/rpc/handler.ts';
+import { installAuthGate } from '../../../src/rpc/gate.ts';
+import type { AuthenticateCaller, CallContext } from '../../../src/rpc/handler.ts';
 import { clusterMethods, healthMethods, peerMethods } from '../../../src/rpc/proto.ts';
 import {
   alice,
@@ -20,7 +20,13 @@ import {
   useCertificates,
 } from '../peer/server-clients.ts';
 import { createCertificates } from '../peer/support.ts';
-import { answerOf, createPeople, holder, rawSession, startWithToken } from './tokens.ts';
+import {
+  connectWithToken,
+  createTestUsers,
+  rawSession,
+  responseHeadersOf,
+  startWithToken,
+} from './tokens.ts';
 
 useCertificates();
 
@@ -39,7 +45,7 @@ async function* endless(_: unknown, { signal, caller }: CallContext) {
 describe('a token', () => {
   test("authenticates gRPC calls as its user, with that user's role", async () => {
     const { port, token } = await startWithToken({ Cluster: { Apps: apps }, Peer: { Hello: hello } });
-    const connection = holder(port, token);
+    const connection = connectWithToken(port, token);
     expect((await connection.call(clusterMethods.Apps, {})).apps).toMatchObject([{ name: 'bob' }]);
     expect(await connection.call(healthMethods.Check, { service: '' })).toEqual({ status: 'SERVING' });
     await expect(connection.call(peerMethods.Hello, {})).rejects.toMatchObject({
@@ -59,7 +65,7 @@ describe('a token', () => {
         },
       },
     });
-    const connection = holder(port, token);
+    const connection = connectWithToken(port, token);
     expect(await Array.fromAsync(connection.stream(clusterMethods.Watch, {}))).toMatchObject([
       { app: 'bob' },
     ]);
@@ -75,49 +81,53 @@ describe('a token', () => {
     const both = client(port, { ...alice, token } as typeof alice);
     expect((await both.call(clusterMethods.Apps, {})).apps).toMatchObject([{ name: 'bob' }]);
     const session = await rawSession(port, keys(alice));
-    expect(await answerOf(session, APPS, bearerHeader('wrong'))).toMatchObject(REJECTED);
-    expect(await answerOf(session, APPS, { authorization: 'Basic YTpi' })).toMatchObject(ACCEPTED);
+    expect(await responseHeadersOf(session, APPS, bearerHeader('wrong'))).toMatchObject(REJECTED);
+    expect(await responseHeadersOf(session, APPS, { authorization: 'Basic YTpi' })).toMatchObject(ACCEPTED);
   });
 
   test('is required for each call, even after a valid call on the same connection', async () => {
     const { port, token } = await startWithToken({ Cluster: { Apps: apps } });
     const session = await rawSession(port);
-    expect(await answerOf(session, APPS, bearerHeader(token))).toMatchObject(ACCEPTED);
-    expect(await answerOf(session, '/grpc.health.v1.Health/Check')).toMatchObject(REJECTED);
-    expect(await answerOf(session, APPS, { 'covey-visit': '1' })).toMatchObject(REJECTED);
+    expect(await responseHeadersOf(session, APPS, bearerHeader(token))).toMatchObject(ACCEPTED);
+    expect(await responseHeadersOf(session, '/grpc.health.v1.Health/Check')).toMatchObject(REJECTED);
+    expect(await responseHeadersOf(session, APPS, { 'covey-visit': '1' })).toMatchObject(REJECTED);
   });
 
   test.each([
     ['truncated', (token: string) => token.slice(0, -1)],
-    ['unknown', () => createPeople().tokenFor({ name: 'eve', role: 'admin' })],
+    ['unknown', () => createTestUsers().tokenFor({ name: 'eve', role: 'admin' })],
     ['empty', () => ''],
   ])('that is %s is rejected', async (_, makeToken) => {
     const { port, token } = await startWithToken({ Cluster: { Apps: apps } });
-    await expect(holder(port, makeToken(token)).call(clusterMethods.Apps, {})).rejects.toMatchObject({
+    await expect(
+      connectWithToken(port, makeToken(token)).call(clusterMethods.Apps, {}),
+    ).rejects.toMatchObject({
       code: 'denied',
       message:
         'Authentication failed: the request has neither a certificate of the cluster nor a valid token.',
       hint: expect.stringContaining('covey login'),
     });
-    const stream = holder(port, makeToken(token)).stream(clusterMethods.Watch, {});
+    const stream = connectWithToken(port, makeToken(token)).stream(clusterMethods.Watch, {});
     await expect(stream.next()).rejects.toMatchObject({ code: 'denied' });
     const silent = async function* (ended: AbortSignal) {
       await once(ended, 'abort');
       yield {};
     };
-    const both = holder(port, makeToken(token)).exchange(clusterMethods.Exec, silent);
+    const both = connectWithToken(port, makeToken(token)).exchange(clusterMethods.Exec, silent);
     await expect(both.next()).rejects.toMatchObject({ code: 'denied' });
   });
 
   test('is ignored while the cluster has no tokens, and a certificate is then required', async () => {
-    const people = createPeople();
+    const people = createTestUsers();
     const { port } = await start({ Cluster: { Apps: apps } }, people.admission);
     const bare = connectTls({ port, host: '127.0.0.1', ca: node1.ca, ALPNProtocols: ['h2'] }).resume();
     await expect(once(bare, 'close')).rejects.toThrow(/certificate required/i);
     const session = await rawSession(port, keys(alice));
-    expect(await answerOf(session, APPS, bearerHeader('whatever'))).toMatchObject(ACCEPTED);
+    expect(await responseHeadersOf(session, APPS, bearerHeader('whatever'))).toMatchObject(ACCEPTED);
     const token = people.tokenFor({ name: 'bob', role: 'viewer' });
-    expect((await holder(port, token).call(clusterMethods.Apps, {})).apps).toMatchObject([{ name: 'bob' }]);
+    expect((await connectWithToken(port, token).call(clusterMethods.Apps, {})).apps).toMatchObject([
+      { name: 'bob' },
+    ]);
   });
 });
 
@@ -136,7 +146,7 @@ describe('an unauthenticated client', () => {
     const responses = new Map<string, string[]>();
     for (const path of paths) {
       for (const headers of [{}, bearerHeader('wrong'), { 'content-type': 'text/html' }]) {
-        const { date: _, ...response } = await answerOf(session, path, headers);
+        const { date: _, ...response } = await responseHeadersOf(session, path, headers);
         expect(response).toMatchObject(REJECTED);
         responses.set(JSON.stringify(response), [...(responses.get(JSON.stringify(response)) ?? []), path]);
       }
@@ -171,7 +181,7 @@ describe('an unauthenticated client', () => {
     expect(onRawProtocol).not.toHaveBeenCalled();
     const session = await rawSession(port, { session: await ticket });
     expect((session.socket as TLSSocket).isSessionReused()).toBe(true);
-    expect(await answerOf(session, '/grpc.health.v1.Health/Check')).toMatchObject(REJECTED);
+    expect(await responseHeadersOf(session, '/grpc.health.v1.Health/Check')).toMatchObject(REJECTED);
   });
 
   test('is disconnected if its certificate is from another CA, even with a valid token', async () => {
@@ -186,24 +196,27 @@ describe('an unauthenticated client', () => {
   test('is disconnected after the timeout, unlike one that has sent a valid token', async () => {
     const { port, token } = await startWithToken({ Cluster: { Apps: apps } }, { limits: { timeoutMs: 500 } });
     const [authenticated, silent] = [await rawSession(port), await rawSession(port)];
-    expect(await answerOf(authenticated, APPS, bearerHeader(token))).toMatchObject(ACCEPTED);
+    expect(await responseHeadersOf(authenticated, APPS, bearerHeader(token))).toMatchObject(ACCEPTED);
     const later = await rawSession(port);
     await Promise.all([once(silent, 'close'), once(later, 'close')]);
-    expect(await answerOf(authenticated, APPS, bearerHeader(token))).toMatchObject(ACCEPTED);
+    expect(await responseHeadersOf(authenticated, APPS, bearerHeader(token))).toMatchObject(ACCEPTED);
   });
 
   test('is disconnected if it is the oldest and there are too many', async () => {
-    const { port, token } = await startWithToken({ Cluster: { Apps: apps } }, { limits: { maxConnections: 2 } });
+    const { port, token } = await startWithToken(
+      { Cluster: { Apps: apps } },
+      { limits: { maxConnections: 2 } },
+    );
     const [first, second] = [await rawSession(port), await rawSession(port)];
     const closed = once(first, 'close');
     const third = await rawSession(port);
     await closed;
     for (const each of [second, third])
-      expect(await answerOf(each, APPS, bearerHeader(token))).toMatchObject(ACCEPTED);
+      expect(await responseHeadersOf(each, APPS, bearerHeader(token))).toMatchObject(ACCEPTED);
     // Authenticated connections no longer use up the limit.
     const more = [await rawSession(port), await rawSession(port)];
     for (const each of [second, third, ...more])
-      expect(await answerOf(each, APPS, bearerHeader(token))).toMatchObject(ACCEPTED);
+      expect(await responseHeadersOf(each, APPS, bearerHeader(token))).toMatchObject(ACCEPTED);
   });
 
   test('does not crash the peer by resetting its calls immediately', async () => {
@@ -222,7 +235,9 @@ describe('an unauthenticated client', () => {
     const pong = frame(6, 1, 0, [1, 2, 3, 4, 5, 6, 7, 8]);
     let read = Buffer.alloc(0);
     while (!read.includes(pong)) read = Buffer.concat([read, ...(await once(socket, 'data'))]);
-    expect(await answerOf(await rawSession(port), APPS, bearerHeader(token))).toMatchObject(ACCEPTED);
+    expect(await responseHeadersOf(await rawSession(port), APPS, bearerHeader(token))).toMatchObject(
+      ACCEPTED,
+    );
   });
 
   const preface = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
@@ -237,7 +252,9 @@ describe('an unauthenticated client', () => {
     await once(socket, 'secureConnect');
     socket.write(Buffer.from(bytes, 'latin1'));
     await once(socket.resume(), 'close');
-    expect(await answerOf(await rawSession(port), APPS, bearerHeader(token))).toMatchObject(ACCEPTED);
+    expect(await responseHeadersOf(await rawSession(port), APPS, bearerHeader(token))).toMatchObject(
+      ACCEPTED,
+    );
   });
 
   test('is disconnected after five invalid tokens', async () => {
@@ -245,9 +262,11 @@ describe('an unauthenticated client', () => {
     const session = await rawSession(port);
     const closed = once(session, 'close');
     for (let tried = 0; tried < 5; tried++)
-      expect(await answerOf(session, APPS, bearerHeader(`wrong${tried}`))).toMatchObject(REJECTED);
+      expect(await responseHeadersOf(session, APPS, bearerHeader(`wrong${tried}`))).toMatchObject(REJECTED);
     await closed;
-    expect(await answerOf(await rawSession(port), APPS, bearerHeader(token))).toMatchObject(ACCEPTED);
+    expect(await responseHeadersOf(await rawSession(port), APPS, bearerHeader(token))).toMatchObject(
+      ACCEPTED,
+    );
   });
 
   test('cannot exhaust memory with large headers', async () => {
@@ -256,7 +275,7 @@ describe('an unauthenticated client', () => {
     const session = await rawSession(port, { maxSendHeaderBlockLength: 1_000_000 });
     const rejected = once(session, 'goaway');
     // The failure is checked below.
-    await answerOf(session, APPS, bearerHeader('x'.repeat(200_000))).catch(() => undefined);
+    await responseHeadersOf(session, APPS, bearerHeader('x'.repeat(200_000))).catch(() => undefined);
     // Node.js rejects headers that are larger than 64 KiB.
     expect((await rejected)[0]).toBe(constants.NGHTTP2_COMPRESSION_ERROR);
     expect(recognise).not.toHaveBeenCalled();
@@ -267,9 +286,9 @@ describe('a change of permissions', () => {
   test('immediately cancels the streams and closes the connection of a revoked token, and of no other', async () => {
     const { port, people, token } = await startWithToken({ Cluster: { Watch: endless } });
     const session = await rawSession(port);
-    const health = answerOf(session, '/grpc.health.v1.Health/Watch', bearerHeader(token));
-    const others = holder(port, people.tokenFor({ name: 'carol', role: 'viewer' }));
-    const [stream, other] = [holder(port, token), others].map((each) =>
+    const health = responseHeadersOf(session, '/grpc.health.v1.Health/Watch', bearerHeader(token));
+    const others = connectWithToken(port, people.tokenFor({ name: 'carol', role: 'viewer' }));
+    const [stream, other] = [connectWithToken(port, token), others].map((each) =>
       each.stream(clusterMethods.Watch, {}),
     );
     expect((await stream?.next())?.value).toMatchObject({ app: 'bob' });
@@ -285,12 +304,14 @@ describe('a change of permissions', () => {
     expect(
       await Promise.race([
         next,
-        holder(port, people.tokenFor({ name: 'dave', role: 'viewer' })).call(healthMethods.Check, {
+        connectWithToken(port, people.tokenFor({ name: 'dave', role: 'viewer' })).call(healthMethods.Check, {
           service: '',
         }),
       ]),
     ).toEqual({ status: 'SERVING' });
-    await expect(holder(port, token).call(clusterMethods.Apps, {})).rejects.toMatchObject({ code: 'denied' });
+    await expect(connectWithToken(port, token).call(clusterMethods.Apps, {})).rejects.toMatchObject({
+      code: 'denied',
+    });
     people.revoke('carol');
     await expect(next).rejects.toMatchObject({ code: 'denied' });
   });
@@ -308,16 +329,16 @@ describe('a change of permissions', () => {
   });
 
   test('cancels no stream while the users are temporarily unavailable', async () => {
-    const people = createPeople();
+    const people = createTestUsers();
     const token = people.tokenFor({ name: 'bob', role: 'viewer' });
     let areUsersLoaded = true;
-    const recognise: Recognise = (credentials) => {
+    const recognise: AuthenticateCaller = (credentials) => {
       if (areUsersLoaded) return people.admission.recognise(credentials);
       throw new CoveyError('unavailable', 'Nobody is known yet');
     };
     const handlers = { Cluster: { Watch: endless, Apps: apps } };
     const { port } = await start(handlers, { ...people.admission, recognise });
-    const streams = [holder(port, token), client(port, alice)].map((each) =>
+    const streams = [connectWithToken(port, token), client(port, alice)].map((each) =>
       each.stream(clusterMethods.Watch, {}),
     );
     for (const stream of streams) await stream.next();
@@ -325,8 +346,8 @@ describe('a change of permissions', () => {
     people.revoke('nobody');
     // The error is `unavailable`, so that the client tries another peer.
     const unknown = { code: 'unavailable', message: 'Nobody is known yet' };
-    await expect(holder(port, token).call(clusterMethods.Apps, {})).rejects.toMatchObject(unknown);
-    expect(await answerOf(await rawSession(port), APPS)).toMatchObject(REJECTED);
+    await expect(connectWithToken(port, token).call(clusterMethods.Apps, {})).rejects.toMatchObject(unknown);
+    expect(await responseHeadersOf(await rawSession(port), APPS)).toMatchObject(REJECTED);
     areUsersLoaded = true;
     people.revoke('bob');
     const [bobs, alices] = streams.map((stream) => stream.next());
@@ -337,7 +358,7 @@ describe('a change of permissions', () => {
 
   test("cancels a running call if the caller's role has changed", async () => {
     const { port, people, token } = await startWithToken({ Cluster: { Watch: endless, Apps: apps } });
-    const connection = holder(port, token);
+    const connection = connectWithToken(port, token);
     const stream = connection.stream(clusterMethods.Watch, {});
     await stream.next();
     people.change('bob', { name: 'bob', role: 'monitor' });
@@ -354,12 +375,12 @@ test('repeated rejections of one address are logged only once', async () => {
   const logger = { info: vi.fn(), warn } as unknown as Logger;
   const { port } = await startWithToken({ Cluster: { Apps: apps } }, { logger });
   for (const headers of [{}, bearerHeader('wrong'), {}])
-    await answerOf(await rawSession(port), APPS, headers);
+    await responseHeadersOf(await rawSession(port), APPS, headers);
   const fields = { why: 'The request has no token.', code: 'denied', from: '127.0.0.1' };
   expect(warn.mock.calls).toEqual([[fields, 'Rejected a gRPC call']]);
 });
 
 test('the gate fails at startup if it cannot intercept the streams of grpc-js', () => {
-  const wrong = () => guard(new Server(), { plaintext: false, warn: () => undefined });
+  const wrong = () => installAuthGate(new Server(), { plaintext: false, warn: () => undefined });
   expect(wrong).toThrow('This version of grpc-js is not supported');
 });

@@ -1,13 +1,13 @@
 import { once } from 'node:events';
 import { type ClientHttp2Session, connect as connectHttp2, type IncomingHttpHeaders } from 'node:http2';
-import { hashOf, isSecretOf, makeToken, readToken } from '../../../src/access/token.ts';
+import { hashTokenSecret, makeToken, matchesTokenHash, readToken } from '../../../src/access/token.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { connect } from '../../../src/rpc/connection.ts';
+import { connectToPeer } from '../../../src/rpc/connection.ts';
 import type { Admission, Caller } from '../../../src/rpc/handler.ts';
 import { cleanup, node1, start } from '../peer/server-clients.ts';
 
 /** The users of a test server. A real peer reads them from Consul. */
-export interface People {
+export interface TestUsers {
   admission: Required<Admission>;
   /** Creates a token for the caller, and returns its text. */
   tokenFor(caller: Caller): string;
@@ -17,7 +17,7 @@ export interface People {
   change(name: string, caller: Caller): void;
 }
 
-export function createPeople(ca = node1.ca): People {
+export function createTestUsers(ca = node1.ca): TestUsers {
   const tokens = new Map<string, { hash: string; caller: Caller }>();
   const blocked = new Set<string>();
   let notify: () => void = () => undefined;
@@ -33,8 +33,8 @@ export function createPeople(ca = node1.ca): People {
           throw new CoveyError('denied', `${credentials.certificate.name} is blocked`);
         }
         const { id, secret } = readToken(credentials.token);
-        const { hash, caller } = tokens.get(id) ?? { hash: hashOf('') };
-        if (caller && isSecretOf(secret, hash) && !blocked.has(caller.name)) return caller;
+        const { hash, caller } = tokens.get(id) ?? { hash: hashTokenSecret('') };
+        if (caller && matchesTokenHash(secret, hash) && !blocked.has(caller.name)) return caller;
         throw new CoveyError('denied', `The token ${id} is good no more`);
       },
     },
@@ -57,8 +57,8 @@ export function createPeople(ca = node1.ca): People {
 
 const keysWith = (token: string, ca = node1.ca) => ({ ca, cert: '', key: '', token });
 
-export function holder(port: number, token: string) {
-  const connection = connect({ host: '127.0.0.1', port }, { tls: keysWith(token) });
+export function connectWithToken(port: number, token: string) {
+  const connection = connectToPeer({ host: '127.0.0.1', port }, { tls: keysWith(token) });
   cleanup.add(() => connection.close());
   return connection;
 }
@@ -68,7 +68,7 @@ export async function startWithToken(
   handlers: Parameters<typeof start>[0],
   more: Parameters<typeof start>[1] = {},
 ) {
-  const people = createPeople();
+  const people = createTestUsers();
   const token = people.tokenFor({ name: 'bob', role: 'viewer' });
   const served = await start(handlers, { ...people.admission, ...more });
   return { ...served, people, token };
@@ -84,7 +84,7 @@ export async function rawSession(port: number, keys: object = {}): Promise<Clien
 }
 
 /** Sends a call with an empty request, and returns the response's headers and trailers. */
-export async function answerOf(
+export async function responseHeadersOf(
   session: ClientHttp2Session,
   path: string,
   headers: object = {},

@@ -1,11 +1,11 @@
 import { describe, it } from 'vitest';
-import { beside, built, expectRefused, type Row, useCheckout } from './one-checkout.ts';
+import { expectRejected, type Row, useCheckout, webWithBuild, withTopLevel } from './one-checkout.ts';
 
 useCheckout();
 
 describe('the tenant policy for builds', () => {
   it.each<Row>([
-    ['a context above the repository', built('context: .. # <-'), /context: .* is outside/],
+    ['a context above the repository', webWithBuild('context: .. # <-'), /context: .* is outside/],
     [
       'a context at an absolute path on the node',
       { 'compose.yaml': 'services:\n  web:\n    build: /etc # <-\n' },
@@ -18,42 +18,42 @@ describe('the tenant policy for builds', () => {
     ],
     [
       'a context that is a symlink out of the repository',
-      { ...built('context: out # <-'), out: '->..' },
+      { ...webWithBuild('context: out # <-'), out: '->..' },
       /outside/,
     ],
     [
       'a Dockerfile above the repository',
-      built('context: .', 'dockerfile: ../secret.env # <-'),
+      webWithBuild('context: .', 'dockerfile: ../secret.env # <-'),
       /dockerfile: .*secret.env is outside/,
     ],
     [
       'a Dockerfile that is a symlink out of the repository',
-      { ...built('context: .', 'dockerfile: File # <-'), File: '->../secret.env' },
+      { ...webWithBuild('context: .', 'dockerfile: File # <-'), File: '->../secret.env' },
       /dockerfile: .*File is outside/,
     ],
     [
       'a .dockerignore that is a symlink out of the repository',
-      { ...built('context: . # <-'), '.dockerignore': '->../secret.env' },
+      { ...webWithBuild('context: . # <-'), '.dockerignore': '->../secret.env' },
       /dockerignore/,
     ],
     [
       'an additional context outside the repository',
-      built('context: .', 'additional_contexts: {etc: /etc} # <-'),
+      webWithBuild('context: .', 'additional_contexts: {etc: /etc} # <-'),
       /additional_contexts.etc: \/etc/,
     ],
     [
       'another service as an additional context',
-      built('context: .', 'additional_contexts: {base: "service:web"} # <-'),
+      webWithBuild('context: .', 'additional_contexts: {base: "service:web"} # <-'),
       /service:web is not a directory in the repository.*`target`/,
     ],
-    ['the host network', built('context: .', 'network: host # <-'), /build.network: host/],
-    ['a privileged build', built('context: .', 'privileged: true # <-'), /privileged/],
-    ['an entitlement', built('context: .', 'entitlements: [security.insecure] # <-'), /entitlements/],
-    ["the peer's SSH keys", built('context: .', 'ssh: [default] # <-'), /build.ssh/],
+    ['the host network', webWithBuild('context: .', 'network: host # <-'), /build.network: host/],
+    ['a privileged build', webWithBuild('context: .', 'privileged: true # <-'), /privileged/],
+    ['an entitlement', webWithBuild('context: .', 'entitlements: [security.insecure] # <-'), /entitlements/],
+    ["the peer's SSH keys", webWithBuild('context: .', 'ssh: [default] # <-'), /build.ssh/],
     [
       'an external build secret that names a file on the node',
-      beside(
-        built('context: .', 'secrets: [{source: key, target: /etc/covey/tls/node.key}] # <-'),
+      withTopLevel(
+        webWithBuild('context: .', 'secrets: [{source: key, target: /etc/covey/tls/node.key}] # <-'),
         'secrets: {key: {external: true}}',
       ),
       /build.secrets.source: secret key is not a file in the repository/,
@@ -61,41 +61,46 @@ describe('the tenant policy for builds', () => {
     [
       'an additional context whose name contains "=" and leads to a directory on the node',
       {
-        ...built('context: .', 'additional_contexts: {"x=./in": "."} # <-'),
+        ...webWithBuild('context: .', 'additional_contexts: {"x=./in": "."} # <-'),
         'in=/deploy/x': '->/etc',
       },
       /the name contains "="/,
     ],
     [
       'a cache import from the node',
-      built('context: .', 'cache_from: ["type=local,src=/x"] # <-'),
+      webWithBuild('context: .', 'cache_from: ["type=local,src=/x"] # <-'),
       /cache_from/,
     ],
-    ['a cache export', built('context: .', 'cache_to: ["type=local,dest=/x"] # <-'), /cache_to/],
+    ['a cache export', webWithBuild('context: .', 'cache_to: ["type=local,dest=/x"] # <-'), /cache_to/],
     [
       'the build argument that selects the namespace of cache mounts',
-      built('context: .', 'args: {BUILDKIT_CACHE_MOUNT_NS: x} # <-'),
+      webWithBuild('context: .', 'args: {BUILDKIT_CACHE_MOUNT_NS: x} # <-'),
       /this argument is reserved for covey/,
     ],
     [
       'a custom frontend in the Dockerfile',
-      { ...built('context: .'), Dockerfile: '#syntax=example.com/own # <-\nFROM alpine:3\n' },
+      { ...webWithBuild('context: .'), Dockerfile: '#syntax=example.com/own # <-\nFROM alpine:3\n' },
       /custom frontends are not allowed for tenants \(example.com\/own\)/,
     ],
     [
       'a custom frontend in dockerfile_inline',
-      built('context: .', 'dockerfile_inline: |', '  // syntax=example.com/own # <-', '  FROM alpine:3'),
+      webWithBuild(
+        'context: .',
+        'dockerfile_inline: |',
+        '  // syntax=example.com/own # <-',
+        '  FROM alpine:3',
+      ),
       /custom frontends .*example.com\/own/,
     ],
     [
       "an ADD that downloads a URL from the node's network",
       {
-        ...built('context: .'),
+        ...webWithBuild('context: .'),
         Dockerfile: 'FROM alpine:3\nADD a.txt /\nADD --chmod=644 http://127.0.0.1:8500/v1/kv /kv # <-\n',
       },
       /Dockerfile:3: `ADD` would download http:\/\/127.0.0.1:8500\/v1\/kv from the node's own network/,
     ],
-    ['additional image tags', built('context: .', 'tags: ["postgres:17"] # <-'), /tags/],
+    ['additional image tags', webWithBuild('context: .', 'tags: ["postgres:17"] # <-'), /tags/],
     [
       'a built image with the name of a public image',
       {
@@ -104,5 +109,5 @@ describe('the tenant policy for builds', () => {
       },
       /postgres:17 would tag the built image/,
     ],
-  ])('rejects %s', (_, files, message, options) => expectRefused(files, message, options));
+  ])('rejects %s', (_, files, message, options) => expectRejected(files, message, options));
 });

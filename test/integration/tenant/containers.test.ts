@@ -1,5 +1,5 @@
 import { describe, it } from 'vitest';
-import { beside, expectRefused, type Row, useCheckout, web } from './one-checkout.ts';
+import { expectRejected, type Row, useCheckout, web, withTopLevel } from './one-checkout.ts';
 
 useCheckout();
 
@@ -54,7 +54,7 @@ describe('the tenant policy for container privileges', () => {
     ['a real-time priority', web('ulimits: {rtprio: 99} # <-'), /ulimits.rtprio/],
     ['an unlimited number of processes', web('pids_limit: -1 # <-'), /pids_limit: -1 is out of range/],
     ['an additional group of the node', web('group_add: [docker] # <-'), /group_add: docker/],
-  ])('rejects %s', (_, files, message, options) => expectRefused(files, message, options));
+  ])('rejects %s', (_, files, message, options) => expectRejected(files, message, options));
 });
 
 describe('the tenant policy for mounts', () => {
@@ -66,7 +66,7 @@ describe('the tenant policy for mounts', () => {
     ],
     [
       'a bind mount of a host directory',
-      beside(web('volumes:', '  - data:/data', '  - /etc:/host:ro # <-'), 'volumes: {data: }'),
+      withTopLevel(web('volumes:', '  - data:/data', '  - /etc:/host:ro # <-'), 'volumes: {data: }'),
       /host path \/etc is not allowed/,
     ],
     [
@@ -101,7 +101,7 @@ describe('the tenant policy for mounts', () => {
     ],
     [
       'a volume that binds a host directory',
-      beside(
+      withTopLevel(
         web('volumes: ["data:/data"]'),
         'volumes:',
         '  data:',
@@ -111,7 +111,7 @@ describe('the tenant policy for mounts', () => {
     ],
     [
       'an NFS volume',
-      beside(
+      withTopLevel(
         web('volumes: ["data:/data"]'),
         'volumes:',
         '  data:',
@@ -121,32 +121,36 @@ describe('the tenant policy for mounts', () => {
     ],
     [
       'another volume driver',
-      beside(web('volumes: ["data:/data"]'), 'volumes:', '  data: {driver: sshfs} # <-'),
+      withTopLevel(web('volumes: ["data:/data"]'), 'volumes:', '  data: {driver: sshfs} # <-'),
       /driver: sshfs is not allowed.*local or anybox/,
     ],
     [
       "another app's volume, declared as external",
-      beside(web('volumes: ["data:/data"]'), 'volumes:', '  data: {external: true, name: shop_data} # <-'),
+      withTopLevel(
+        web('volumes: ["data:/data"]'),
+        'volumes:',
+        '  data: {external: true, name: shop_data} # <-',
+      ),
       /volume data: external/,
     ],
     [
       "another app's volume, selected by name",
-      beside(web('volumes: ["data:/data"]'), 'volumes:', '  data: {name: shop_data} # <-'),
+      withTopLevel(web('volumes: ["data:/data"]'), 'volumes:', '  data: {name: shop_data} # <-'),
       /the name shop_data/,
     ],
     [
       'a secret from a file on the node',
-      beside(web('secrets: [key]'), 'secrets:', '  key: {file: /etc/covey/node.key} # <-'),
+      withTopLevel(web('secrets: [key]'), 'secrets:', '  key: {file: /etc/covey/node.key} # <-'),
       /secret key: file: \/etc\/covey\/node.key is outside/,
     ],
     [
       'a config from a file above the repository',
-      beside(web('configs: [key]'), 'configs:', '  key: {file: ../secret.env} # <-'),
+      withTopLevel(web('configs: [key]'), 'configs:', '  key: {file: ../secret.env} # <-'),
       /config key: file: .* is outside/,
     ],
     [
       "a secret from the peer's environment",
-      beside(web('secrets: [key]'), 'secrets:', '  key: {environment: HOME} # <-'),
+      withTopLevel(web('secrets: [key]'), 'secrets:', '  key: {environment: HOME} # <-'),
       /secret key: environment/,
     ],
     [
@@ -155,5 +159,5 @@ describe('the tenant policy for mounts', () => {
       /volumes_from/,
     ],
     ['the tmpfs option suid', web('tmpfs: ["/run:size=1m,suid"] # <-'), /tmpfs: suid/],
-  ])('rejects %s', (_, files, message, options) => expectRefused(files, message, options));
+  ])('rejects %s', (_, files, message, options) => expectRejected(files, message, options));
 });

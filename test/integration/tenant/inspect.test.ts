@@ -1,17 +1,17 @@
 import { expect, it } from 'vitest';
 import { limitsSchema } from '../../../src/access/people.ts';
 import { releaseSchema } from '../../../src/app/release.ts';
-import { makeCompose } from '../../../src/docker/compose/compose.ts';
+import { createCompose } from '../../../src/docker/compose/compose.ts';
 import type { StepFakes } from '../../support/steps.ts';
 import { actionsWith } from '../../support/steps.ts';
-import { dir, type Files, fill, SECRET, useCheckout } from './one-checkout.ts';
+import { addFiles, dir, type Files, SECRET, useCheckout } from './one-checkout.ts';
 
 useCheckout();
 
 /** Runs the `inspect` step on a tenant's repository with these files, and returns the release. */
 async function inspectRelease(files: Files, overrides: { ran?: boolean; taken?: string[] } = {}) {
-  await fill(files);
-  const compose = makeCompose({ dockerConfig: process.env.DOCKER_CONFIG ?? '' });
+  await addFiles(files);
+  const compose = createCompose({ dockerConfig: process.env.DOCKER_CONFIG ?? '' });
   const actions = actionsWith({ compose, driver: 'ours' } as unknown as StepFakes);
   const owned = { name: 'anna', limits: limitsSchema.parse({}), ran: false, taken: [], ...overrides };
   const inspect = { kind: 'inspect', folder: dir, project: 'foo', commit: 'c', owned } as const;

@@ -2,12 +2,12 @@ import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeAll, beforeEach, expect, vi } from 'vitest';
-import { examineOwned } from '../../../src/app/tenant/examine.ts';
-import { formatRefusal } from '../../../src/app/tenant/refusal.ts';
-import { type AsOptions, limitsOf } from '../../../src/cli/apps/check-as.ts';
-import { checkFolder } from '../../../src/cli/apps/check-folder.ts';
+import { validateTenantRelease } from '../../../src/app/tenant/examine.ts';
+import { formatPolicyViolation } from '../../../src/app/tenant/refusal.ts';
+import { type CheckAsOptions, limitsFromCheckOptions } from '../../../src/cli/apps/check-as.ts';
+import { checkAppDirectory } from '../../../src/cli/apps/check-folder.ts';
 import { openCheckout } from '../../../src/docker/compose/checkout.ts';
-import { makeCompose } from '../../../src/docker/compose/compose.ts';
+import { createCompose } from '../../../src/docker/compose/compose.ts';
 import { dockerTools } from '../../support/docker-tools.ts';
 
 /** The current test's checkout. Its parent directory contains secret files. */
@@ -42,7 +42,7 @@ export function useCheckout(): void {
 }
 
 /** Adds files to the repository. */
-export async function fill(files: Files): Promise<void> {
+export async function addFiles(files: Files): Promise<void> {
   for (const [name, text] of Object.entries(files)) {
     const file = path.join(dir, name);
     await mkdir(path.dirname(file), { recursive: true });
@@ -52,28 +52,34 @@ export async function fill(files: Files): Promise<void> {
 }
 
 /** Adds the files, and returns the result of `covey check --as tenant` for the repository. */
-export async function checked(files: Files, options: Omit<AsOptions, 'as'> = {}) {
-  await fill(files);
+export async function checkAsTenant(files: Files, options: Omit<CheckAsOptions, 'as'> = {}) {
+  await addFiles(files);
   const input = { ...options, as: 'tenant', driver: DRIVER } as const;
-  return checkFolder(dir, input, new AbortController().signal);
+  return checkAppDirectory(dir, input, new AbortController().signal);
 }
 
 /** Marks the end of each line that the tenant policy must reject. */
 const MARK = '# <-';
 
 /** Expects the tenant policy to reject exactly the marked lines, with a matching message. */
-export async function expectRefused(files: Files, message: RegExp, options: AsOptions = {}) {
-  await fill(files);
-  const compose = makeCompose({ dockerConfig: process.env.DOCKER_CONFIG ?? '' });
+export async function expectRejected(files: Files, message: RegExp, options: CheckAsOptions = {}) {
+  await addFiles(files);
+  const compose = createCompose({ dockerConfig: process.env.DOCKER_CONFIG ?? '' });
   const reading = openCheckout(dir, () => compose.config(dir, 'own', { allProfiles: true }));
-  const input = { limits: limitsOf(options), project: 'own', folder: dir, driver: DRIVER, taken: [] };
-  const { refusals } = await examineOwned(reading, input);
+  const input = {
+    limits: limitsFromCheckOptions(options),
+    project: 'own',
+    folder: dir,
+    driver: DRIVER,
+    taken: [],
+  };
+  const { refusals } = await validateTenantRelease(reading, input);
   const locations = refusals.map(({ file, line }) => `${file}:${line}`);
   const marked = Object.entries(files).flatMap(([file, text]) =>
     text.split('\n').flatMap((line, index) => (line.includes(MARK) ? [`${file}:${index + 1}`] : [])),
   );
   expect({ refusals, lines: [...new Set(locations)].sort() }).toEqual({ refusals, lines: marked.sort() });
-  const messages = refusals.map(formatRefusal);
+  const messages = refusals.map(formatPolicyViolation);
   expect(messages.join('\n')).toMatch(message);
   // Each message must state the problem, followed by a sentence on how to fix it.
   for (const each of messages) expect(each).toMatch(/: .+[^.]\. [A-Z].+\.$/s);
@@ -91,7 +97,7 @@ export const web = (...lines: string[]): Files => ({
   ].join('\n'),
 });
 
-export const built = (...lines: string[]): Files => ({
+export const webWithBuild = (...lines: string[]): Files => ({
   'compose.yaml': ['services:', '  web:', '    build:', ...lines.map((line) => `      ${line}`), ''].join(
     '\n',
   ),
@@ -99,10 +105,10 @@ export const built = (...lines: string[]): Files => ({
 });
 
 /** Appends top-level lines to the compose file. */
-export const beside = (files: Files, ...lines: string[]): Files => ({
+export const withTopLevel = (files: Files, ...lines: string[]): Files => ({
   ...files,
   'compose.yaml': `${files['compose.yaml']}${lines.join('\n')}\n`,
 });
 
 /** A test case: a label, the files that violate the policy, and the expected message. */
-export type Row = [label: string, files: Files, message: RegExp, options?: Omit<AsOptions, 'as'>];
+export type Row = [label: string, files: Files, message: RegExp, options?: Omit<CheckAsOptions, 'as'>];

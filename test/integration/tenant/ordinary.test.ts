@@ -1,7 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { checked, type Files, useCheckout } from './one-checkout.ts';
+import { checkAsTenant, type Files, useCheckout } from './one-checkout.ts';
 
 useCheckout();
 
@@ -21,7 +21,7 @@ async function readExample(name: string): Promise<Files> {
 it.each([...['guestbook', 'wordpress', 'mediawiki', 'nextcloud', 'odoo', 'gitlab']])(
   'the example %s passes the tenant policy unchanged',
   async (name) => {
-    const { problems, release } = await checked(await readExample(name), { ports: [2_222, 2_222] });
+    const { problems, release } = await checkAsTenant(await readExample(name), { ports: [2_222, 2_222] });
     expect(problems).toEqual([]);
     expect(release?.urls.length).toBeGreaterThan(0);
   },
@@ -157,7 +157,7 @@ networks:
 
 it.each(Object.entries(apps))('a typical compose file for %s passes the tenant policy', async (_, files) => {
   const limits = { domain: ['*.example.com'], ports: [20_000, 20_099] as [number, number], cpus: 8 };
-  const { problems, release } = await checked(files, limits);
+  const { problems, release } = await checkAsTenant(files, limits);
   expect(problems).toEqual([]);
   expect(release?.domains).toHaveLength(1);
 });

@@ -1,5 +1,5 @@
 import { describe, it } from 'vitest';
-import { beside, expectRefused, type Files, type Row, useCheckout, web } from './one-checkout.ts';
+import { expectRejected, type Files, type Row, useCheckout, web, withTopLevel } from './one-checkout.ts';
 
 useCheckout();
 
@@ -14,7 +14,7 @@ describe('the tenant policy for names, networks and images', () => {
     ],
     [
       'a hostname that could shadow an external host',
-      beside(
+      withTopLevel(
         web('networks: [cluster_default]', 'hostname: api.example.com # <-'),
         'networks: {cluster_default: {external: true}}',
       ),
@@ -22,7 +22,7 @@ describe('the tenant policy for names, networks and images', () => {
     ],
     [
       "an alias that resembles another app's container",
-      beside(web('networks:', '  default:', '    aliases: [shopmasterddb14-web-1] # <-'), ''),
+      withTopLevel(web('networks:', '  default:', '    aliases: [shopmasterddb14-web-1] # <-'), ''),
       /aliases: shopmasterddb14-web-1 could be the name of another app's container/,
     ],
     [
@@ -34,22 +34,26 @@ describe('the tenant policy for names, networks and images', () => {
     ['a fixed MAC address', web('mac_address: "02:42:ac:11:00:02" # <-'), /mac_address/],
     [
       "another app's network, declared as external",
-      beside(web('networks: [shop]'), 'networks:', '  shop: {external: true, name: shop_default} # <-'),
+      withTopLevel(web('networks: [shop]'), 'networks:', '  shop: {external: true, name: shop_default} # <-'),
       /shop_default does not belong to this app.*cluster_default/,
     ],
     [
       "another app's network, selected by name",
-      beside(web('networks: [shop]'), 'networks:', '  shop: {name: shop_default} # <-'),
+      withTopLevel(web('networks: [shop]'), 'networks:', '  shop: {name: shop_default} # <-'),
       /the name shop_default/,
     ],
     [
       'a custom subnet',
-      beside(web('networks: [wide]'), 'networks:', '  wide: {ipam: {config: [{subnet: 10.0.0.0/8}]}} # <-'),
+      withTopLevel(
+        web('networks: [wide]'),
+        'networks:',
+        '  wide: {ipam: {config: [{subnet: 10.0.0.0/8}]}} # <-',
+      ),
       /ipam/,
     ],
     [
       'a macvlan network',
-      beside(web('networks: [lan]'), 'networks:', '  lan: {driver: macvlan} # <-'),
+      withTopLevel(web('networks: [lan]'), 'networks:', '  lan: {driver: macvlan} # <-'),
       /driver: macvlan/,
     ],
     ['external links', web('external_links: ["shop-web-1:shop"] # <-'), /external_links/],
@@ -104,8 +108,8 @@ describe('the tenant policy for names, networks and images', () => {
     ['a log without a size limit', web('logging: {driver: json-file} # <-'), /could fill the disk/],
     [
       'the reserved key x-covey-source',
-      beside(web(), 'x-covey-source: {images: {}} # <-'),
+      withTopLevel(web(), 'x-covey-source: {images: {}} # <-'),
       /this key is reserved for covey/,
     ],
-  ])('rejects %s', (_, files, message, options) => expectRefused(files, message, options));
+  ])('rejects %s', (_, files, message, options) => expectRejected(files, message, options));
 });

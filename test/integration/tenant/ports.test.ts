@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { beside, checked, expectRefused, type Row, useCheckout, web } from './one-checkout.ts';
+import { checkAsTenant, expectRejected, type Row, useCheckout, web, withTopLevel } from './one-checkout.ts';
 
 useCheckout();
 
@@ -9,7 +9,7 @@ describe('the tenant policy for ports, domains, checks and quotas', () => {
     ports: [20_000, 20_009] as [number, number],
   };
   const onClusterNetwork = (...environment: string[]) =>
-    beside(
+    withTopLevel(
       web('networks: [cluster_default]', 'environment:', ...environment.map((line) => `  ${line}`)),
       'networks: {cluster_default: {external: true}}',
     );
@@ -151,14 +151,16 @@ describe('the tenant policy for ports, domains, checks and quotas', () => {
       /127.0.0.1 is not an allowed domain/,
       allowed,
     ],
-  ])('rejects %s', (_, files, message, options) => expectRefused(files, message, options));
+  ])('rejects %s', (_, files, message, options) => expectRejected(files, message, options));
 
   it("checks the total CPU and memory of all replicas against the tenant's limits", async () => {
     const limits = { cpus: 2, memory: 1024 ** 3 };
-    const { problems } = await checked(web('deploy: {replicas: 3}'), limits);
+    const { problems } = await checkAsTenant(web('deploy: {replicas: 3}'), limits);
     expect(problems).toEqual([
       expect.stringMatching(/3 CPUs \(limit: 2\) and 1536 MiB of memory \(limit: 1024 MiB\).*`mem_limit`/),
     ]);
-    expect((await checked(web('cpus: 0.5', 'mem_limit: 300m', 'scale: 3'), limits)).problems).toEqual([]);
+    expect((await checkAsTenant(web('cpus: 0.5', 'mem_limit: 300m', 'scale: 3'), limits)).problems).toEqual(
+      [],
+    );
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { checked, expectRefused, type Files, SECRET, useCheckout } from './one-checkout.ts';
+import { checkAsTenant, expectRejected, type Files, SECRET, useCheckout } from './one-checkout.ts';
 
 useCheckout();
 
@@ -148,8 +148,8 @@ describe('the tenant policy for files that compose reads', () => {
     ],
   ])('rejects %s', async (_, files, message) => {
     const hasMarks = Object.values(files).some((text) => text.includes('# <-'));
-    if (hasMarks) return expectRefused(files, message);
-    const { problems, release } = await checked(files);
+    if (hasMarks) return expectRejected(files, message);
+    const { problems, release } = await checkAsTenant(files);
     expect(problems).toEqual([expect.stringMatching(message)]);
     expect(JSON.stringify({ problems, release })).not.toContain(SECRET);
   });
@@ -158,14 +158,14 @@ describe('the tenant policy for files that compose reads', () => {
     // This is the control for the cases above: it shows that compose really reads such a file.
     const { makeCompose } = await import('../../../src/docker/compose/compose.ts');
     const { dir } = await import('./one-checkout.ts');
-    await checked({ 'compose.yaml': web('# harmless \u2028    env_file: ../secret.env') });
+    await checkAsTenant({ 'compose.yaml': web('# harmless \u2028    env_file: ../secret.env') });
     const compose = makeCompose({ dockerConfig: process.env.DOCKER_CONFIG ?? '' });
     expect(JSON.stringify(await compose.config(dir, 'x'))).toContain(SECRET);
   });
 });
 
 it('accepts files inside the repository, also through symlinks, "..", include and extends', async () => {
-  const { problems, release } = await checked({
+  const { problems, release } = await checkAsTenant({
     'compose.yaml': `include:\n  - path: [a/compose.yaml]\n${web('env_file: [linked/own.env]', 'extends: {file: a/base.yaml, service: base}')}`,
     'a/compose.yaml': 'services:\n  a:\n    image: nginx:1\n    env_file: ../own.env\n',
     'a/base.yaml': 'services:\n  base:\n    env_file: ../own.env\n    volumes: ["../a:/a:ro"]\n',
@@ -184,7 +184,7 @@ it('reports submodules from disallowed repositories, and a service.json', async 
       '[submodule "a"]\n\tpath = a\n\turl = /srv/git/bank.git # <-\n[submodule "b"]\n\turl = ../b.git\n[submodule "c"]\n\turl = https://git.example.com/bank/c # <-\n',
     'service.json': '{"name": "x"}',
   };
-  const { problems } = await checked(files, { submodules: ['git.example.com/shop/*'] });
+  const { problems } = await checkAsTenant(files, { submodules: ['git.example.com/shop/*'] });
   expect(problems.map((problem) => problem.split(': ')[0])).toEqual([
     'service.json',
     '.gitmodules:3',
@@ -193,6 +193,6 @@ it('reports submodules from disallowed repositories, and a service.json', async 
 });
 
 it('reports a compose file that compose itself rejects only once', async () => {
-  const { problems } = await checked({ 'compose.yaml': web('ports: {a: b}') });
+  const { problems } = await checkAsTenant({ 'compose.yaml': web('ports: {a: b}') });
   expect(problems).toEqual([expect.stringContaining('compose.yaml is not a valid compose file')]);
 });

@@ -4,14 +4,14 @@ import type { AddressInfo } from 'node:net';
 import path from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { isRepositoryAllowed } from '../../../src/access/repositories.ts';
-import { makeGit } from '../../../src/git/git.ts';
-import { run } from '../../../src/lib/command.ts';
+import { createGit } from '../../../src/git/git.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { bare, commit, folder, inWork, useRepo, work } from '../git/git-repo.ts';
 import { serveGit } from '../git/git-web.ts';
 
 useRepo();
 
-const git = makeGit();
+const git = createGit();
 let host: string;
 let dir: string;
 /** The first commit, which all repositories in a test share. */
@@ -23,7 +23,7 @@ let first: string;
 beforeEach(async () => {
   first = await commit('library');
   for (const name of ['mine/library.git', 'bank/library.git'])
-    await run('cp', ['-r', '--', bare, path.join(folder, name)], {
+    await runCommand('cp', ['-r', '--', bare, path.join(folder, name)], {
       cwd: await ensureDir(path.dirname(name)),
     });
   const server = await serveGit(folder);
@@ -33,7 +33,7 @@ beforeEach(async () => {
 });
 
 async function ensureDir(name: string): Promise<string> {
-  await run('mkdir', ['-p', '--', path.join(folder, name)]);
+  await runCommand('mkdir', ['-p', '--', path.join(folder, name)]);
   return folder;
 }
 
@@ -48,8 +48,8 @@ async function checkout(url: string, branch = 'master'): Promise<string> {
 }
 
 async function pushAndCheckOut(branch = 'master'): Promise<string> {
-  await run('rm', ['-rf', '--', path.join(folder, 'mine/app.git')]);
-  await run('git', ['clone', '-q', '--bare', work, path.join(folder, 'mine/app.git')]);
+  await runCommand('rm', ['-rf', '--', path.join(folder, 'mine/app.git')]);
+  await runCommand('git', ['clone', '-q', '--bare', work, path.join(folder, 'mine/app.git')]);
   const allows = (url: string) => isRepositoryAllowed(url, [`${host}/mine/*`]);
   return git.checkout(`${host}/mine/app.git`, branch, null, dir, { allows });
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { barriers, opened, useBrowser } from './browser.ts';
+import { findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
 
 useBrowser();
 
@@ -7,7 +7,7 @@ const APP = 'shop_main.41111';
 
 test('queries the backup store only when backups are shown, and restores an app from a backup', async () => {
   const calls: object[] = [];
-  const { page, navigate, waitForText, byRole, errors, told } = await opened({
+  const { page, navigate, waitForText, byRole, errors, told } = await openUi({
     run: async function* (method, request) {
       calls.push({ method, request });
       yield { outcome: { app: APP } };
@@ -27,7 +27,7 @@ test('queries the backup store only when backups are shown, and restores an app 
   await waitForText('3 GB');
   await waitForText('The test restore of the newest backup failed: its database is gone');
   await waitForText('passed a test restore.');
-  expect(await barriers(page)).toEqual([]);
+  expect(await findAccessibilityViolations(page)).toEqual([]);
   await page.locator('button[aria-label^="Restore the backup of"]').click();
   await waitForText('Restores the volumes to their state as of');
   await waitForText(`covey restore ${APP} --from-backup --at 2026-03-01T09:00:00.000Z`);
@@ -44,7 +44,7 @@ test('queries the backup store only when backups are shown, and restores an app 
 });
 
 test('the timeline shows the error and the caller of a failed deploy, and offers a rollback', async () => {
-  const { page, navigate, waitForText, errors, history } = await opened();
+  const { page, navigate, waitForText, errors, history } = await openUi();
   const failed = { outcome: 'failed', errorMessage: 'The build of web fails', by: 'carol' };
   const [last] = history;
   if (last) history.push({ ...last, ...failed, id: 'failed', ended: Date.now(), begun: Date.now() - 9_000 });
@@ -61,13 +61,13 @@ test('the timeline shows the error and the caller of a failed deploy, and offers
 });
 
 test('shows the compose file from git next to the deployed one on request, except to a tenant', async () => {
-  const { page, navigate, waitForText, byRole, errors, told } = await opened();
+  const { page, navigate, waitForText, byRole, errors, told } = await openUi();
   await navigate(`#/app/${APP}`);
   await page.locator('summary ::-p-text(Compare the file in git with the deployed file)').click();
   await waitForText('In git: compose.yml');
   await waitForText('image: nginx:1');
   await waitForText('covey-kept/shop:0ff1ce');
-  expect(await barriers(page)).toEqual([]);
+  expect(await findAccessibilityViolations(page)).toEqual([]);
   told.WhoAmI = () => ({ name: 'agency', role: 'tenant', limits: null });
   await page.reload(); // A tenant may not see the files.
   await byRole('button', 'Deploy').wait();
@@ -77,7 +77,7 @@ test('shows the compose file from git next to the deployed one on request, excep
 
 test('copies the data of the selected source app', async () => {
   const calls: object[] = [];
-  const { page, navigate, waitForText, byRole, errors } = await opened({
+  const { page, navigate, waitForText, byRole, errors } = await openUi({
     run: async function* (method, request) {
       calls.push({ method, request });
       yield { outcome: { app: APP } };
@@ -88,7 +88,7 @@ test('copies the data of the selected source app', async () => {
   await page.select('dialog select', 'blog_main.41111');
   await waitForText(`covey migrate blog_main.41111 ${APP}`);
   await page.locator('dialog details').wait(); // The plan loads automatically.
-  expect(await barriers(page)).toEqual([]);
+  expect(await findAccessibilityViolations(page)).toEqual([]);
   await page.locator('dialog button[type="submit"]::-p-text(Copy data from another app)').click();
   const request = { source: { name: 'blog_main.41111' }, target: { name: APP } };
   await expect.poll(() => calls).toEqual([{ method: 'Migrate', request: expect.objectContaining(request) }]);
@@ -96,7 +96,7 @@ test('copies the data of the selected source app', async () => {
 });
 
 test('enables automatic deploys for an app', async () => {
-  const { page, navigate, waitForText, byRole, errors, told } = await opened();
+  const { page, navigate, waitForText, byRole, errors, told } = await openUi();
   const requests: object[] = [];
   told.Follow = (request) => {
     requests.push(request);
@@ -105,7 +105,7 @@ test('enables automatic deploys for an app', async () => {
   await navigate(`#/app/${APP}`);
   await byRole('button', 'Enable automatic deploys').click();
   await waitForText('Commits pushed to main will be deployed automatically.');
-  expect(await barriers(page)).toEqual([]);
+  expect(await findAccessibilityViolations(page)).toEqual([]);
   await byRole('button', 'Enable').click();
   await expect.poll(() => requests).toEqual([{ app: APP, off: false }]);
   expect(errors).toEqual([]);

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, onTestFinished } from 'vitest';
 import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import { serveUi } from '../../../src/ui/server.ts';
 import { launchChromium } from '../../support/chromium.ts';
-import { deskOf, madeUpCluster } from '../../support/made-up-desk.ts';
+import { fakeCluster, fakeDesk } from '../../support/made-up-desk.ts';
 
 const KEY = 'k'.repeat(32);
 const WEB_DIRECTORY = new URL('../../../dist/web/', import.meta.url);
@@ -19,10 +19,10 @@ export function useBrowser(): void {
 }
 
 type Run = (method: string, request: object, signal: AbortSignal) => AsyncIterable<Progress>;
-type Follow = Parameters<typeof deskOf>[2];
+type Follow = Parameters<typeof fakeDesk>[2];
 
 /** Opens the web UI of a fake cluster in a fresh browser context. */
-export async function opened({
+export async function openUi({
   run = async function* () {},
   follow,
   language = 'en',
@@ -32,10 +32,13 @@ export async function opened({
   follow?: Follow;
   language?: string;
   /** The number of nodes and apps to add to the default ones. */
-  more?: Parameters<typeof madeUpCluster>[0];
+  more?: Parameters<typeof fakeCluster>[0];
 } = {}) {
-  const cluster = madeUpCluster(more);
-  const ui = await serveUi({ session: deskOf(cluster, run, follow), key: KEY, directory: WEB_DIRECTORY }, 0);
+  const cluster = fakeCluster(more);
+  const ui = await serveUi(
+    { session: fakeDesk(cluster, run, follow), key: KEY, directory: WEB_DIRECTORY },
+    0,
+  );
   const context = await browser.createBrowserContext();
   const page = await context.newPage();
   onTestFinished(async () => {
@@ -66,7 +69,7 @@ export async function opened({
 }
 
 /** Returns the accessibility violations that axe finds in the dark and the light theme. */
-export async function barriers(page: Page): Promise<string[]> {
+export async function findAccessibilityViolations(page: Page): Promise<string[]> {
   const found: string[] = [];
   for (const value of ['dark', 'light']) {
     await page.emulateMediaFeatures([{ name: 'prefers-color-scheme', value }]);

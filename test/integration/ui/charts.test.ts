@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { barriers, opened, useBrowser } from './browser.ts';
+import { findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
 
 useBrowser();
 
 const APP = '#/app/shop_main.41111';
 
 test('the app page charts traffic and usage, and the arrow keys select an earlier time', async () => {
-  const { page, navigate, waitForText, errors, told } = await opened();
+  const { page, navigate, waitForText, errors, told } = await openUi();
   const hour = Date.UTC(2026, 2, 1, 12);
   const site = (host: string, requests: number[], errors: number[], slowMs: number[]) => ({
     host,
@@ -46,13 +46,13 @@ test('the app page charts traffic and usage, and the arrow keys select an earlie
   await waitForText('Requests: unknown');
   await page.select('.which select', 'www.shop.example.com');
   await waitForText('Requests: 3 per minute');
-  expect(await barriers(page)).toEqual([]);
+  expect(await findAccessibilityViolations(page)).toEqual([]);
   expect(errors).toEqual([]);
 });
 
 test("a node's column charts its last 24 hours", async () => {
-  const { page, waitForText } = await opened();
+  const { page, waitForText } = await openUi();
   await page.locator('.node summary ::-p-text(Last 24 hours)').click();
   await waitForText('peak');
-  expect(await barriers(page)).toEqual([]);
+  expect(await findAccessibilityViolations(page)).toEqual([]);
 });

@@ -1,20 +1,20 @@
 import { expect, test } from 'vitest';
-import { madeUpOperation } from '../../support/made-up-desk.ts';
-import { barriers, opened, useBrowser } from './browser.ts';
+import { fakeOperation } from '../../support/made-up-desk.ts';
+import { findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
 
 useBrowser();
 
 test('drains a node from its column only after showing the plan', async () => {
   const calls: object[] = [];
-  const { page, byRole, waitForText, errors } = await opened({
+  const { page, byRole, waitForText, errors } = await openUi({
     run: (method, request) => {
       calls.push({ method, request });
-      return madeUpOperation(method, request, async () => undefined);
+      return fakeOperation(method, request, async () => undefined);
     },
   });
   await byRole('button', 'Drain node2').click();
   await waitForText('move wiki_main.41111 from node2, replica on node2');
-  expect(await barriers(page)).toEqual([]);
+  expect(await findAccessibilityViolations(page)).toEqual([]);
   await waitForText('covey drain node2 --same-commit');
   expect(calls).toEqual([]);
   await page.locator('dialog .choice input').click();

@@ -1,11 +1,11 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import type { Progress__Output as Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import type { ClusterCalls } from '../../../src/workflows/calls.ts';
-import { drill, type Load } from '../../../src/workflows/drill.ts';
-import { madeUpOperation } from '../../support/made-up-desk.ts';
+import { type DrillLoadSeries, runDrillOperation } from '../../../src/workflows/drill.ts';
+import { fakeOperation } from '../../support/made-up-desk.ts';
 import { shop, startCluster } from '../cli/drill-nodes.ts';
 import { useCertificates } from '../cli/runs.ts';
-import { barriers, opened, useBrowser } from './browser.ts';
+import { findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
 
 useCertificates();
 useBrowser();
@@ -36,9 +36,11 @@ async function runDrill(during: (nodes: Awaited<ReturnType<typeof startCluster>>
       app.master = master;
     },
   };
-  const events = await Array.fromAsync(drill(calls, { app: 'shop' }, new AbortController().signal));
+  const events = await Array.fromAsync(
+    runDrillOperation(calls, { app: 'shop' }, new AbortController().signal),
+  );
   const last = new Map(events.flatMap(({ step }) => (step ? [[step.id, step.state]] : [])));
-  const load = events.findLast((each) => each.load)?.load as Load;
+  const load = events.findLast((each) => each.load)?.load as DrillLoadSeries;
   const sum = (numbers: number[]) => numbers.reduce((all, each) => all + each, 0);
   return {
     called,
@@ -74,9 +76,9 @@ test('a drill reports when and through which node a request failed', async () =>
 
 test('the web UI charts the requests of a drill', async () => {
   const load = { span: 1_000, requests: [50, 50, 50], failed: [0, 2, 0], longest: [12, 900, 30] };
-  const { page, navigate, byRole, waitForText, errors } = await opened({
+  const { page, navigate, byRole, waitForText, errors } = await openUi({
     run: async function* (method, request) {
-      yield* madeUpOperation(method, request, async () => undefined);
+      yield* fakeOperation(method, request, async () => undefined);
       yield { load } as object;
     },
   });
@@ -87,6 +89,6 @@ test('the web UI charts the requests of a drill', async () => {
   await page.locator('dialog button[type=submit]').click();
   await waitForText('150 requests, 2 failed');
   await waitForText('Requests: 50 per second');
-  expect(await barriers(page)).toEqual([]);
+  expect(await findAccessibilityViolations(page)).toEqual([]);
   expect(errors).toEqual([]);
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { barriers, opened, useBrowser } from './browser.ts';
+import { findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
 
 useBrowser();
 
@@ -10,10 +10,10 @@ useBrowser();
 const MAX_PAGE_BYTES = 120_000;
 
 test("uses the browser's language until the user selects another one, and remembers that choice", async () => {
-  const { page, waitForText, errors } = await opened({ language: 'fr-CH' });
+  const { page, waitForText, errors } = await openUi({ language: 'fr-CH' });
   await waitForText('Tout va bien.');
   expect(await page.evaluate('document.documentElement.lang')).toBe('fr');
-  expect(await barriers(page)).toEqual([]);
+  expect(await findAccessibilityViolations(page)).toEqual([]);
   await Promise.all([page.waitForNavigation(), page.select('footer select', 'en')]);
   await waitForText('All is well.');
   await page.reload();
@@ -22,7 +22,7 @@ test("uses the browser's language until the user selects another one, and rememb
 });
 
 test(`the start page is smaller than ${MAX_PAGE_BYTES / 1000} kB`, async () => {
-  const { page, waitForText } = await opened();
+  const { page, waitForText } = await openUi();
   const sizes = new Map<string, number>();
   page.on('response', (response) => {
     const { pathname } = new URL(response.url());

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { barriers, opened, useBrowser } from './browser.ts';
+import { findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
 
 useBrowser();
 
@@ -13,7 +13,7 @@ const POLL_OPTIONS = { timeout: 30_000 };
 const [MAX_PAGE_ELEMENTS, MAX_ELEMENTS_PER_FRAME] = [5_000, 400];
 
 test('with 2,000 apps on 50 nodes, typing a search adds only a few elements per frame', async () => {
-  const { page, waitForText, errors } = await opened({ more: { nodes: 47, apps: 1_995 } });
+  const { page, waitForText, errors } = await openUi({ more: { nodes: 47, apps: 1_995 } });
   await waitForText('2,000 apps');
   await waitForText('node50');
   await page.evaluate(`
@@ -42,7 +42,7 @@ test('with 2,000 apps on 50 nodes, typing a search adds only a few elements per 
 });
 
 test('groups apps by owner or state, and remembers the grouping after a reload', async () => {
-  const { page, byRole, errors } = await opened();
+  const { page, byRole, errors } = await openUi();
   const titles = () =>
     page.$$eval('.node h2', (all) =>
       all.map((each) => (each as unknown as { textContent: string }).textContent),
@@ -54,6 +54,6 @@ test('groups apps by owner or state, and remembers the grouping after a reload',
   await expect.poll(titles, POLL_OPTIONS).toEqual(['In maintenance', 'Healthy']);
   await page.reload();
   await expect.poll(titles, POLL_OPTIONS).toEqual(['In maintenance', 'Healthy']);
-  expect(await barriers(page)).toEqual([]);
+  expect(await findAccessibilityViolations(page)).toEqual([]);
   expect(errors).toEqual([]);
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { madeUpOperation } from '../../support/made-up-desk.ts';
-import { barriers, opened, useBrowser } from './browser.ts';
+import { fakeOperation } from '../../support/made-up-desk.ts';
+import { findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
 
 useBrowser();
 
@@ -10,15 +10,15 @@ const steps = '.whole .steps li';
 test('the URL of a deploy shows its steps while it runs and after it has finished', async () => {
   const resume = Promise.withResolvers<void>();
   const until = (title: string) => (title === 'stop' ? resume.promise : Promise.resolve());
-  const { page, navigate, waitForText, errors, history } = await opened({
-    follow: () => madeUpOperation('Deploy', { app: APP }, until),
+  const { page, navigate, waitForText, errors, history } = await openUi({
+    follow: () => fakeOperation('Deploy', { app: APP }, until),
   });
   await navigate(`#/operation/${APP}/id-1`);
   await waitForText('stop on node1');
   const states = () =>
     page.$$eval(steps, (all) => all.map((each) => (each as unknown as { className: string }).className));
   expect(await states()).toEqual(['done', 'done', 'done', 'running', '', '']);
-  expect(await barriers(page)).toEqual([]);
+  expect(await findAccessibilityViolations(page)).toEqual([]);
   const [last] = history;
   if (last) history.push({ ...last, id: 'id-1', ended: Date.now(), begun: Date.now() - 42_000 });
   resume.resolve();
@@ -30,7 +30,7 @@ test('the URL of a deploy shows its steps while it runs and after it has finishe
 });
 
 test('shows the outcome from the history if the steps are no longer available', async () => {
-  const { page, navigate, waitForText } = await opened();
+  const { page, navigate, waitForText } = await openUi();
   await navigate('#/history');
   await page.locator('.history .sick span a ::-p-text(deploy)').click();
   await waitForText('The steps of this operation are no longer available.');
@@ -38,8 +38,8 @@ test('shows the outcome from the history if the steps are no longer available', 
 });
 
 test('offers a reload if covey was upgraded after the page was loaded', async () => {
-  const { page, waitForText, byRole, errors } = await opened({
-    run: (method, request) => madeUpOperation(method, request, async () => undefined),
+  const { page, waitForText, byRole, errors } = await openUi({
+    run: (method, request) => fakeOperation(method, request, async () => undefined),
   });
   await waitForText('All is well.');
   expect(await page.$('.notices')).toBeNull();

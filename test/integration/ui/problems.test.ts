@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { problemText } from '../../../src/lib/problem.ts';
-import { barriers, opened, useBrowser } from './browser.ts';
+import { findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
 
 useBrowser();
 
@@ -18,7 +18,7 @@ const problem = (reason: string, app: string, message: string, fix = '') => ({
 });
 
 test('the start page shows when a problem started and when it was resolved', async () => {
-  const { page, told, waitForText, errors } = await opened();
+  const { page, told, waitForText, errors } = await openUi();
   const status = told.Status?.({});
   const day = 24 * 60 * 60_000;
   const today = new Date().setHours(0, 1, 0, 0);
@@ -51,12 +51,12 @@ test('the start page shows when a problem started and when it was resolved', asy
   expect(await texts('.gone')).toEqual(['Resolved at 00:01 after 9 days: Consul is unreachable. ']);
   await page.locator('.needs .fix code').wait();
   await page.locator('.needs a').wait();
-  expect(await barriers(page)).toEqual([]);
+  expect(await findAccessibilityViolations(page)).toEqual([]);
   expect(errors).toEqual([]);
 });
 
 test('shows a button next to each problem that has a remedy', async () => {
-  const { page, told, byRole, waitForText, errors } = await opened();
+  const { page, told, byRole, waitForText, errors } = await openUi();
   const status = told.Status?.({});
   const details = [
     problem('backup-late', 'mail_stable.41111', 'The backup is late.'),
@@ -72,12 +72,12 @@ test('shows a button next to each problem that has a remedy', async () => {
   await waitForText('covey backup mail_stable.41111');
   await byRole('button', 'Back up now').wait(); // A backup needs no plan.
   expect(await page.$$eval('.needs button', ({ length }) => length)).toBe(2);
-  expect(await barriers(page)).toEqual([]);
+  expect(await findAccessibilityViolations(page)).toEqual([]);
   expect(errors).toEqual([]);
 });
 
 test('the problems of an older peer are shown as text, without buttons', async () => {
-  const { page, told, waitForText, errors } = await opened();
+  const { page, told, waitForText, errors } = await openUi();
   const status = told.Status?.({});
   const text = 'backup of mail_stable.41111 is late';
   told.Status = () => ({

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { barriers, opened, useBrowser } from './browser.ts';
+import { findAccessibilityViolations, openUi, useBrowser } from './browser.ts';
 
 useBrowser();
 
 test('a search finds apps, releases and operations by their fields', async () => {
-  const { page, navigate, waitForText, errors, told } = await opened();
+  const { page, navigate, waitForText, errors, told } = await openUi();
   const all = told.Releases?.({}) as { releases: object[] };
   const old = {
     app: 'gone_main.00000',
@@ -25,14 +25,14 @@ test('a search finds apps, releases and operations by their fields', async () =>
   await page.locator('.search input').fill('mail healthcheck');
   await waitForText('The healthcheck of web fails since 60 s');
   expect(await count('.history li')).toBe(1);
-  expect(await barriers(page)).toEqual([]);
+  expect(await findAccessibilityViolations(page)).toEqual([]);
   await page.locator('.search input').fill('shop');
   await page.locator('.node .apps a ::-p-text(shop.example.com)').wait();
   expect(errors).toEqual([]);
 });
 
 test('searches the logs of all apps on request', async () => {
-  const { page, byRole, waitForText, errors } = await opened();
+  const { page, byRole, waitForText, errors } = await openUi();
   await page.locator('.search input').fill('blog pay');
   await byRole('button', 'Search the logs').click();
   await waitForText('1 line found in the logs of 5 of 5 apps');
@@ -40,6 +40,6 @@ test('searches the logs of all apps on request', async () => {
     all.map((each) => (each as unknown as { textContent: string }).textContent),
   );
   expect(found).toEqual([expect.stringContaining('blog.example.com web: GET /cart/pay 200')]);
-  expect(await barriers(page)).toEqual([]);
+  expect(await findAccessibilityViolations(page)).toEqual([]);
   expect(errors).toEqual([]);
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createWarning, warningFields } from '../../../src/lib/warnings.ts';
-import { opened, useBrowser } from './browser.ts';
+import { openUi, useBrowser } from './browser.ts';
 
 useBrowser();
 
@@ -12,7 +12,7 @@ const local = (volume: string) =>
 
 test('the plan dialog shows each warning and fix once, and an error keeps its output block', async () => {
   const message = 'web exited with 3.\n    no such table\nEverything is as it was.';
-  const { page, navigate, waitForText, errors, told } = await opened({
+  const { page, navigate, waitForText, errors, told } = await openUi({
     run: async function* () {
       yield* [];
       throw new CoveyError('failed', message);

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
-import { watchStore } from '../../../src/volumes/store.ts';
+import { watchVolumeStore } from '../../../src/volumes/store.ts';
 import { store, useStore } from '../../support/one-store.ts';
 
 useStore();
@@ -12,7 +12,7 @@ afterEach(() => closeWatch?.());
 /** Watches the store. The returned function waits for a notification since its previous call. */
 function watch() {
   let calls = 0;
-  const { close } = watchStore(store.root, {
+  const { close } = watchVolumeStore(store.root, {
     onChange: () => {
       calls++;
     },
@@ -42,7 +42,7 @@ it('notifies when a volume or a snapshot is created or removed', async () => {
 
 it('passes the error to onError if the store cannot be watched', async () => {
   const errors: string[] = [];
-  const { close } = watchStore('/nowhere', {
+  const { close } = watchVolumeStore('/nowhere', {
     onChange: () => undefined,
     onError: ({ message }) => errors.push(message),
   });

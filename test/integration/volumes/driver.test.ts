@@ -3,9 +3,9 @@ import { request } from 'node:http';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { run } from '../../../src/lib/command.ts';
-import { type DriverSocket, serveDriver, volumeDriver } from '../../../src/volumes/driver.ts';
-import { openStore, type Store } from '../../../src/volumes/store.ts';
+import { runCommand } from '../../../src/lib/command.ts';
+import { createVolumeDriver, type DriverSocket, serveVolumeDriver } from '../../../src/volumes/driver.ts';
+import { openVolumeStore, type VolumeStore } from '../../../src/volumes/store.ts';
 import { type BtrfsMount, makeBtrfs } from '../../support/btrfs.ts';
 
 // The socket is not in Docker's plugin directory. Docker never forgets a driver that it has found,
@@ -13,7 +13,7 @@ import { type BtrfsMount, makeBtrfs } from '../../support/btrfs.ts';
 // the driver with real Docker.
 let directory: string;
 let disk: BtrfsMount;
-let store: Store;
+let store: VolumeStore;
 let driver: DriverSocket;
 
 beforeAll(async () => {
@@ -21,15 +21,15 @@ beforeAll(async () => {
   disk = await makeBtrfs();
   const root = path.join(disk.path, 'store');
   await mkdir(root);
-  store = await openStore(root);
+  store = await openVolumeStore(root);
   const log = { info: () => undefined, error: () => undefined };
-  const listener = volumeDriver({
+  const listener = createVolumeDriver({
     store,
     mayMount: async () => undefined,
     mayCreate: async () => undefined,
     log,
   });
-  driver = await serveDriver('anybox/buttervolume:latest', listener, { folder: directory });
+  driver = await serveVolumeDriver('anybox/buttervolume:latest', listener, { folder: directory });
 }, 120_000);
 afterAll(async () => {
   await driver.close();
@@ -123,7 +123,7 @@ describe('removal of a volume by Docker', () => {
 
 it('creates a volume without copy-on-write if copyonwrite is false', async () => {
   expect(await call('Create', { Name: 'nocow', Opts: { copyonwrite: 'false' } })).toEqual({ Err: '' });
-  expect((await run('lsattr', ['-d', store.volumePath('nocow')])).stdout.split(' ')[0]).toContain('C');
+  expect((await runCommand('lsattr', ['-d', store.volumePath('nocow')])).stdout.split(' ')[0]).toContain('C');
 });
 
 it('refuses to create, remove or mount a plain directory, and leaves it unchanged', async () => {

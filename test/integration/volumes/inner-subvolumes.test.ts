@@ -1,11 +1,11 @@
 import { chmod, chown, mkdir, readdir, readFile, rename, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { run } from '../../../src/lib/command.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { isSubvolume, subvolumesIn } from '../../../src/volumes/btrfs.ts';
-import { isMadeOf, isUnchangedSince } from '../../../src/volumes/unchanged.ts';
+import { isSnapshotOfCurrentVolume, isVolumeUnchangedSince } from '../../../src/volumes/unchanged.ts';
 import { disk } from '../../support/one-disk.ts';
-import { reopen, store, useStore } from '../../support/one-store.ts';
+import { reopenStore, store, useStore } from '../../support/one-store.ts';
 
 useStore();
 
@@ -16,7 +16,7 @@ const inVolume = (volume: string, ...names: string[]) => path.join(store.volumeP
 async function createNested(volume: string, ...names: string[]): Promise<string> {
   const inner = inVolume(volume, ...names);
   const nobody = ['--reuid=65534', '--regid=65534', '--clear-groups', '--bounding-set=-all'];
-  await run('setpriv', [...nobody, 'btrfs', 'subvolume', 'create', inner]);
+  await runCommand('setpriv', [...nobody, 'btrfs', 'subvolume', 'create', inner]);
   return inner;
 }
 
@@ -78,14 +78,14 @@ it('snapshots, restores and deletes a volume whose nested subvolumes are read-on
   await createWorldAccessible('db');
   const inner = await createNested('db', 'frozen');
   await writeFile(path.join(await createNested('db', 'frozen', 'deeper'), 'row'), 'x');
-  await run('btrfs', ['property', 'set', '-ts', inner, 'ro', 'true']);
-  await run('sh', [
+  await runCommand('btrfs', ['property', 'set', '-ts', inner, 'ro', 'true']);
+  await runCommand('sh', [
     '-c',
     'd="$0/$(printf "\\377\\n")z"; btrfs subvolume create "$d"; echo odd > "$d/row"',
     inVolume('db'),
   ]);
   const snapshot = await store.snapshot('db');
-  const kept = await run('find', [store.snapshotPath(snapshot), '-name', 'row', '-size', '+0']);
+  const kept = await runCommand('find', [store.snapshotPath(snapshot), '-name', 'row', '-size', '+0']);
   expect(kept.stdout.split('row').length - 1).toBe(2);
   await store.restore('db', snapshot);
   await store.remove('db');
@@ -104,10 +104,10 @@ it('always treats a volume with nested subvolumes as changed, but recognizes its
   const inner = await createNested('db', 'machines');
   const snapshot = await store.snapshot('db');
   await writeFile(path.join(inner, 'row'), 'later');
-  expect(await isUnchangedSince(store, 'db', snapshot)).toBe(false);
-  expect(await isMadeOf(store, 'db', snapshot)).toBe(true);
+  expect(await isVolumeUnchangedSince(store, 'db', snapshot)).toBe(false);
+  expect(await isSnapshotOfCurrentVolume(store, 'db', snapshot)).toBe(true);
   await store.restore('db', snapshot);
-  expect(await isMadeOf(store, 'db', snapshot)).toBe(false);
+  expect(await isSnapshotOfCurrentVolume(store, 'db', snapshot)).toBe(false);
 });
 
 it('recovers a volume from an interrupted replacement instead of creating an empty one', async () => {
@@ -123,11 +123,11 @@ describe('a leftover of a failed deletion', () => {
   it('is deleted when the store is opened, after its nested subvolumes are saved in a snapshot', async () => {
     await createWorldAccessible('db');
     await writeFile(inVolume('db', 'row'), 'data');
-    await run('btrfs', ['subvolume', 'create', path.join(store.root, 'volumes', '.old@db')]);
+    await runCommand('btrfs', ['subvolume', 'create', path.join(store.root, 'volumes', '.old@db')]);
     const inner = path.join(store.root, 'volumes', '.old@db', 'inner');
-    await run('btrfs', ['subvolume', 'create', inner]);
+    await runCommand('btrfs', ['subvolume', 'create', inner]);
     await writeFile(path.join(inner, 'row'), 'nowhere else');
-    await reopen();
+    await reopenStore();
     const [kept] = await store.snapshots('db');
     expect(kept?.mark).toBe('before-restore');
     expect(await readFile(path.join(kept?.subvolume.path ?? '', 'inner', 'row'), 'utf8')).toBe(
@@ -147,7 +147,7 @@ describe('a leftover of a failed deletion', () => {
       // covey did not create this plain directory, so it must not delete it.
       await mkdir(leftover);
       await writeFile(path.join(leftover, 'file'), 'whose?');
-      await reopen();
+      await reopenStore();
       expect(await store.troubles()).toEqual([
         { volume: 'db', path: leftover, error: expect.stringContaining('is not a BTRFS subvolume') },
       ]);
@@ -160,7 +160,7 @@ describe('a leftover of a failed deletion', () => {
       });
       expect(await readFile(inVolume('db', 'row'), 'utf8')).toBe('data');
       expect(await readFile(path.join(leftover, 'file'), 'utf8')).toBe('whose?');
-      await run('rm', ['-r', leftover]);
+      await runCommand('rm', ['-r', leftover]);
       expect(await store.troubles()).toEqual([]);
       expect((await store.restore('db', snapshot)).from).toBe(snapshot);
     },

@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { clear } from '../../../src/engine/actions/clear.ts';
+import { clearStep } from '../../../src/engine/actions/clear.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { store, useStore } from '../../support/one-store.ts';
 import type { StepFakes } from '../../support/steps.ts';
@@ -45,7 +45,7 @@ async function setUpNode({ listsContainer = true, shared = [] as string[] } = {}
     deployRoot,
   } as unknown as StepFakes;
   const leave = (leftTo: string) =>
-    clear.run(
+    clearStep.run(
       deps,
       {
         kind: 'clear',

@@ -3,16 +3,16 @@ import { chown, mkdir, mkdtemp, readFile, rm, stat, statfs, writeFile } from 'no
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { makeEngine } from '../../../src/docker/engine.ts';
-import { clear } from '../../../src/engine/actions/clear.ts';
-import { run } from '../../../src/lib/command.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
+import { clearStep } from '../../../src/engine/actions/clear.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { store, useStore } from '../../support/one-store.ts';
 import type { StepFakes } from '../../support/steps.ts';
 import { warningTexts } from '../../support/warnings.ts';
 
 useStore();
 
-const engine = makeEngine();
+const engine = createDockerEngine();
 const options = {
   signal: new AbortController().signal,
   report: () => undefined,
@@ -23,7 +23,7 @@ const options = {
 async function appWith(...volumeOptions: string[]) {
   const project = `local${randomUUID().slice(0, 8)}`;
   const volume = `${project}_db`;
-  await run('docker', [
+  await runCommand('docker', [
     'volume',
     'create',
     '--label',
@@ -35,7 +35,7 @@ async function appWith(...volumeOptions: string[]) {
   const deployRoot = await mkdtemp(path.join(tmpdir(), 'covey-local-'));
   onTestFinished(() => rm(deployRoot, { recursive: true }));
   const folder = (
-    await run('docker', ['volume', 'inspect', '--format', '{{.Mountpoint}}', volume])
+    await runCommand('docker', ['volume', 'inspect', '--format', '{{.Mountpoint}}', volume])
   ).stdout.trim();
   const deps = { engine, store, registration: { registered: async () => [] }, deployRoot };
   return {
@@ -43,13 +43,13 @@ async function appWith(...volumeOptions: string[]) {
     folder,
     leave: async ({ copies = true } = {}) => {
       const all = { kind: 'clear', name: 'shop', project, folder: '', everything: true } as const;
-      const result = await clear.run(
+      const result = await clearStep.run(
         deps as unknown as StepFakes,
         { ...all, volumes: [], leftTo: '', copies },
         options,
       );
       return {
-        said: warningTexts(clear.warnings?.(result, 'n1')),
+        said: warningTexts(clearStep.warnings?.(result, 'n1')),
         stays: (await engine.volumes({ project })).includes(volume),
         kept: (await store.snapshots(volume)).map(({ name }) => name),
       };
@@ -87,7 +87,11 @@ it.each<[string, string[], boolean, boolean]>([
 it('does not remove a local volume whose copy would use more than half of the free space', async () => {
   const { folder, leave } = await appWith();
   const { bavail, bsize } = await statfs(store.root);
-  await run('fallocate', ['--length', `${Math.ceil(0.6 * bavail * bsize)}`, path.join(folder, 'large')]);
+  await runCommand('fallocate', [
+    '--length',
+    `${Math.ceil(0.6 * bavail * bsize)}`,
+    path.join(folder, 'large'),
+  ]);
   expect(await leave()).toEqual({
     said: [
       expect.stringMatching(

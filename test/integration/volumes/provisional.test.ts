@@ -2,9 +2,9 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { clear } from '../../../src/engine/actions/clear.ts';
-import { survey } from '../../../src/engine/actions/survey.ts';
-import { reopen, store, useStore } from '../../support/one-store.ts';
+import { clearStep } from '../../../src/engine/actions/clear.ts';
+import { surveyStep } from '../../../src/engine/actions/survey.ts';
+import { reopenStore, store, useStore } from '../../support/one-store.ts';
 import type { StepFakes } from '../../support/steps.ts';
 
 useStore();
@@ -49,7 +49,7 @@ describe('a provisional volume', () => {
     const { first, last } = await received();
     for (const each of [first, last]) {
       await store.restore(VOLUME, each, { provisional: true });
-      await reopen();
+      await reopenStore();
       expect(await store.provisional()).toEqual([VOLUME]);
     }
     expect(await names()).toEqual([first, last]);
@@ -66,7 +66,7 @@ describe('a provisional volume', () => {
     expect(await store.provisional()).toEqual([]);
     await store.create(VOLUME);
     expect(await store.provisional()).toEqual([]);
-    await reopen();
+    await reopenStore();
     expect(await markers()).toEqual([]);
   });
 });
@@ -92,7 +92,7 @@ it('omits a leftover provisional volume from a survey, and clears it without a s
   await writeFile(file(), 'of an image');
   const app = { name: 'foo', project: 'foo' };
   const surveyAction = { kind: 'survey' as const, ...app, volumes: [VOLUME], replicas: true };
-  expect(await survey.run(deps(), surveyAction, options)).toMatchObject({
+  expect(await surveyStep.run(deps(), surveyAction, options)).toMatchObject({
     volumes: [],
     creates: true,
     replicas: { [VOLUME]: { snapshot: last } },
@@ -106,7 +106,7 @@ it('omits a leftover provisional volume from a survey, and clears it without a s
     volumes: [],
     leftTo: 'n1',
   };
-  await clear.run({ ...deps(), deployRoot }, clearAction, options);
+  await clearStep.run({ ...deps(), deployRoot }, clearAction, options);
   expect([await store.list(), await names()]).toEqual([[], [first, last]]);
   await rm(deployRoot, { recursive: true });
 });

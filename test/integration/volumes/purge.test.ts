@@ -6,11 +6,11 @@ import { parseRetention } from '../../../src/lib/durations.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { snapshotSubvolume } from '../../../src/volumes/btrfs.ts';
 import { createPurger, type Purger } from '../../../src/volumes/purge.ts';
-import { openReplicas, type Replicas } from '../../../src/volumes/replicas.ts';
+import { openReplicationStates, type ReplicationStates } from '../../../src/volumes/replicas.ts';
 import { formatSnapshotName } from '../../../src/volumes/snapshot-name.ts';
-import { openStore, type Store } from '../../../src/volumes/store.ts';
-import { volumeGuard } from '../../../src/volumes/transfer/guard.ts';
-import { openPins, type Pins } from '../../../src/volumes/transfer/pins.ts';
+import { openVolumeStore, type VolumeStore } from '../../../src/volumes/store.ts';
+import { createVolumeGuard } from '../../../src/volumes/transfer/guard.ts';
+import { openSnapshotPins, type SnapshotPins } from '../../../src/volumes/transfer/pins.ts';
 import { snapshotIfChanged } from '../../../src/volumes/unchanged.ts';
 import { disk, useDisk } from '../../support/one-disk.ts';
 import { createCleanup } from '../peer/support.ts';
@@ -25,9 +25,9 @@ useDisk();
 afterEach(() => cleanup.run());
 
 interface Fixture {
-  store: Store;
-  pins: Pins;
-  replicas: Replicas;
+  store: VolumeStore;
+  pins: SnapshotPins;
+  replicas: ReplicationStates;
   purger: Purger;
   /** Creates a snapshot of `db` that is dated `daysAgo` days ago, with a suffix after its date. */
   put(daysAgo: number, suffix?: string, readonly?: boolean): Promise<string>;
@@ -39,17 +39,17 @@ async function setUp(): Promise<Fixture> {
   await mkdir(root);
   const state = await mkdtemp(path.join(tmpdir(), 'covey-state-'));
   cleanup.add(() => rm(state, { recursive: true }));
-  const store = await openStore(root);
+  const store = await openVolumeStore(root);
   const [pins, replicas] = [
-    await openPins(state, createLogger({ level: 'silent' })),
-    await openReplicas(state, createLogger({ level: 'silent' })),
+    await openSnapshotPins(state, createLogger({ level: 'silent' })),
+    await openReplicationStates(state, createLogger({ level: 'silent' })),
   ];
   await store.create('db');
   return {
     store,
     pins,
     replicas,
-    purger: createPurger({ store, pins, replicas, guard: volumeGuard(), doubt: () => null }),
+    purger: createPurger({ store, pins, replicas, guard: createVolumeGuard(), doubt: () => null }),
     put: async (daysAgo, suffix = '', readonly = true) => {
       const name = `${formatSnapshotName('db', (Date.now() - daysAgo * DAY) * 1000)}${suffix}`;
       await snapshotSubvolume(store.volumePath('db'), store.snapshotPath(name), { readonly });

@@ -5,9 +5,9 @@ import { execa } from 'execa';
 import { afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 import { checkBackingFile } from '../../../src/doctor/disks.ts';
 import { readBackingFile } from '../../../src/peer/doctor/disk.ts';
-import { ensurePrograms, makeBtrfs } from '../../support/btrfs.ts';
+import { ensureVolumePrograms, makeBtrfs } from '../../support/btrfs.ts';
 
-beforeAll(ensurePrograms, 600_000);
+beforeAll(ensureVolumePrograms, 600_000);
 
 let dir: string;
 beforeEach(async () => {

@@ -2,18 +2,18 @@ import { randomBytes } from 'node:crypto';
 import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { run } from '../../../src/lib/command.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import {
   createSubvolume,
   isSubvolume,
-  setReadonly,
+  setSubvolumeReadonly,
   showSubvolume,
   snapshotSubvolume,
   subvolumesIn,
 } from '../../../src/volumes/btrfs.ts';
 import { formatSnapshotName } from '../../../src/volumes/snapshot-name.ts';
-import { openStore } from '../../../src/volumes/store.ts';
-import { beside, reopen, store, useStore } from '../../support/one-store.ts';
+import { openVolumeStore } from '../../../src/volumes/store.ts';
+import { pathOutsideStore, reopenStore, store, useStore } from '../../support/one-store.ts';
 
 useStore();
 
@@ -77,7 +77,7 @@ describe('volumes', () => {
   it('have copy-on-write disabled if that is requested', async () => {
     await store.create('db', { copyOnWrite: false });
     await write('db', 'x');
-    expect((await run('lsattr', [file('db')])).stdout.split(' ')[0]).toContain('C');
+    expect((await runCommand('lsattr', [file('db')])).stdout.split(' ')[0]).toContain('C');
   });
 
   it('are not created, removed or snapshotted at the path of a plain directory', async () => {
@@ -102,7 +102,7 @@ describe('volumes', () => {
 it('flush writes the cached data of volumes to disk', async () => {
   await store.create('db');
   await writeFile(file('db'), randomBytes(4 * 1024 * 1024));
-  const isCached = async () => (await run('filefrag', ['-v', file('db')])).stdout.includes('delalloc');
+  const isCached = async () => (await runCommand('filefrag', ['-v', file('db')])).stdout.includes('delalloc');
   expect(await isCached()).toBe(true);
   await store.flush();
   expect(await isCached()).toBe(false);
@@ -231,10 +231,10 @@ describe('restore', () => {
     const volumes = path.join(store.root, 'volumes');
     await rename(path.join(volumes, 'db'), path.join(volumes, '.old@db'));
     await createSubvolume(path.join(volumes, '.new@db'));
-    await reopen();
+    await reopenStore();
     expect(await read('db')).toBe('data');
     await createSubvolume(path.join(volumes, '.old@db'));
-    await reopen();
+    await reopenStore();
     expect(await read('db')).toBe('data');
     expect(await leftovers()).toEqual([]);
   });
@@ -270,9 +270,9 @@ describe('btrfs', () => {
   it('toggles the read-only flag, and distinguishes subvolumes from directories', async () => {
     await store.create('db');
     const db = store.volumePath('db');
-    await setReadonly(db, true);
+    await setSubvolumeReadonly(db, true);
     await expect(write('db', 'x')).rejects.toMatchObject({ code: 'EROFS' });
-    await setReadonly(db, false);
+    await setSubvolumeReadonly(db, false);
     await mkdir(path.join(db, 'folder'));
     expect(await isSubvolume(path.join(db, 'folder'))).toBe(false);
     expect((await subvolumesIn(path.dirname(db))).map((one) => one.path)).toEqual([db]);
@@ -280,15 +280,15 @@ describe('btrfs', () => {
 
   it('lists snapshots through a bind mount of the store', async () => {
     await store.create('db');
-    const elsewhere = beside('bind');
+    const elsewhere = pathOutsideStore('bind');
     await mkdir(elsewhere);
-    await run('mount', ['--bind', store.root, elsewhere]);
+    await runCommand('mount', ['--bind', store.root, elsewhere]);
     try {
-      const other = await openStore(elsewhere);
+      const other = await openVolumeStore(elsewhere);
       const name = await other.snapshot('db');
       expect((await other.snapshots('db')).map((one) => one.name)).toEqual([name]);
     } finally {
-      await run('umount', [elsewhere]);
+      await runCommand('umount', [elsewhere]);
       await rm(elsewhere, { recursive: true });
     }
   });

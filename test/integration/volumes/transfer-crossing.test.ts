@@ -6,24 +6,24 @@ import { createCertificates } from '../peer/support.ts';
 import {
   cleanup,
   digest,
-  fill,
-  hand,
+  handOver,
   MB,
   type Node,
-  names,
-  pair,
+  snapshotNames,
   startNode,
+  startPair,
   tls,
   useStores,
+  writeRandomFile,
 } from './transfer-nodes.ts';
 
 useStores();
 
 /** Starts two nodes. The first has a volume with 16 MB of data. */
 async function startPairWithData(): Promise<{ one: Node; two: Node }> {
-  const nodes = await pair();
+  const nodes = await startPair();
   await nodes.one.store.create('db');
-  await fill(nodes.one, 'big', 16 * MB);
+  await writeRandomFile(nodes.one, 'big', 16 * MB);
   return nodes;
 }
 
@@ -69,7 +69,7 @@ async function startCountingProxy(
 it('sends the data over a separate connection, which closes without a reset', async () => {
   const { one, two } = await startPairWithData();
   const { port, totals, resets } = await startCountingProxy(two.port);
-  const { snapshot } = await hand(one, two, { port });
+  const { snapshot } = await handOver(one, two, { port });
   await expectSame(one, two, snapshot);
   expect(totals.map((bytes) => bytes > 16 * MB)).toEqual([false, true]);
   // A reset could discard the last bytes before they are read.
@@ -87,7 +87,7 @@ it("enables TCP keepalive on the sender's data channel", async () => {
   const { one, two } = await startPairWithData();
   const { port } = await startCountingProxy(two.port);
   const checked = Promise.withResolvers<void>();
-  const transfer = hand(one, two, { port, pace: () => checked.promise });
+  const transfer = handOver(one, two, { port, pace: () => checked.promise });
   try {
     await expect.poll(() => timers(port), { timeout: 20_000 }).toContain('02');
   } finally {
@@ -99,11 +99,11 @@ it("enables TCP keepalive on the sender's data channel", async () => {
 it('sends the data over the main connection if either peer has no data channel', async () => {
   const { one, two } = await startPairWithData();
   const { port, totals } = await startCountingProxy(two.port);
-  const first = await hand(one, two, { port, keys: undefined });
+  const first = await handOver(one, two, { port, keys: undefined });
   await expectSame(one, two, first.snapshot);
   const older = await startNode('node2', two.store.root, true);
-  await fill(one, 'more', MB);
-  const second = await hand(one, older);
+  await writeRandomFile(one, 'more', MB);
+  const second = await handOver(one, older);
   expect(second.parent).toBe(first.snapshot);
   await expectSame(one, two, second.snapshot);
   expect(totals).toHaveLength(1);
@@ -112,7 +112,7 @@ it('sends the data over the main connection if either peer has no data channel',
 describe('a failed data channel', () => {
   it("stores no snapshot if the channel's certificate belongs to another identity or CA", async () => {
     const { one, two } = await startPairWithData();
-    await expect(hand(one, two, { keys: tls.operator })).rejects.toMatchObject({
+    await expect(handOver(one, two, { keys: tls.operator })).rejects.toMatchObject({
       code: 'failed',
       message: expect.stringContaining(
         'Cannot transfer the data between this node and node1: expected the certificate of node "node1", but received that of "someone" (operator)',
@@ -120,11 +120,11 @@ describe('a failed data channel', () => {
     });
     const foreign = await createCertificates();
     cleanup.add(() => foreign.remove());
-    await expect(hand(one, two, { keys: await foreign.of('node1') })).rejects.toMatchObject({
+    await expect(handOver(one, two, { keys: await foreign.of('node1') })).rejects.toMatchObject({
       code: 'failed',
       message: expect.stringContaining('the TLS handshake with node'),
     });
-    await expect.poll(() => names(two)).toEqual([]);
+    await expect.poll(() => snapshotNames(two)).toEqual([]);
   });
 
   it('times out and stores no snapshot if only the data channel stalls', async () => {
@@ -132,13 +132,13 @@ describe('a failed data channel', () => {
     const { port } = await startCountingProxy(two.port, (connection, total) =>
       connection === 0 || total < 8 * MB ? 'passes' : 'waits',
     );
-    await expect(hand(one, two, { port })).rejects.toMatchObject({
+    await expect(handOver(one, two, { port })).rejects.toMatchObject({
       code: 'timeout',
       message: expect.stringContaining(
         'The data channel of the transfer timed out: node1 sent nothing for 1.5 s',
       ),
     });
-    await expect.poll(() => names(two)).toEqual([]);
+    await expect.poll(() => snapshotNames(two)).toEqual([]);
   });
 
   it('fails with unavailable and stores no snapshot if the channel is cut during the handshake', async () => {
@@ -146,13 +146,13 @@ describe('a failed data channel', () => {
     const { port } = await startCountingProxy(two.port, (connection, total) =>
       connection === 0 || total < 100 ? 'passes' : 'is cut',
     );
-    await expect(hand(one, two, { port })).rejects.toMatchObject({
+    await expect(handOver(one, two, { port })).rejects.toMatchObject({
       code: 'unavailable',
       message: expect.stringContaining(
         'The data channel of the transfer failed: the TLS handshake with node',
       ),
     });
-    await expect.poll(() => names(two)).toEqual([]);
+    await expect.poll(() => snapshotNames(two)).toEqual([]);
   });
 
   it('fails with unavailable and stores no snapshot if only the data channel is cut', async () => {
@@ -160,12 +160,12 @@ describe('a failed data channel', () => {
     const { port } = await startCountingProxy(two.port, (connection, total) =>
       connection === 0 || total < 8 * MB ? 'passes' : 'is cut',
     );
-    await expect(hand(one, two, { port })).rejects.toMatchObject({
+    await expect(handOver(one, two, { port })).rejects.toMatchObject({
       code: 'unavailable',
       message: expect.stringContaining(
         'The data channel of the transfer failed: lost the connection to node',
       ),
     });
-    await expect.poll(() => names(two)).toEqual([]);
+    await expect.poll(() => snapshotNames(two)).toEqual([]);
   });
 });

@@ -5,27 +5,27 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import path from 'node:path';
 import { duplexPair } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { run } from '../../../src/lib/command.ts';
-import { openStream, volumeProtocol } from '../../../src/rpc/streams.ts';
+import { runCommand } from '../../../src/lib/command.ts';
+import { openPeerStream, volumeProtocol } from '../../../src/rpc/streams.ts';
 import { createSubvolume, showSubvolume } from '../../../src/volumes/btrfs.ts';
-import { startSend } from '../../../src/volumes/transfer/child.ts';
-import { createLink, type Link } from '../../../src/volumes/transfer/link.ts';
-import type { Hello } from '../../../src/volumes/transfer/messages.ts';
+import { startBtrfsSend } from '../../../src/volumes/transfer/child.ts';
+import { createTransferLink, type TransferLink } from '../../../src/volumes/transfer/link.ts';
+import type { TransferHello } from '../../../src/volumes/transfer/messages.ts';
 import { makeBtrfs } from '../../support/btrfs.ts';
 import {
   cleanup,
   digest,
-  fill,
-  hand,
+  handOver,
   MB,
   type Node,
-  names,
-  pair,
-  proxy,
+  snapshotNames,
   startNode,
+  startPair,
+  startProxy,
   times,
   tls,
   useStores,
+  writeRandomFile,
 } from './transfer-nodes.ts';
 
 useStores();
@@ -36,24 +36,24 @@ describe('a failed transfer leaves nothing behind, and the next one succeeds', (
     await expect.poll(() => readdir(path.join(two.store.root, 'snapshots'))).toEqual([]);
     expect((await showSubvolume(one.store.snapshotPath(snapshot))).readonly).toBe(true);
     expect([one.pins.isPinned(snapshot), two.pins.isPinned(snapshot)]).toEqual([false, false]);
-    expect(await hand(one, two, { snapshot })).toMatchObject({ snapshot, parent: null });
-    expect(await names(two)).toEqual([snapshot]);
+    expect(await handOver(one, two, { snapshot })).toMatchObject({ snapshot, parent: null });
+    expect(await snapshotNames(two)).toEqual([snapshot]);
     expect(await digest(two.store.snapshotPath(snapshot))).toBe(
       await digest(one.store.snapshotPath(snapshot)),
     );
   }
 
   async function pairWithData(): Promise<{ one: Node; two: Node; snapshot: string }> {
-    const nodes = await pair();
+    const nodes = await startPair();
     await nodes.one.store.create('db');
-    await fill(nodes.one, 'big', 32 * MB);
+    await writeRandomFile(nodes.one, 'big', 32 * MB);
     return { ...nodes, snapshot: await nodes.one.store.snapshot('db') };
   }
 
   it('when the connection is cut', async () => {
     const { one, two, snapshot } = await pairWithData();
-    const port = await proxy(two.port, (total, cut) => total > 12 * MB && cut());
-    await expect(hand(one, two, { snapshot, port })).rejects.toMatchObject({ code: 'unavailable' });
+    const port = await startProxy(two.port, (total, cut) => total > 12 * MB && cut());
+    await expect(handOver(one, two, { snapshot, port })).rejects.toMatchObject({ code: 'unavailable' });
     await expectCleanRetry({ one, two }, snapshot);
   });
 
@@ -81,7 +81,7 @@ describe('a failed transfer leaves nothing behind, and the next one succeeds', (
       for (const socket of sockets) socket.destroy();
     });
     const { port } = server.address() as AddressInfo;
-    await expect(hand(one, two, { snapshot, port })).rejects.toMatchObject({
+    await expect(handOver(one, two, { snapshot, port })).rejects.toMatchObject({
       code: 'timeout',
       message: expect.stringContaining('node2 sent nothing for'),
     });
@@ -91,8 +91,8 @@ describe('a failed transfer leaves nothing behind, and the next one succeeds', (
   it('when the caller aborts', async () => {
     const { one, two, snapshot } = await pairWithData();
     const controller = new AbortController();
-    const port = await proxy(two.port, (total) => total > 12 * MB && controller.abort());
-    await expect(hand(one, two, { snapshot, port, signal: controller.signal })).rejects.toMatchObject({
+    const port = await startProxy(two.port, (total) => total > 12 * MB && controller.abort());
+    await expect(handOver(one, two, { snapshot, port, signal: controller.signal })).rejects.toMatchObject({
       code: 'cancelled',
     });
     await expectCleanRetry({ one, two }, snapshot);
@@ -101,10 +101,10 @@ describe('a failed transfer leaves nothing behind, and the next one succeeds', (
   it('when the receiver stops', async () => {
     const { one, two, snapshot } = await pairWithData();
     let stopping: Promise<void> | undefined;
-    const port = await proxy(two.port, (total) => {
+    const port = await startProxy(two.port, (total) => {
       if (total > 12 * MB) stopping ??= two.stop();
     });
-    await expect(hand(one, two, { snapshot, port })).rejects.toMatchObject({
+    await expect(handOver(one, two, { snapshot, port })).rejects.toMatchObject({
       code: 'unavailable',
       message: 'node2: The peer is stopping.',
     });
@@ -117,16 +117,16 @@ describe('a failed transfer leaves nothing behind, and the next one succeeds', (
     const { one, snapshot } = await pairWithData();
     const small = await makeBtrfs('256M');
     try {
-      await run('fallocate', ['-l', '150M', path.join(small.path, 'ballast')]);
+      await runCommand('fallocate', ['-l', '150M', path.join(small.path, 'ballast')]);
       const two = await startNode('node2', small.path);
       // The receiver reports the error only after its cleanup, so the sender must wait longer than
       // `linger`.
       const brief = { ...times, linger: 1 };
-      await expect(hand(one, two, { snapshot, times: brief })).rejects.toMatchObject({
+      await expect(handOver(one, two, { snapshot, times: brief })).rejects.toMatchObject({
         code: 'refused',
         message: expect.stringMatching(/^node2: The volume store is full/),
       });
-      expect(await names(two)).toEqual([]);
+      expect(await snapshotNames(two)).toEqual([]);
       await rm(path.join(small.path, 'ballast'));
       await expectCleanRetry({ one, two }, snapshot);
       await cleanup.run();
@@ -137,15 +137,15 @@ describe('a failed transfer leaves nothing behind, and the next one succeeds', (
 
   it('when the sender loses the parent snapshot during the negotiation', async () => {
     const { one, two, snapshot } = await pairWithData();
-    await hand(one, two, { snapshot });
+    await handOver(one, two, { snapshot });
     const next = await one.store.snapshot('db');
     const all = await one.store.snapshots('db');
     await one.store.removeSnapshot(snapshot);
     const stale = { ...one, store: { ...one.store, snapshots: async () => all } };
-    await expect(hand(stale, two, { snapshot: next })).rejects.toMatchObject({ code: 'failed' });
-    await expect.poll(() => names(two)).toEqual([snapshot]);
+    await expect(handOver(stale, two, { snapshot: next })).rejects.toMatchObject({ code: 'failed' });
+    await expect.poll(() => snapshotNames(two)).toEqual([snapshot]);
     // The previous common snapshot is gone, so a full copy is sent.
-    expect(await hand(one, two, { snapshot: next })).toMatchObject({ parent: null });
+    expect(await handOver(one, two, { snapshot: next })).toMatchObject({ parent: null });
   });
 
   it('when the receiving peer crashed and cleans up at its next start', async () => {
@@ -158,19 +158,19 @@ describe('a failed transfer leaves nothing behind, and the next one succeeds', (
     await expectCleanRetry({ one, two: await startNode('node2', two.store.root) }, snapshot);
   });
 
-  type OutgoingMessage = Parameters<Link['send']>[0];
+  type OutgoingMessage = Parameters<TransferLink['send']>[0];
 
   /** A fake receiver that responds to `hello` with the given messages. */
-  const fakeReceiver = (messages: (hello: Hello) => OutgoingMessage[]) => async () => {
+  const fakeReceiver = (messages: (hello: TransferHello) => OutgoingMessage[]) => async () => {
     const [ours, theirs] = duplexPair();
-    const link = createLink(theirs, { other: 'node1', times });
+    const link = createTransferLink(theirs, { other: 'node1', times });
     void link.receive('hello').then((hello) => {
       for (const message of messages(hello)) link.send(message);
     });
     return ours;
   };
 
-  it.each<[string, (hello: Hello) => OutgoingMessage[], object]>([
+  it.each<[string, (hello: TransferHello) => OutgoingMessage[], object]>([
     [
       'requests a parent that was not offered',
       () => [{ kind: 'answer', have: false, parent: 'db@old' }],
@@ -193,21 +193,24 @@ describe('a failed transfer leaves nothing behind, and the next one succeeds', (
     ],
   ])('when the receiver %s', async (_, messages, error) => {
     const { one, two, snapshot } = await pairWithData();
-    await expect(hand(one, two, { snapshot, open: fakeReceiver(messages) })).rejects.toMatchObject(error);
+    await expect(handOver(one, two, { snapshot, open: fakeReceiver(messages) })).rejects.toMatchObject(error);
     await expectCleanRetry({ one, two }, snapshot);
   });
 
   /** A fake sender that sends `hello` and the given data. Returns the receiver's verdict. */
   async function sendManually(
     two: Node,
-    hello: Partial<Hello>,
-    data?: (link: Link) => Promise<number>,
+    hello: Partial<TransferHello>,
+    data?: (link: TransferLink) => Promise<number>,
   ): Promise<unknown> {
     const target = { host: '127.0.0.1', port: two.port, name: 'node2' };
-    const link = createLink(await openStream(target, { tls: tls.node1, protocol: volumeProtocol }), {
-      other: 'node2',
-      times,
-    });
+    const link = createTransferLink(
+      await openPeerStream(target, { tls: tls.node1, protocol: volumeProtocol }),
+      {
+        other: 'node2',
+        times,
+      },
+    );
     const common = { app: 'shop', fence: 7, operation: 'op-1', volume: 'db', parents: [] };
     link.send({ kind: 'hello', version: 1, ...common, snapshot: SNAPSHOT, identity: randomUUID(), ...hello });
     try {
@@ -222,11 +225,11 @@ describe('a failed transfer leaves nothing behind, and the next one succeeds', (
 
   it('when the stream does not match what the sender announced', async () => {
     const { one, two, snapshot } = await pairWithData();
-    const streams = (count: number) => async (link: Link) => {
+    const streams = (count: number) => async (link: TransferLink) => {
       let bytes = 0;
       for (let i = 0; i < count; i++) {
         const again = i === 0 ? snapshot : await one.store.snapshot('db');
-        const child = startSend(one.store.snapshotPath(again), null, 1, link.signal);
+        const child = startBtrfsSend(one.store.snapshotPath(again), null, 1, link.signal);
         await link.sendAll(child.stream, (chunkBytes) => {
           bytes += chunkBytes;
         });

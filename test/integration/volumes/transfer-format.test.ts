@@ -3,44 +3,44 @@ import path from 'node:path';
 import { duplexPair, PassThrough } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
-import { run } from '../../../src/lib/command.ts';
-import { createLink } from '../../../src/volumes/transfer/link.ts';
+import { runCommand } from '../../../src/lib/command.ts';
+import { createTransferLink } from '../../../src/volumes/transfer/link.ts';
 import { createRateLimiter } from '../../../src/volumes/transfer/rate-limiter.ts';
-import { digest, hand, MB, pair, proxy, times, useStores } from './transfer-nodes.ts';
+import { digest, handOver, MB, startPair, startProxy, times, useStores } from './transfer-nodes.ts';
 
 useStores();
 
 it('sends data that is compressed on disk without decompressing it', async () => {
-  const { one, two } = await pair();
+  const { one, two } = await startPair();
   await one.store.create('db');
-  await run('btrfs', ['property', 'set', one.store.volumePath('db'), 'compression', 'zstd']);
+  await runCommand('btrfs', ['property', 'set', one.store.volumePath('db'), 'compression', 'zstd']);
   await writeFile(path.join(one.store.volumePath('db'), 'log'), 'a line of a log\n'.repeat(MB));
-  const { snapshot, bytes } = await hand(one, two);
+  const { snapshot, bytes } = await handOver(one, two);
   expect(bytes).toBeLessThan(4 * MB);
   expect(await digest(two.store.snapshotPath(snapshot))).toBe(await digest(one.store.volumePath('db')));
 });
 
 it('compresses a volume if the rate limit is the bottleneck', async () => {
-  const { one, two } = await pair();
+  const { one, two } = await startPair();
   await one.store.create('db');
   await writeFile(path.join(one.store.volumePath('db'), 'log'), 'a line of a log\n'.repeat(MB));
   let wireBytes = 0;
-  const port = await proxy(two.port, (total) => {
+  const port = await startProxy(two.port, (total) => {
     wireBytes = total;
   });
-  const { snapshot, bytes } = await hand(one, two, { port, pace: createRateLimiter(8 * MB) });
+  const { snapshot, bytes } = await handOver(one, two, { port, pace: createRateLimiter(8 * MB) });
   expect(bytes).toBeGreaterThan(16 * MB);
   expect(wireBytes).toBeLessThan(8 * MB);
   expect(await digest(two.store.snapshotPath(snapshot))).toBe(await digest(one.store.volumePath('db')));
 });
 
 it('sends stream version 1 unless the receiver requests version 2', async () => {
-  const { one, two } = await pair();
+  const { one, two } = await startPair();
   await one.store.create('db');
   const version = async (requested: { stream?: 1 | 2 }) => {
     const [ours, theirs] = duplexPair();
-    const link = createLink(theirs, { other: 'node1', times });
-    const sent = hand(one, two, { open: async () => ours });
+    const link = createTransferLink(theirs, { other: 'node1', times });
+    const sent = handOver(one, two, { open: async () => ours });
     const { snapshot, identity } = await link.receive('hello');
     const into = new PassThrough();
     const ended = link.receive('end', into);

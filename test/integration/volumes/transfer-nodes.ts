@@ -5,17 +5,17 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Duplex } from 'node:stream';
 import { afterAll, afterEach, beforeAll, expect } from 'vitest';
-import { run } from '../../../src/lib/command.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { acceptStreams, openStream, volumeProtocol } from '../../../src/rpc/streams.ts';
+import { acceptStreams, openPeerStream, volumeProtocol } from '../../../src/rpc/streams.ts';
 import type { TlsMaterial } from '../../../src/rpc/tls.ts';
-import { openStore, type Store } from '../../../src/volumes/store.ts';
-import { volumeGuard } from '../../../src/volumes/transfer/guard.ts';
+import { openVolumeStore, type VolumeStore } from '../../../src/volumes/store.ts';
+import { createVolumeGuard } from '../../../src/volumes/transfer/guard.ts';
 import { handOff } from '../../../src/volumes/transfer/handoff.ts';
-import { openPins, type Pins } from '../../../src/volumes/transfer/pins.ts';
+import { openSnapshotPins, type SnapshotPins } from '../../../src/volumes/transfer/pins.ts';
 import type { TransferProgress } from '../../../src/volumes/transfer/progress.ts';
 import type { RateLimiter } from '../../../src/volumes/transfer/rate-limiter.ts';
-import { openReceiver } from '../../../src/volumes/transfer/receive.ts';
+import { openVolumeReceiver } from '../../../src/volumes/transfer/receive.ts';
 import { type BtrfsMount, makeBtrfs } from '../../support/btrfs.ts';
 import { createCertificates, createCleanup, logger, startServer } from '../peer/support.ts';
 
@@ -30,8 +30,8 @@ export const cleanup = createCleanup();
 /** The parts of a node that transfers need: its store, its pins and its port. */
 export interface Node {
   name: string;
-  store: Store;
-  pins: Pins;
+  store: VolumeStore;
+  pins: SnapshotPins;
   port: number;
   /** The node rejects lower fencing numbers. */
   fence: number;
@@ -44,16 +44,16 @@ export interface Node {
 export async function startNode(name: 'node1' | 'node2', root: string, isOlder = false): Promise<Node> {
   await mkdir(root, { recursive: true });
   const state = await mkdtemp(path.join(tmpdir(), 'covey-state-'));
-  const store = await openStore(root);
-  const pins = await openPins(state, logger);
+  const store = await openVolumeStore(root);
+  const pins = await openSnapshotPins(state, logger);
   const node: Node = { name, store, pins, port: 0, fence: 0, admissionChecks: 0, stop: async () => {} };
   const acceptor = acceptStreams({
     name: volumeProtocol,
     logger,
-    handle: await openReceiver({
+    handle: await openVolumeReceiver({
       store,
       pins,
-      guard: volumeGuard(),
+      guard: createVolumeGuard(),
       times,
       log: logger,
       keys: isOlder ? undefined : tls[name],
@@ -75,7 +75,7 @@ export async function startNode(name: 'node1' | 'node2', root: string, isOlder =
 }
 
 /** Starts two nodes with empty stores on the two disks. */
-export async function pair(): Promise<{ one: Node; two: Node }> {
+export async function startPair(): Promise<{ one: Node; two: Node }> {
   const directory = `test${++count}`;
   const [first = '', second = ''] = disks.map((disk) => path.join(disk.path, directory));
   return { one: await startNode('node1', first), two: await startNode('node2', second) };
@@ -99,7 +99,7 @@ interface HandOverOptions {
   open?: () => Promise<Duplex>;
 }
 
-export function hand(
+export function handOver(
   from: Node,
   to: Node,
   { port = to.port, as, fence = 7, ...overrides }: HandOverOptions = {},
@@ -117,14 +117,14 @@ export function hand(
     log: logger,
     keys: own,
     open: (name, signal) =>
-      openStream({ host: '127.0.0.1', port, name }, { tls: own, protocol: volumeProtocol, signal }),
+      openPeerStream({ host: '127.0.0.1', port, name }, { tls: own, protocol: volumeProtocol, signal }),
     ...overrides,
   });
 }
 
 /** Writes an incompressible file into the volume `db`. */
-export async function fill(node: Node, name: string, bytes: number): Promise<void> {
-  await run('dd', [
+export async function writeRandomFile(node: Node, name: string, bytes: number): Promise<void> {
+  await runCommand('dd', [
     'if=/dev/urandom',
     `of=${path.join(node.store.volumePath('db'), name)}`,
     'bs=1M',
@@ -133,12 +133,12 @@ export async function fill(node: Node, name: string, bytes: number): Promise<voi
 }
 
 export const digest = async (directory: string) =>
-  (await run('sh', ['-c', 'cd "$0" && find . -type f | sort | xargs -r sha256sum', directory])).stdout;
+  (await runCommand('sh', ['-c', 'cd "$0" && find . -type f | sort | xargs -r sha256sum', directory])).stdout;
 
 /**
  * Returns the names of a node's snapshots, and checks that their directory contains nothing else.
  */
-export async function names(node: Node): Promise<string[]> {
+export async function snapshotNames(node: Node): Promise<string[]> {
   const listed = (await node.store.snapshots()).map(({ name }) => name);
   expect((await readdir(path.join(node.store.root, 'snapshots'))).sort()).toEqual([...listed].sort());
   return listed;
@@ -147,7 +147,7 @@ export async function names(node: Node): Promise<string[]> {
 /**
  * Starts a TCP proxy that reports the bytes sent to the server, and can cut all its connections.
  */
-export async function proxy(
+export async function startProxy(
   target: number,
   onBytes: (total: number, cut: () => void) => void,
 ): Promise<number> {

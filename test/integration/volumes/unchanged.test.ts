@@ -2,28 +2,28 @@ import { open, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { Engine } from '../../../src/docker/engine.ts';
-import { removeAdded } from '../../../src/engine/actions/given-up.ts';
-import { run } from '../../../src/lib/command.ts';
+import { removeAddedVolumes } from '../../../src/engine/actions/given-up.ts';
+import { runCommand } from '../../../src/lib/command.ts';
 import {
   createSubvolume,
-  setReadonly,
+  setSubvolumeReadonly,
   snapshotSubvolume,
   syncFilesystem,
 } from '../../../src/volumes/btrfs.ts';
-import { lastOf } from '../../../src/volumes/snapshot-name.ts';
+import { lastVolumeStateOf } from '../../../src/volumes/snapshot-name.ts';
 import {
-  isMadeOf,
-  isStillAt,
-  isUnchangedSince,
-  keepOnlyCopy,
-  originsOf,
+  isSnapshotOfCurrentVolume,
+  isVolumeAtSnapshot,
+  isVolumeUnchangedSince,
+  readVolumeOrigins,
+  snapshotIfOnlyCopy,
 } from '../../../src/volumes/unchanged.ts';
 import { store, useStore } from '../../support/one-store.ts';
 
 useStore();
 
 const file = () => path.join(store.volumePath('db'), 'row');
-const unchanged = (snapshot: string) => isUnchangedSince(store, 'db', snapshot);
+const unchanged = (snapshot: string) => isVolumeUnchangedSince(store, 'db', snapshot);
 
 /** Writes in the middle of the file, as a database does. */
 async function overwrite(text: string, { sync }: { sync: boolean }): Promise<void> {
@@ -67,7 +67,7 @@ describe('a volume is unchanged', () => {
 
   it('after its snapshot was sent or was itself snapshotted', async () => {
     const snapshot = await createWithSnapshot();
-    await run('sh', ['-c', 'btrfs send -q "$0" > /dev/null', store.snapshotPath(snapshot)]);
+    await runCommand('sh', ['-c', 'btrfs send -q "$0" > /dev/null', store.snapshotPath(snapshot)]);
     await snapshotSubvolume(store.snapshotPath(snapshot), store.snapshotPath(`${snapshot}@+copy`), {
       readonly: true,
     });
@@ -124,15 +124,15 @@ it('fails with not-found for a volume that was removed', async () => {
 it('attributes a snapshot to the current volume until a restore replaces the volume', async () => {
   const snapshot = await createWithSnapshot();
   await overwrite('y', { sync: true });
-  expect(await isMadeOf(store, 'db', snapshot)).toBe(true);
+  expect(await isSnapshotOfCurrentVolume(store, 'db', snapshot)).toBe(true);
   await store.restore('db', snapshot);
-  expect(await isMadeOf(store, 'db', snapshot)).toBe(false);
-  expect(await isMadeOf(store, 'db', 'db@2020-01-01T00:00:00.000000')).toBe(false);
+  expect(await isSnapshotOfCurrentVolume(store, 'db', snapshot)).toBe(false);
+  expect(await isSnapshotOfCurrentVolume(store, 'db', 'db@2020-01-01T00:00:00.000000')).toBe(false);
 });
 
 it('reports a restored volume as being at its snapshot until it is written to, and reports its origin', async () => {
   const snapshot = await createWithSnapshot();
-  const still = () => isStillAt(store, 'db', snapshot);
+  const still = () => isVolumeAtSnapshot(store, 'db', snapshot);
   expect(await still()).toBe(true);
   await overwrite('one', { sync: false });
   expect(await still()).toBe(false);
@@ -141,23 +141,23 @@ it('reports a restored volume as being at its snapshot until it is written to, a
   await overwrite('two', { sync: false });
   expect(await still()).toBe(false);
   const uuid = (await store.snapshots('db')).find(({ name }) => name === snapshot)?.subvolume.uuid;
-  expect(await originsOf(store, ['db', 'none'])).toEqual(new Set([uuid]));
+  expect(await readVolumeOrigins(store, ['db', 'none'])).toEqual(new Set([uuid]));
   await store.remove('db');
   expect(await still()).toBe(false);
 });
 
 describe('the safety snapshot before a volume is removed', () => {
   const saveAndRead = async (...names: string[]) => {
-    const name = await keepOnlyCopy(store, 'db', 'removed');
+    const name = await snapshotIfOnlyCopy(store, 'db', 'removed');
     return name && readFile(path.join(store.snapshotPath(name), ...names), 'utf8');
   };
 
   it('is created if the existing snapshot of that state was modified', async () => {
     const snapshot = store.snapshotPath(await createWithSnapshot());
     expect(await saveAndRead('row')).toBeNull();
-    await setReadonly(snapshot, false);
+    await setSubvolumeReadonly(snapshot, false);
     await writeFile(path.join(snapshot, 'row'), 'spoilt');
-    await setReadonly(snapshot, true);
+    await setSubvolumeReadonly(snapshot, true);
     expect(await saveAndRead('row')).toHaveLength(64 * 1024);
   });
 
@@ -176,7 +176,7 @@ describe('the safety snapshot before a volume is removed', () => {
     const ahead = store.snapshotPath('db@2126-03-01T09:00:00.000000');
     await writeFile(file(), 'given up');
     await snapshotSubvolume(store.volumePath('db'), ahead, { readonly: true });
-    const last = async () => lastOf(await store.snapshots('db'))?.name;
+    const last = async () => lastVolumeStateOf(await store.snapshots('db'))?.name;
     await store.restore('db', first, { keep: false });
     expect(await saveAndRead('row')).toHaveLength(64 * 1024);
     expect(await last()).toMatch(/@\+removed$/);
@@ -190,11 +190,11 @@ describe('the safety snapshot before a volume is removed', () => {
     await store.create('db');
     await createSubvolume(path.join(store.volumePath('db'), 'inner'));
     const removeVolume = async (volume: string) => {
-      await keepOnlyCopy(store, volume, 'removed');
+      await snapshotIfOnlyCopy(store, volume, 'removed');
       await store.remove(volume);
     };
     const engine = { containers: async () => [], removeVolume } as unknown as Engine;
-    await removeAdded({ engine, store }, ['db'], ['db'], new AbortController().signal);
+    await removeAddedVolumes({ engine, store }, ['db'], ['db'], new AbortController().signal);
     expect(await store.exists('db')).toBe(false);
     expect((await store.snapshots('db')).map(({ mark }) => mark)).toEqual(['undone']);
     await store.create('db');

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { accountIn, describeGroups, personIn } from '../../../src/access/login.ts';
+import { accountFromClaims, describeGroups, userFromClaims } from '../../../src/access/login.ts';
 
 const mapping = {
   user: 'preferred_username',
@@ -27,7 +27,10 @@ test.each([
     undefined,
   ],
 ] as const)('derives from the claims %s', (_, more, groups, preferred_username, role) => {
-  expect(personIn({ preferred_username, groups }, { ...mapping, ...more })).toEqual({ name: 'anna', role });
+  expect(userFromClaims({ preferred_username, groups }, { ...mapping, ...more })).toEqual({
+    name: 'anna',
+    role,
+  });
 });
 
 test.each([
@@ -69,7 +72,7 @@ test.each([
     'The provider has not verified the address anna@example.com.',
   ],
 ])('denies a sign-in with %s', (_, more, claims, message) => {
-  expect(() => personIn(claims, { ...mapping, ...more })).toThrow(message);
+  expect(() => userFromClaims(claims, { ...mapping, ...more })).toThrow(message);
 });
 
 const byEmail = { ...mapping, user: 'email', domain: 'example.com' };
@@ -77,14 +80,14 @@ const email = 'anna@example.com';
 
 test.each([undefined, null, false, 'false', 0, ''])('denies an address with email_verified %j', (value) => {
   const claims = { email, email_verified: value };
-  expect(() => personIn(claims, byEmail)).toThrow('has not verified the address');
-  expect(personIn(claims, { ...byEmail, allowUnverifiedEmail: true }).name).toBe('anna');
+  expect(() => userFromClaims(claims, byEmail)).toThrow('has not verified the address');
+  expect(userFromClaims(claims, { ...byEmail, allowUnverifiedEmail: true }).name).toBe('anna');
 });
 
 test.each([{ email_verified: true }, { email_verified: 'true' }, { xms_edov: true }])(
   'accepts an address with %j',
   (verified) => {
-    expect(personIn({ email, ...verified }, byEmail).name).toBe('anna');
+    expect(userFromClaims({ email, ...verified }, byEmail).name).toBe('anna');
   },
 );
 
@@ -93,25 +96,27 @@ const google = { ...byEmail, issuer: 'https://accounts.google.com' };
 test.each([undefined, '', 'other.example', ['example.com']])('denies a Google account with hd %j', (hd) => {
   const claims = { email, email_verified: true, hd };
   for (const settings of [google, { ...google, issuer: `${google.issuer}/`, allowUnverifiedEmail: true }])
-    expect(() => personIn(claims, settings)).toThrow(
+    expect(() => userFromClaims(claims, settings)).toThrow(
       'The Google account anna@example.com is not managed by the organization example.com.',
     );
 });
 
 test('accepts a Google account of the organization, and a Gmail account, which has no hd', () => {
-  expect(personIn({ email, email_verified: true, hd: 'Example.com' }, google).name).toBe('anna');
+  expect(userFromClaims({ email, email_verified: true, hd: 'Example.com' }, google).name).toBe('anna');
   const gmail = { email: 'anna@gmail.com', email_verified: true };
-  expect(personIn(gmail, { ...google, domain: 'gmail.com' }).name).toBe('anna');
+  expect(userFromClaims(gmail, { ...google, domain: 'gmail.com' }).name).toBe('anna');
 });
 
 test('denies a domain that equals the configured one only after Unicode case folding', () => {
   const claims = { preferred_username: 'anna@wor\u212A.example' };
-  expect(() => personIn(claims, { ...mapping, domain: 'work.example' })).toThrow('is not a valid user name');
+  expect(() => userFromClaims(claims, { ...mapping, domain: 'work.example' })).toThrow(
+    'is not a valid user name',
+  );
 });
 
 test('identifies an account by issuer and subject, and denies one without them', () => {
-  expect(accountIn({ iss: 'https://id', sub: '1' })).toEqual({ issuer: 'https://id', subject: '1' });
-  expect(() => accountIn({ iss: 'https://id', sub: '' })).toThrow(
+  expect(accountFromClaims({ iss: 'https://id', sub: '1' })).toEqual({ issuer: 'https://id', subject: '1' });
+  expect(() => accountFromClaims({ iss: 'https://id', sub: '' })).toThrow(
     'The provider did not identify your account: "iss" or "sub" is missing.',
   );
 });

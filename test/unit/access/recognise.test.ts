@@ -1,15 +1,15 @@
 import { describe, expect, test } from 'vitest';
-import { nextEnd, readPeople, recognise } from '../../../src/access/recognise.ts';
-import { hashOf, makeToken, readToken } from '../../../src/access/token.ts';
-import { authority } from '../../support/people.ts';
+import { authenticateCaller, nextTokenExpiry, parseAccessData } from '../../../src/access/recognise.ts';
+import { hashTokenSecret, makeToken, readToken } from '../../../src/access/token.ts';
+import { createCaCertificate } from '../../support/people.ts';
 
 const now = Date.parse('2026-03-01T10:00:00Z');
-const pem = await authority();
+const pem = await createCaCertificate();
 const issued = makeToken(pem);
 const hash = issued.hash;
 const other = makeToken(pem);
 
-const accessData = readPeople({
+const accessData = parseAccessData({
   users: {
     '': '',
     anna: '{"role": "viewer"}',
@@ -25,7 +25,8 @@ const accessData = readPeople({
   },
 });
 
-const operator = (name: string) => recognise(accessData, { certificate: { name, role: 'operator' } }, now);
+const operator = (name: string) =>
+  authenticateCaller(accessData, { certificate: { name, role: 'operator' } }, now);
 
 describe('certificate authentication', () => {
   test('grants an operator certificate the admin role, unless a user has its name', () => {
@@ -46,16 +47,16 @@ describe('certificate authentication', () => {
 
   test('always accepts a node certificate, even before the users are loaded', () => {
     const credentials = { certificate: { name: 'bert', role: 'peer' } };
-    expect(recognise(accessData, credentials, now)).toMatchObject({ name: 'bert', role: 'peer' });
-    expect(recognise(undefined, credentials, now)).toMatchObject({ role: 'peer' });
-    expect(() => recognise(undefined, { certificate: { name: 'carl', role: 'operator' } }, now)).toThrow(
-      'has not read the users from Consul yet',
-    );
+    expect(authenticateCaller(accessData, credentials, now)).toMatchObject({ name: 'bert', role: 'peer' });
+    expect(authenticateCaller(undefined, credentials, now)).toMatchObject({ role: 'peer' });
+    expect(() =>
+      authenticateCaller(undefined, { certificate: { name: 'carl', role: 'operator' } }, now),
+    ).toThrow('has not read the users from Consul yet');
   });
 });
 
 describe('token authentication', () => {
-  const authenticate = (text: string, at = now) => recognise(accessData, { token: text }, at);
+  const authenticate = (text: string, at = now) => authenticateCaller(accessData, { token: text }, at);
 
   test("authenticates the token's user, adds the token ID to the name, and reports its expiry", () => {
     expect(authenticate(issued.text)).toMatchObject({
@@ -65,8 +66,8 @@ describe('token authentication', () => {
       role: 'tenant',
       tenant: { name: 'agency' },
     });
-    expect(nextEnd(accessData, now)).toBe(now + 1_000);
-    expect(nextEnd(accessData, now + 1_000)).toBeUndefined();
+    expect(nextTokenExpiry(accessData, now)).toBe(now + 1_000);
+    expect(nextTokenExpiry(accessData, now + 1_000)).toBeUndefined();
   });
 
   test('rejects a token that has expired, was revoked or has the wrong secret', () => {
@@ -75,11 +76,11 @@ describe('token authentication', () => {
     );
     expect(() => authenticate(other.text)).toThrow(`The token ${other.id} is not valid`);
     const { secret } = readToken(other.text);
-    const wrong = readPeople({
+    const wrong = parseAccessData({
       users: { agency: '{"role": "admin"}' },
-      tokens: { [issued.id]: JSON.stringify({ user: 'agency', hash: hashOf(secret) }) },
+      tokens: { [issued.id]: JSON.stringify({ user: 'agency', hash: hashTokenSecret(secret) }) },
     });
-    expect(() => recognise(wrong, { token: issued.text }, now)).toThrow('is not valid');
+    expect(() => authenticateCaller(wrong, { token: issued.text }, now)).toThrow('is not valid');
   });
 
   test.each([
@@ -88,15 +89,19 @@ describe('token authentication', () => {
     ['unknown', undefined, 'agency is no longer a user'],
   ])('rejects the token of a user who is %s', (_, agency, message) => {
     const tokens = { [issued.id]: JSON.stringify({ user: 'agency', hash }) };
-    const data = readPeople({ users: agency === undefined ? {} : { agency }, tokens });
-    expect(() => recognise(data, { token: issued.text }, now)).toThrow(message);
+    const data = parseAccessData({ users: agency === undefined ? {} : { agency }, tokens });
+    expect(() => authenticateCaller(data, { token: issued.text }, now)).toThrow(message);
   });
 });
 
 describe('a name that differs from a user only in case', () => {
   const withSession = (user: string, users: Record<string, string>) => {
     const token = JSON.stringify({ user, hash, session: { role: 'admin' } });
-    return recognise(readPeople({ users, tokens: { [issued.id]: token } }), { token: issued.text }, now);
+    return authenticateCaller(
+      parseAccessData({ users, tokens: { [issued.id]: token } }),
+      { token: issued.text },
+      now,
+    );
   };
   const blocked = '{"role": "viewer", "blocked": true}';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createSight } from '../../../src/access/sight.ts';
+import { createTenantView } from '../../../src/access/sight.ts';
 
 const foreignApp = {
   name: 'shop_master.11111',
@@ -16,7 +16,7 @@ test.each([
   'https://token@git.example.com/agency/shop',
   'https://bot:pass@git.example.com/agency/shop',
 ])('does not redact a repository that the tenant sent as %s, even without its credentials', (url) => {
-  const { redact: text } = createSight('agency', { apps: [foreignApp], nodes: [] }, `test\n${url}`);
+  const { redact: text } = createTenantView('agency', { apps: [foreignApp], nodes: [] }, `test\n${url}`);
   const hint = `covey secret set ${foreignApp.repo} key --branch test`;
   expect(text(hint)).toBe(hint);
   expect(text(foreignApp.name)).toBe('another app');

@@ -4,7 +4,13 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { hashOf, isSecretOf, makeToken, pinOf, readToken } from '../../../src/access/token.ts';
+import {
+  caPinOf,
+  hashTokenSecret,
+  makeToken,
+  matchesTokenHash,
+  readToken,
+} from '../../../src/access/token.ts';
 import { initCa } from '../../../src/rpc/ca.ts';
 
 let dir: string;
@@ -23,8 +29,8 @@ describe('a token', () => {
     const { secret, pin, id: read } = readToken(text);
     expect(text).toMatch(/^\w+$/);
     expect(read).toBe(id);
-    expect(pin).toBe(pinOf(pem));
-    expect(isSecretOf(secret, hash)).toBe(true);
+    expect(pin).toBe(caPinOf(pem));
+    expect(matchesTokenHash(secret, hash)).toBe(true);
     expect(text).not.toContain(hash);
     expect(hash).not.toContain(secret);
   });
@@ -32,7 +38,7 @@ describe('a token', () => {
   it('has a new ID and secret each time', () => {
     const [one, two] = [makeToken(pem), makeToken(pem)];
     expect(one.id).not.toBe(two.id);
-    expect(isSecretOf(readToken(one.text).secret, two.hash)).toBe(false);
+    expect(matchesTokenHash(readToken(one.text).secret, two.hash)).toBe(false);
   });
 
   it('is parsed despite surrounding whitespace', () => {
@@ -54,13 +60,14 @@ describe('a token', () => {
 
 it('does not match a secret against a truncated, empty or invalid hash', () => {
   const { secret } = readToken(makeToken(pem).text);
-  for (const hash of ['', hashOf(secret).slice(1), 'ü']) expect(isSecretOf(secret, hash)).toBe(false);
+  for (const hash of ['', hashTokenSecret(secret).slice(1), 'ü'])
+    expect(matchesTokenHash(secret, hash)).toBe(false);
 });
 
 it('computes the same CA pin as openssl', () => {
   const key = execFileSync('openssl', ['x509', '-in', path, '-pubkey', '-noout'], { encoding: 'utf8' });
   const der = execFileSync('openssl', ['pkey', '-pubin', '-outform', 'DER'], { input: key });
-  expect(pinOf(pem)).toBe(createHash('sha256').update(der).digest('hex'));
+  expect(caPinOf(pem)).toBe(createHash('sha256').update(der).digest('hex'));
 });
 
 it('fails to create a token if the CA certificate is invalid', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { sharedFolders, takenNames } from '../../../src/app/claims.ts';
+import { findNameConflicts, sharedDirectoryWarnings } from '../../../src/app/claims.ts';
 import { describeRelease } from '../../../src/app/definition/describe.ts';
 import { projectOf } from '../../../src/app/identity.ts';
 import { type AppRecord, parseRecord } from '../../../src/app/record.ts';
@@ -34,7 +34,9 @@ const network = (name: string, more: object = {}) => ({
 });
 
 const conflicts = (mine: object, theirs: object, master = 'n1') =>
-  takenNames(app(MINE, mine, master), [app(OTHER, theirs)]).map(({ kind, value }) => `${kind} ${value}`);
+  findNameConflicts(app(MINE, mine, master), [app(OTHER, theirs)]).map(
+    ({ kind, value }) => `${kind} ${value}`,
+  );
 
 describe('name conflicts with another app', () => {
   it.each<[string, object, object, string]>([
@@ -84,8 +86,10 @@ describe('name conflicts with another app', () => {
       name: OTHER,
       record: parseRecord(OTHER, JSON.stringify({ repo_url: 'x', branch: 'm', master: 'n1', ...more })),
     });
-    expect(takenNames(app(MINE, own('shop')), [old({ volumes: ['shop'] })])).toHaveLength(1);
-    expect(takenNames(app(MINE, web({ container_name: 'db' })), [old({ ct: { a: 'db' } })])).toHaveLength(1);
+    expect(findNameConflicts(app(MINE, own('shop')), [old({ volumes: ['shop'] })])).toHaveLength(1);
+    expect(
+      findNameConflicts(app(MINE, web({ container_name: 'db' })), [old({ ct: { a: 'db' } })]),
+    ).toHaveLength(1);
   });
 });
 
@@ -123,7 +127,7 @@ it('warns about a host directory only if both apps write to it on the same node'
   const bind = (source: string, more: object = {}) =>
     web({ volumes: [{ type: 'bind', source, target: '/x', ...more }] });
   const warnings = (mine: object, theirs: object, master = 'n1') =>
-    sharedFolders(app(MINE, mine, master), [app(OTHER, theirs)]);
+    sharedDirectoryWarnings(app(MINE, mine, master), [app(OTHER, theirs)]);
   expect(warnings(bind('/srv/pg'), bind('/srv/pg'))).toEqual([
     aWarning('directory-shared', { node: 'n1', subject: '/srv/pg', message: expect.stringContaining(OTHER) }),
   ]);

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { parseApi, parseFollow, passingOver } from '../../../src/app/follow.ts';
+import { parseFollow, parseGitApiUrl, withSkippedCommit } from '../../../src/app/follow.ts';
 
 it('accepts api.github.com only for a repository on GitHub', () => {
   const api = 'https://api.github.com';
-  expect(parseApi(api, 'git@github.com:house/shop.git')).toBe(api);
-  expect(() => parseApi(api, 'https://git.example.com/house/shop')).toThrow(
+  expect(parseGitApiUrl(api, 'git@github.com:house/shop.git')).toBe(api);
+  expect(() => parseGitApiUrl(api, 'https://git.example.com/house/shop')).toThrow(
     '"https://api.github.com" is not a valid API URL for git.example.com.',
   );
 });
@@ -19,9 +19,9 @@ it('parses a follow state with unknown fields, and rejects one without a user', 
 
 it('stores the last 20 skipped commits without duplicates', () => {
   let follow = parseFollow('shop', '{"by": "alice", "role": "admin"}');
-  for (const commit of ['a', 'b', 'a']) follow = passingOver(follow, commit);
+  for (const commit of ['a', 'b', 'a']) follow = withSkippedCommit(follow, commit);
   expect(follow.passed).toEqual(['b', 'a']);
-  for (let at = 0; at < 40; at++) follow = passingOver(follow, `c${at}`);
+  for (let at = 0; at < 40; at++) follow = withSkippedCommit(follow, `c${at}`);
   expect(follow.passed).toHaveLength(20);
   expect(follow.passed.at(-1)).toBe('c39');
 });
@@ -31,7 +31,7 @@ it.each([
   ['https://gitlab.com/api/v4', 'ssh://git@altssh.gitlab.com:443/team/shop.git'],
   ['https://gitlab.example.com/api/v4', 'git@ssh.gitlab.example.com:team/shop.git'],
 ])('accepts the API %s for the SSH host of %s', (api, repo) => {
-  expect(parseApi(api, repo)).toBe(api);
+  expect(parseGitApiUrl(api, repo)).toBe(api);
 });
 
 it.each([
@@ -40,5 +40,5 @@ it.each([
   ['https://git.example.com/admin?', 'https://git.example.com/team/shop.git'],
   ['https://:password@git.example.com/api/v4', 'https://git.example.com/team/shop.git'],
 ])('rejects the API %s for %s', (api, repo) => {
-  expect(() => parseApi(api, repo)).toThrow('is not a valid API URL for');
+  expect(() => parseGitApiUrl(api, repo)).toThrow('is not a valid API URL for');
 });

@@ -7,9 +7,9 @@ import {
   outdatedHistories,
   type PastOperation,
   parseOperations,
-  type Settled,
+  type RecoveredOperation,
   withOperation,
-  withSettled,
+  withRecoveredOperation,
 } from '../../../src/app/history.ts';
 
 const done = (id: string, more: Partial<PastOperation> = {}): PastOperation => ({
@@ -100,7 +100,7 @@ describe('the history of an app', () => {
 
 describe('an operation that another node recovered', () => {
   const draft = { operation: 'deploy', by: 'alice', begun: 1, to: { master: 'n2', slave: null } };
-  const recovered: Settled = {
+  const recovered: RecoveredOperation = {
     id: 'r',
     coordinator: 'n1',
     committed: false,
@@ -113,11 +113,15 @@ describe('an operation that another node recovered', () => {
   it('is added from the journal if the coordinator wrote no entry', () => {
     const message = 'The coordinator n1 was lost before the operation finished.';
     const common = { ...draft, id: 'r', coordinator: 'n1', ended: 9, pending: false, endedBy: 'n3' };
-    expect(withSettled([], recovered)).toEqual([
+    expect(withRecoveredOperation([], recovered)).toEqual([
       { ...common, outcome: 'failed', error: { code: 'unavailable', message } },
     ]);
-    expect(withSettled([], { ...recovered, committed: true })).toEqual([{ ...common, outcome: 'done' }]);
-    expect(withSettled([], { ...recovered, draft: null })).toMatchObject([{ by: '', begun: 9, id: 'r' }]);
+    expect(withRecoveredOperation([], { ...recovered, committed: true })).toEqual([
+      { ...common, outcome: 'done' },
+    ]);
+    expect(withRecoveredOperation([], { ...recovered, draft: null })).toMatchObject([
+      { by: '', begun: 9, id: 'r' },
+    ]);
   });
 
   it.each<[string, PastOperation, boolean, Partial<PastOperation>]>([
@@ -147,13 +151,17 @@ describe('an operation that another node recovered', () => {
     ],
   ])('is updated in place, and is %s', (_, before, committed, after) => {
     const history = [done('a'), before, done('z')];
-    expect(withSettled(history, { ...recovered, committed })).toEqual([done('a'), after, done('z')]);
+    expect(withRecoveredOperation(history, { ...recovered, committed })).toEqual([
+      done('a'),
+      after,
+      done('z'),
+    ]);
   });
 
   it('replaces an earlier attempt with the same ID', () => {
-    expect(withSettled([failed('r', { begun: 0 })], { ...recovered, committed: true })).toMatchObject([
-      { id: 'r', outcome: 'done', begun: 0 },
-    ]);
+    expect(
+      withRecoveredOperation([failed('r', { begun: 0 })], { ...recovered, committed: true }),
+    ).toMatchObject([{ id: 'r', outcome: 'done', begun: 0 }]);
   });
 });
 

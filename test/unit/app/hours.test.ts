@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { askedHours, firstWithin, isWithin, outsideOf, parseHours } from '../../../src/app/hours.ts';
+import {
+  isWithinHours,
+  msOutsideHours,
+  nextTimeWithinHours,
+  parseHours,
+  parseHoursChange,
+} from '../../../src/app/hours.ts';
 
 describe('daily hours', () => {
   it.each([
@@ -14,7 +20,7 @@ describe('daily hours', () => {
     ['08:00-18:00', 'Europe/Berlin', '2026-03-01T06:59:00Z', false],
     ['08:00-18:00', 'Europe/Berlin', '2026-07-01T06:01:00Z', true],
   ])('%s %s contain %s: %s', (text, zone, at, expected) => {
-    expect(isWithin(parseHours(text, zone), Date.parse(at))).toBe(expected);
+    expect(isWithinHours(parseHours(text, zone), Date.parse(at))).toBe(expected);
   });
 
   it.each(['', '8:00-18:00', '08:00', '08:00-24:00', '08:00-08:00', '08:60-10:00', 'never'])(
@@ -40,16 +46,16 @@ describe('the next time within the hours', () => {
     // The change to daylight saving time skips 02:30 on that day.
     ['02:30-04:00', 'Europe/Berlin', '2026-03-28T12:00:00Z', '2026-03-29T01:00:00.000Z'],
   ])('%s %s, from %s on, is %s', (text, zone, at, expected) => {
-    const first = firstWithin(parseHours(text, zone), Date.parse(at));
+    const first = nextTimeWithinHours(parseHours(text, zone), Date.parse(at));
     expect(new Date(first).toISOString()).toBe(expected);
   });
 });
 
 it('msOutsideHours returns the rest of the day', () => {
-  expect(outsideOf(parseHours('22:00-06:00', ''))).toBe(16 * 3_600_000);
-  expect(outsideOf(parseHours('08:30-18:00', ''))).toBe(14.5 * 3_600_000);
+  expect(msOutsideHours(parseHours('22:00-06:00', ''))).toBe(16 * 3_600_000);
+  expect(msOutsideHours(parseHours('08:30-18:00', ''))).toBe(14.5 * 3_600_000);
 });
 
 it('parses "none" as removing the hours, and an empty string as no change', () => {
-  expect([askedHours('none', ''), askedHours('', 'UTC')]).toEqual([null, undefined]);
+  expect([parseHoursChange('none', ''), parseHoursChange('', 'UTC')]).toEqual([null, undefined]);
 });

@@ -1,5 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { formatKnown, isNewer, judge, type Known, nextRevision, parseKnown } from '../../../src/app/known.ts';
+import {
+  chooseRecordSource,
+  formatLastKnown,
+  isNewerRecord,
+  type KnownAppState,
+  nextRevision,
+  parseLastKnown,
+} from '../../../src/app/known.ts';
 import { parseRecord } from '../../../src/app/record.ts';
 
 const text = (more: object) => JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n1', ...more });
@@ -54,9 +61,9 @@ describe('isNewerRecord', () => {
     ],
   ];
   it.each(cases)('%s', (_, one, other, isFirst) => {
-    expect(isNewer(record(one), record(other))).toBe(isFirst);
+    expect(isNewerRecord(record(one), record(other))).toBe(isFirst);
     // Two records are never each newer than the other.
-    expect(isNewer(record(other), record(one))).toBe(false);
+    expect(isNewerRecord(record(other), record(one))).toBe(false);
   });
 });
 
@@ -69,8 +76,8 @@ it('a new revision exceeds all known revisions, even if the clock is behind', ()
 
 describe('the authoritative record', () => {
   const [old, now, next] = [3, 5, 7].map((revision) => text({ revision })) as [string, string, string];
-  const lastKnown = (value: string): Known => ({ record: value, instead: 0 });
-  const cases: [string, Parameters<typeof judge>[1], ReturnType<typeof judge>][] = [
+  const lastKnown = (value: string): KnownAppState => ({ record: value, instead: 0 });
+  const cases: [string, Parameters<typeof chooseRecordSource>[1], ReturnType<typeof chooseRecordSource>][] = [
     ["is Consul's for a new app", { said: now, known: undefined, remembered: undefined }, 'said'],
     ["is Consul's after a deploy", { said: next, known: undefined, remembered: now }, 'said'],
     [
@@ -155,13 +162,13 @@ describe('the authoritative record', () => {
     ],
   ];
   it.each(cases)('%s', (_, sources, expected) => {
-    expect(judge('shop', sources)).toBe(expected);
+    expect(chooseRecordSource('shop', sources)).toBe(expected);
   });
 });
 
 it('parseLastKnown returns valid values, and undefined for unreadable ones', () => {
-  expect(parseKnown('{')).toBeUndefined();
-  expect(parseKnown('{"later": 1}')).toBeUndefined();
+  expect(parseLastKnown('{')).toBeUndefined();
+  expect(parseLastKnown('{"later": 1}')).toBeUndefined();
   for (const known of [{ destroyed: 5 }, { record: 'x', instead: 7 }])
-    expect(parseKnown(formatKnown(known))).toEqual(known);
+    expect(parseLastKnown(formatLastKnown(known))).toEqual(known);
 });

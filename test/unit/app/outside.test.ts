@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { composeSchema } from '../../../src/app/definition/compose.ts';
-import { mountedPaths, ownFolderWarnings } from '../../../src/app/outside.ts';
+import { mountedPaths, writableReleaseWarnings } from '../../../src/app/outside.ts';
 import { aWarning } from '../../support/warnings.ts';
 
 const releaseDir = '/deploy/shop-1';
@@ -10,7 +10,7 @@ const config = (volume: object, more: object = {}) =>
 
 it('warns about a service that can write to its release directory', () => {
   expect(
-    ownFolderWarnings(config(mount(`${releaseDir}/data/db`)), { folder: releaseDir, files: new Set() }),
+    writableReleaseWarnings(config(mount(`${releaseDir}/data/db`)), { folder: releaseDir, files: new Set() }),
   ).toEqual([
     aWarning('release-directory-writable', {
       subject: 'web:/data',
@@ -30,11 +30,13 @@ it.each<[string, object, object?, (string | null)?]>([
   ['is checked without a release directory', mount(`${releaseDir}/data`), {}, null],
 ])('does not warn about a service that %s', (_, volume, more = {}, directory = releaseDir) => {
   const options = { folder: directory ?? undefined, files: new Set([`${releaseDir}/settings.yml`]) };
-  expect(ownFolderWarnings(config(volume, more), options)).toEqual([]);
+  expect(writableReleaseWarnings(config(volume, more), options)).toEqual([]);
 });
 
 it('suggests a volume at a subdirectory if the whole repository is mounted', () => {
-  expect(ownFolderWarnings(config(mount(releaseDir)), { folder: releaseDir, files: new Set() })).toEqual([
+  expect(
+    writableReleaseWarnings(config(mount(releaseDir)), { folder: releaseDir, files: new Set() }),
+  ).toEqual([
     aWarning('release-directory-writable', {
       message: expect.stringContaining('the whole repository'),
       fix: expect.stringContaining('at the subdirectory'),

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { identify } from '../../../src/app/identity.ts';
-import { dueOf, formatPushed, isPushed, parsePushed } from '../../../src/app/pushed.ts';
+import { formatPushed, isPushedRepo, nextPushedCopyTask, parsePushed } from '../../../src/app/pushed.ts';
 
 it.each([
   ['covey:shop', true],
@@ -14,7 +14,7 @@ it.each([
   [`covey:${'a'.repeat(101)}`, false],
   ['https://covey/shop', false],
 ])('%s is the address of a pushed repository: %s', (repo, expected) => {
-  expect(isPushed(repo)).toBe(expected);
+  expect(isPushedRepo(repo)).toBe(expected);
 });
 
 it('derives the name of a pushed app like any other', () => {
@@ -61,5 +61,5 @@ it.each([
   ],
   ['n2', 'does not fetch a branch that was never deployed', undefined, 2 * DAY_MS, undefined],
 ])('node %s %s', (node, _what, record, now, due) => {
-  expect(dueOf(pushed, record, node, now)).toEqual(due);
+  expect(nextPushedCopyTask(pushed, record, node, now)).toEqual(due);
 });

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { schedulesOf } from '../../../src/app/definition/schedules.ts';
 import {
-  deployFolder,
+  deployDirectory,
   deploymentOf,
   formatDeployDate,
   formatRecord,
@@ -93,10 +93,10 @@ describe('formatRecord', () => {
 
 describe('deployDirectory', () => {
   it('uses deploy_id, or the date in old records', () => {
-    expect(deployFolder('/deploy', 'a_b.12345', { deploy_id: 'id', deploy_date: 'd' })).toBe(
+    expect(deployDirectory('/deploy', 'a_b.12345', { deploy_id: 'id', deploy_date: 'd' })).toBe(
       '/deploy/a_b.12345-id',
     );
-    expect(deployFolder('/deploy', 'a_b.12345', { deploy_date: '2018-01-02T030405.000006' })).toBe(
+    expect(deployDirectory('/deploy', 'a_b.12345', { deploy_date: '2018-01-02T030405.000006' })).toBe(
       '/deploy/a_b.12345@2018-01-02T030405.000006',
     );
   });

@@ -4,10 +4,10 @@ import { type AppRecord, parseRecord } from '../../../src/app/record.ts';
 import {
   findRelease,
   formatReleases,
-  keptAfter,
-  movedTo,
   type PastRelease,
   parseReleases,
+  releaseMovedTo,
+  retainedReleases,
   snapshotsOfReleases,
   withRelease,
 } from '../../../src/app/releases.ts';
@@ -60,7 +60,7 @@ describe('the list of releases', () => {
         expect(releases.length).toBeLessThanOrEqual(10);
         expect(releases.at(-1)).toMatchObject({ record: { deploy_id: names.at(-1) }, ended: null });
         for (const { ended } of releases.slice(0, -1)) expect(ended).not.toBeNull();
-        expect(keptAfter(releases).length).toBeLessThan(10);
+        expect(retainedReleases(releases).length).toBeLessThan(10);
       }),
     );
   });
@@ -71,7 +71,7 @@ describe('the list of releases', () => {
       fc.property(fc.array(some, { minLength: 1, maxLength: 30 }), (all) => {
         let releases: PastRelease[] = [];
         for (const [at, [commit, master]] of all.entries()) {
-          const retained = ids(keptAfter(releases));
+          const retained = ids(retainedReleases(releases));
           releases = deployed(releases, String(at), { commit, master });
           expect(ids(releases)).toEqual([...retained, String(at)]);
         }
@@ -188,7 +188,7 @@ describe('the rollback target', () => {
 
     it('releaseMovedTo returns the new master of each release that moved', () => {
       const all = history('v1@n1', 'v2@n1', 'v2@n2', 'v2@n2', 'v3@n1');
-      expect(all.map((_, at) => movedTo(all, at))).toEqual([
+      expect(all.map((_, at) => releaseMovedTo(all, at))).toEqual([
         undefined,
         'n2',
         undefined,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { canStandIn, upstreamName, withStandIns } from '../../../src/app/stand-ins.ts';
+import { canReplaceUpstreams, upstreamName, withReplacedUpstreams } from '../../../src/app/stand-ins.ts';
 
 const ID = '0123456789abcdef';
 const names = { 'foo-web-1': [upstreamName(ID)] };
@@ -19,7 +19,7 @@ foo.example.com {
   }
   respond /name foo-web-1
 }`;
-  expect(withStandIns(caddyfile, names)).toBe(`# caddy v2
+  expect(withReplacedUpstreams(caddyfile, names)).toBe(`# caddy v2
 foo.example.com {
     reverse_proxy /api/* http://0123456789ab:8080 other:80
     handle /x {
@@ -51,7 +51,7 @@ it('balances across several containers, and adds retries unless the app sets its
   // A request that a container aborts neither excludes that container nor is sent to the next one.
   const retryLines = (indent: string) =>
     ['lb_retries 20', 'lb_retry_match {', '    not path *', '}'].map((line) => `${indent}${line}\n`).join('');
-  expect(withStandIns(caddyfile, { 'foo-web-1': ['foo-web-1', 'foo-web-2'] })).toBe(`# caddy v2
+  expect(withReplacedUpstreams(caddyfile, { 'foo-web-1': ['foo-web-1', 'foo-web-2'] })).toBe(`# caddy v2
 foo.example.com {
     reverse_proxy http://foo-web-1:8080 http://foo-web-2:8080 {
 ${retryLines('        ')}    }
@@ -90,5 +90,5 @@ it.each<[string, boolean, string]>([
   ],
   ['rejects an invalid CADDYFILE', false, 'foo.example.com {'],
 ])('canReplaceUpstreams %s', (_, expected, caddyfile) => {
-  expect(canStandIn({ caddyfile, ct })).toBe(expected);
+  expect(canReplaceUpstreams({ caddyfile, ct })).toBe(expected);
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { recordSchema } from '../../../src/app/record.ts';
-import { trialOf } from '../../../src/app/trial.ts';
+import { describePreview } from '../../../src/app/trial.ts';
 
 const repo = 'https://git.example.com/shop';
 const recordWith = (more: object = {}) =>
@@ -14,20 +14,20 @@ const now = 1_000;
 
 describe('a preview', () => {
   it("prefixes the app's hosts with its branch name or with the given label", () => {
-    expect(trialOf(shop, target, { label: '', until: 2_000 }, now)).toEqual({
+    expect(describePreview(shop, target, { label: '', until: 2_000 }, now)).toEqual({
       of: 'shop_master',
       label: 'feature-new-cart',
       until: 2_000,
       hosts: { 'shop.example.com': 'feature-new-cart.shop.example.com' },
     });
-    expect(trialOf(shop, target, { label: 'cart', until: 0 }, now).hosts).toEqual({
+    expect(describePreview(shop, target, { label: 'cart', until: 0 }, now).hosts).toEqual({
       'shop.example.com': 'cart.shop.example.com',
     });
   });
 
   const trial = { of: 'shop_master', label: 'cart', hosts: {}, until: 0 };
   const balanced = { nodes: [], services: ['db'], hosts: [], quorum: ['db'] };
-  it.each<[string, Parameters<typeof trialOf>, string]>([
+  it.each<[string, Parameters<typeof describePreview>, string]>([
     [
       'another preview',
       [{ ...shop, record: recordWith({ trial }) }, target, { label: '', until: 0 }, now],
@@ -65,13 +65,13 @@ describe('a preview', () => {
       'The expiry time of the preview is in the past.',
     ],
   ])('is rejected for %s', (_, args, message) => {
-    expect(() => trialOf(...args)).toThrow(message);
+    expect(() => describePreview(...args)).toThrow(message);
   });
 
   it('gives different labels to long branches with the same beginning', () => {
     const labels = ['parser-8.1.0', 'eslint-plugin-8.1.0'].map((name) => {
       const branch = `dependabot/npm_and_yarn/typescript-eslint/${name}`;
-      return trialOf(shop, { ...target, branch }, { label: '', until: 0 }, now).label;
+      return describePreview(shop, { ...target, branch }, { label: '', until: 0 }, now).label;
     });
     expect(new Set(labels).size).toBe(2);
     for (const label of labels) expect(label).toMatch(/^dependabot-npm-and-yarn-[a-z-]+-[\da-f]{6}$/);
@@ -79,14 +79,14 @@ describe('a preview', () => {
 
   it('adds a hash if another preview of the app has the label of the branch', () => {
     const source = { ...shop, labels: ['feature-new-cart'] };
-    expect(trialOf(source, target, { label: '', until: 0 }, now).label).toMatch(
+    expect(describePreview(source, target, { label: '', until: 0 }, now).label).toMatch(
       /^feature-new-cart-[\da-f]{6}$/,
     );
   });
 
   it('retains its hosts when it is deployed again', () => {
     const again = { ...target, record: recordWith({ trial }) };
-    expect(trialOf(shop, again, { label: '', until: 5_000 }, now)).toMatchObject({
+    expect(describePreview(shop, again, { label: '', until: 5_000 }, now)).toMatchObject({
       until: 5_000,
       hosts: { 'shop.example.com': 'cart.shop.example.com' },
     });

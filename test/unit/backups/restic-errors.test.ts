@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { classifyFailure, resticError } from '../../../src/backups/restic-errors.ts';
+import { classifyResticFailure, resticError } from '../../../src/backups/restic-errors.ts';
 import { outputLines, singleLine } from '../../../src/lib/output-block.ts';
 
 const PACK = 'ab'.repeat(32);
@@ -9,7 +9,7 @@ const CONCLUSION = 'Fatal: repository contains errors';
 /** Returns the message for a restic command that printed `lines` and exited with status 1. */
 function messageFor(url: string, lines: readonly string[]): string {
   const run = { url, scratch: '/scratch', exitCode: 1, timedOut: false, lines };
-  return resticError(classifyFailure({ ...run, redact: (text) => text }), url).message;
+  return resticError(classifyResticFailure({ ...run, redact: (text) => text }), url).message;
 }
 
 /** Returns four lines of a failed check. The two in the middle contain the repository's path. */

@@ -3,16 +3,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { BACKUP_STORE_KEY } from '../../../src/app/keys.ts';
-import { knownBackups, noteBackup } from '../../../src/backups/last.ts';
-import { assertUrl } from '../../../src/backups/place.ts';
-import type { Kept, Repository, Restic } from '../../../src/backups/restic.ts';
-import { createBackupStore, type StoreChange } from '../../../src/backups/store.ts';
-import { newKey } from '../../../src/secrets/cipher.ts';
+import { parseBackupState, recordBackupOutcome } from '../../../src/backups/last.ts';
+import { assertBackupStoreUrl } from '../../../src/backups/place.ts';
+import type { Repository, Restic, ResticSnapshot } from '../../../src/backups/restic.ts';
+import { type BackupStoreChange, createBackupStore } from '../../../src/backups/store.ts';
+import { generateSecretKey } from '../../../src/secrets/cipher.ts';
 import { createVault } from '../../../src/secrets/vault.ts';
-import { plainKv } from '../../support/plain-kv.ts';
+import { fakeKv } from '../../support/plain-kv.ts';
 
 const { signal } = new AbortController();
-const CHANGE: StoreChange = {
+const CHANGE: BackupStoreChange = {
   url: 's3:https://s3.example.com/covey',
   password: 'correct horse',
   credentials: {},
@@ -29,9 +29,9 @@ beforeAll(async () => {
 afterAll(() => rm(workDir, { recursive: true }));
 
 /** Sets up a cluster whose repository contains `snapshots`, which other clusters may share. */
-function setUp(snapshots: Kept[] = []) {
-  const kv = plainKv();
-  const key = newKey();
+function setUp(snapshots: ResticSnapshot[] = []) {
+  const kv = fakeKv();
+  const key = generateSecretKey();
   const keys = { of: async () => key, make: async () => key, spread: async () => [] };
   const vault = createVault({ node: 'n1', kv, keys });
   let exists = snapshots.length > 0;
@@ -51,7 +51,8 @@ function setUp(snapshots: Kept[] = []) {
     kv,
     kept: snapshots,
     store,
-    set: (overrides: Partial<StoreChange> = {}) => store.set({ ...CHANGE, ...overrides }, 'alice', signal),
+    set: (overrides: Partial<BackupStoreChange> = {}) =>
+      store.set({ ...CHANGE, ...overrides }, 'alice', signal),
   };
 }
 
@@ -85,7 +86,7 @@ describe('backup store settings', () => {
     const hours = { from: '22:00', to: '06:00', zone: 'UTC' };
     await one.set({ hours });
     await one.set({ url: '', every: '1d' });
-    const state = () => knownBackups([...one.kv.entries.values()]);
+    const state = () => parseBackupState([...one.kv.entries.values()]);
     expect([(await one.store.find(signal))?.hours, state().hours]).toEqual([hours, hours]);
     await one.set({ url: '', hours: null });
     expect(state().hours).toBeUndefined();
@@ -103,7 +104,7 @@ describe('backup store settings', () => {
     expect(adopted.cluster).toBe((await one.store.find(signal))?.cluster);
   });
 
-  it.each<[string, Partial<StoreChange>, string]>([
+  it.each<[string, Partial<BackupStoreChange>, string]>([
     [
       'a short password',
       { password: 'short' },
@@ -170,20 +171,20 @@ it.each([
   ['rclone:remote:path', false],
   ['backups', false],
 ])('validates the backup store URL %s (valid: %s)', (url, isValid) => {
-  if (isValid) expect(() => assertUrl(url)).not.toThrow();
-  else expect(() => assertUrl(url)).toThrow('is not a valid backup store URL.');
-  if (!isValid) expect(() => assertUrl(url)).not.toThrow('secret');
+  if (isValid) expect(() => assertBackupStoreUrl(url)).not.toThrow();
+  else expect(() => assertBackupStoreUrl(url)).toThrow('is not a valid backup store URL.');
+  if (!isValid) expect(() => assertBackupStoreUrl(url)).not.toThrow('secret');
 });
 
 it('records the outcome of backups, and overwrites an unreadable key', async () => {
-  const kv = plainKv();
+  const kv = fakeKv();
   kv.write('covey/backups/shop', 'broken');
   kv.write(BACKUP_STORE_KEY, 'broken');
-  const state = () => knownBackups([...kv.entries.values()]);
+  const state = () => parseBackupState([...kv.entries.values()]);
   expect(state()).toEqual({ every: 0, prove: 0, since: 0, last: new Map(), proofs: new Map() });
-  await noteBackup(kv, 'shop', { error: 'it is full' });
-  await noteBackup(kv, 'shop', { error: 'it is full' });
+  await recordBackupOutcome(kv, 'shop', { error: 'it is full' });
+  await recordBackupOutcome(kv, 'shop', { error: 'it is full' });
   expect(state().last.get('shop')?.failed).toMatchObject({ tries: 2, error: 'it is full' });
-  await noteBackup(kv, 'shop', { at: 1, node: 'n1' });
+  await recordBackupOutcome(kv, 'shop', { at: 1, node: 'n1' });
   expect(state().last.get('shop')).toEqual({ good: { at: 1, node: 'n1' } });
 });

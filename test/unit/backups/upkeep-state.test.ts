@@ -1,20 +1,20 @@
 import { expect, it } from 'vitest';
-import { knownBackups } from '../../../src/backups/last.ts';
+import { parseBackupState } from '../../../src/backups/last.ts';
 import { recordUpkeep } from '../../../src/backups/upkeep-state.ts';
 import { backupProblems } from '../../../src/handlers/backups/problems.ts';
-import { plainKv } from '../../support/plain-kv.ts';
+import { fakeKv } from '../../support/plain-kv.ts';
 
 const DAY_MS = 86_400_000;
 
 function kvWithStore() {
-  const kv = plainKv();
+  const kv = fakeKv();
   const store = { url: '/backups', cluster: 'c', secret: 's', every: 'off', keep: 'off', limit: 0 };
   kv.write('covey/backup-store', JSON.stringify({ ...store, changed: 1, by: 'anna' }));
   return kv;
 }
 
-const problemsIn = (kv: ReturnType<typeof plainKv>, afterMs = 0) =>
-  backupProblems(knownBackups([...kv.entries.values()]), [], Date.now() + afterMs).map(
+const problemsIn = (kv: ReturnType<typeof fakeKv>, afterMs = 0) =>
+  backupProblems(parseBackupState([...kv.entries.values()]), [], Date.now() + afterMs).map(
     ({ message }) => message,
   );
 

@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
-import type { KnownBackups, LastBackups } from '../../../src/backups/last.ts';
+import type { BackupState, LastBackups } from '../../../src/backups/last.ts';
 import { createUpkeep, upkeepDue } from '../../../src/backups/upkeep.ts';
 import type { UpkeepTask } from '../../../src/backups/upkeep-state.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createWatched } from '../../../src/lib/watched.ts';
-import { backupUpkeep } from '../../../src/peer/schedule/backups.ts';
+import { backupUpkeepJobs } from '../../../src/peer/schedule/backups.ts';
 import { startSchedule } from '../../support/schedule.ts';
 
 const HOUR_MS = 3_600_000;
@@ -15,9 +15,9 @@ const hoursAgo = (hours: number) => NOW - hours * HOUR_MS;
 const good = (hours: number) => ({ good: { at: hoursAgo(hours), node: 'n1' } });
 const failed = (tries: number) => ({ failed: { tries, since: NOW, at: NOW, error: 'an error' } });
 const shop = (last: LastBackups) => ({ last: new Map([['shop', last]]) });
-const BASE: KnownBackups = { every: 0, prove: 0, since: hoursAgo(999), proofs: new Map(), ...shop(good(1)) };
+const BASE: BackupState = { every: 0, prove: 0, since: hoursAgo(999), proofs: new Map(), ...shop(good(1)) };
 
-it.each<[UpkeepTask, string, Partial<KnownBackups>, number]>([
+it.each<[UpkeepTask, string, Partial<BackupState>, number]>([
   ['check', 'without a store: never', { since: 0 }, NEVER],
   ['check', 'before the first backup: never', { last: new Map() }, NEVER],
   ['check', 'after the first backup: at once', {}, 0],
@@ -35,13 +35,13 @@ it.each<[UpkeepTask, string, Partial<KnownBackups>, number]>([
 });
 
 it('runs a task when a change in Consul makes it due', async () => {
-  const state = createWatched<KnownBackups | undefined>({ ...BASE, last: new Map() });
+  const state = createWatched<BackupState | undefined>({ ...BASE, last: new Map() });
   const started: string[] = [];
   const run = async (task: UpkeepTask) => {
     started.push(task);
     return false;
   };
-  startSchedule([backupUpkeep({ node: 'n1', members: async () => [], backupState: state, run })], {
+  startSchedule([backupUpkeepJobs({ node: 'n1', members: async () => [], backupState: state, run })], {
     apps: [],
     maintenance: new Set(),
     members: [],
@@ -51,11 +51,11 @@ it('runs a task when a change in Consul makes it due', async () => {
 });
 
 it('runs a task that becomes due again, although the last attempt used outdated state', async () => {
-  const state = createWatched<KnownBackups | undefined>(BASE);
+  const state = createWatched<BackupState | undefined>(BASE);
   // The check has finished, but the watch has not delivered its result: Consul says "not due".
   const run = vi.fn(async (_: UpkeepTask) => false);
   const checks = () => run.mock.calls.filter(([task]) => task === 'check').length;
-  startSchedule([backupUpkeep({ node: 'n1', members: async () => [], backupState: state, run })], {
+  startSchedule([backupUpkeepJobs({ node: 'n1', members: async () => [], backupState: state, run })], {
     apps: [],
     maintenance: new Set(),
     members: [],
@@ -71,10 +71,10 @@ it.each([
   ['n2', 'alive', 'soon'],
   ['n2', 'failed', 'done'],
 ] as const)('prefers n1, which sent the newest backup: on %s, with n1 %s', async (node, state, outcome) => {
-  const { jobs } = backupUpkeep({
+  const { jobs } = backupUpkeepJobs({
     node,
     members: async () => [{ name: 'n1', state }],
-    backupState: createWatched<KnownBackups | undefined>(BASE),
+    backupState: createWatched<BackupState | undefined>(BASE),
     run: async () => true,
   });
   const [check] = await jobs({ apps: [], maintenance: new Set(), members: [] });

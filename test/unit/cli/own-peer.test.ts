@@ -7,11 +7,11 @@ import { addGlobalOptions } from '../../../src/cli/global-options.ts';
 import { doctorCommand } from '../../../src/cli/nodes/doctor.ts';
 import { renderCommand } from '../../../src/cli/status/render.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import type { Target } from '../../../src/rpc/dial.ts';
+import type { PeerTarget } from '../../../src/rpc/dial.ts';
 
 /** Simulates a node whose own peer is down, and a healthy node2. */
 vi.mock('../../../src/rpc/connection.ts', () => ({
-  connect: ({ name }: Target) => ({
+  connect: ({ name }: PeerTarget) => ({
     call: async () => {
       if (name !== 'node2') throw new CoveyError('unavailable', 'its peer is down');
       return { status: 'SERVING', findings: [], files: [], refused: [], differs: false };

@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest';
 import { releasesText } from '../../../src/cli/apps/releases.ts';
 import { exitCodes, exitHelp } from '../../../src/cli/exit.ts';
-import { frame } from '../../../src/cli/live.ts';
-import { plain, table } from '../../../src/cli/output.ts';
-import { planText, stepLine } from '../../../src/cli/progress-text.ts';
+import { renderLiveFrame } from '../../../src/cli/live.ts';
+import { formatTable, sanitizeLine } from '../../../src/cli/output.ts';
+import { operationPlanText, stepLine } from '../../../src/cli/progress-text.ts';
 import { snapshotsText } from '../../../src/cli/volumes/snapshots.ts';
 import { retentionText, volumesText } from '../../../src/cli/volumes/volumes.ts';
 import { createWarningPrinter } from '../../../src/cli/warning-text.ts';
 import type { PastRelease__Output as PastRelease } from '../../../src/generated/covey/v1/PastRelease.ts';
-import { parseTarget } from '../../../src/rpc/dial.ts';
+import { parsePeerTarget } from '../../../src/rpc/dial.ts';
 
 describe('parseTarget', () => {
   test.each([
@@ -18,17 +18,17 @@ describe('parseTarget', () => {
     ['[fd00::1]', { host: 'fd00::1', port: 7700 }],
     ['[::1]:80', { host: '::1', port: 80 }],
   ])('parses %s', (text, target) => {
-    expect(parseTarget(text)).toEqual(target);
+    expect(parsePeerTarget(text)).toEqual(target);
   });
 
   test.each(['', 'fd00::1', 'a:b', 'a:0', 'a:65536', 'http://a', 'a b', '[x]:1'])('rejects "%s"', (text) => {
-    expect(() => parseTarget(text)).toThrow(/is not a valid peer address/);
+    expect(() => parsePeerTarget(text)).toThrow(/is not a valid peer address/);
   });
 });
 
 test('a table is aligned, and has no trailing spaces or control characters', () => {
   expect(
-    table(
+    formatTable(
       ['A', 'LONG', 'C'],
       [
         ['one', 'x', 'y'],
@@ -37,7 +37,7 @@ test('a table is aligned, and has no trailing spaces or control characters', () 
       'none',
     ),
   ).toBe(['A    LONG      C', 'one  x         y', '2    red line'].join('\n'));
-  expect(table(['A'], [], 'none')).toBe('none');
+  expect(formatTable(['A'], [], 'none')).toBe('none');
 });
 
 test.each([
@@ -45,7 +45,7 @@ test.each([
   ['\u001b]0;title\u0007x', 'x'],
   ['  ok ', 'ok'],
 ])('reduces %j to one line without control sequences', (text, clean) => {
-  expect(plain(text)).toBe(clean);
+  expect(sanitizeLine(text)).toBe(clean);
 });
 
 describe('progress', () => {
@@ -69,13 +69,13 @@ describe('progress', () => {
       { step: running, since: 1000 },
       { step: undoing, since: 3000 },
     ];
-    expect(frame(both, 3, 17, 3200, 40)).toEqual([
+    expect(renderLiveFrame(both, 3, 17, 3200, 40)).toEqual([
       '[  2.2s] | node1  build  running 40%: l',
       '[  0.2s] | n2  stop  undoing',
       '3 of 17 steps done',
     ]);
-    expect(frame(both.slice(1), 0, 0, 3200, 40)).toEqual(['[  0.2s] | n2  stop  undoing']);
-    expect(frame([], 3, 17, 3200, 40)).toEqual([]);
+    expect(renderLiveFrame(both.slice(1), 0, 0, 3200, 40)).toEqual(['[  0.2s] | n2  stop  undoing']);
+    expect(renderLiveFrame([], 3, 17, 3200, 40)).toEqual([]);
   });
 
   test('a plan marks the point of its commit', () => {
@@ -85,7 +85,7 @@ describe('progress', () => {
       { id: '3', node: 'n2', title: 'clean up', afterCommit: true },
     ];
     expect(
-      planText(
+      operationPlanText(
         {
           app: 'shop',
           operation: 'deploy',
@@ -122,7 +122,7 @@ describe('progress', () => {
     [{ bytes: -1, holdMs: -1 }, undefined],
   ])('the plan of a move shows its estimates: %j', (expected, line) => {
     const planFields = { app: 'shop', operation: 'deploy', snapshots: [], target: '', from: '' };
-    const [, estimateLine] = planText(
+    const [, estimateLine] = operationPlanText(
       { ...planFields, steps: [], warnings: [], warningDetails: [], expected },
       5,
       createWarningPrinter(),
@@ -141,7 +141,7 @@ describe('progress', () => {
     };
     const printer = createWarningPrinter();
     const show = (app: string) =>
-      planText({ ...planFields, app, warnings: ['n2 is down.'], warningDetails: [] }, 5, printer);
+      operationPlanText({ ...planFields, app, warnings: ['n2 is down.'], warningDetails: [] }, 5, printer);
     expect(['shop', 'blog', 'shop'].map(show)).toEqual([
       'Plan: deploy shop\nwarning: n2 is down.',
       'Plan: deploy blog\nwarning: n2 is down.',
@@ -152,7 +152,11 @@ describe('progress', () => {
   test('the plan of a test restore is headed "verify"', () => {
     const plan = { app: 'shop', operation: 'prove', steps: [], snapshots: [], target: '', from: '' };
     expect(
-      planText({ ...plan, warnings: [], warningDetails: [], expected: null }, 5, createWarningPrinter()),
+      operationPlanText(
+        { ...plan, warnings: [], warningDetails: [], expected: null },
+        5,
+        createWarningPrinter(),
+      ),
     ).toBe('Plan: verify shop');
   });
 });

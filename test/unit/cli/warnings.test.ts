@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { follow } from '../../../src/cli/operate.ts';
+import { showOperationProgress } from '../../../src/cli/operate.ts';
 import type { Progress__Output as Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import type { Problem } from '../../../src/lib/problem.ts';
 import { createWarning, warningFields, warningProgress } from '../../../src/lib/warnings.ts';
@@ -27,7 +27,7 @@ async function printed(operations: object[][], { json = false } = {}): Promise<s
   async function* stream(messages: object[]): AsyncGenerator<Progress> {
     for (const message of messages) yield { ...defaults, ...message };
   }
-  for (const messages of operations) await follow(stream(messages), session);
+  for (const messages of operations) await showOperationProgress(stream(messages), session);
   const lines = output.split('\n').map((line) => line.replace(/^\[.*?s\]/, '').trim());
   return lines.filter((line) => line !== '' && !line.startsWith('Plan:'));
 }

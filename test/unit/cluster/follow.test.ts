@@ -2,16 +2,16 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { followSources, lastKnownIn } from '../../../src/cluster/follow.ts';
-import type { Sources } from '../../../src/cluster/view.ts';
+import { openSourcesCache, watchSources } from '../../../src/cluster/follow.ts';
+import type { ViewSources } from '../../../src/cluster/view.ts';
 import type { Kv, KvEntry } from '../../../src/consul/kv.ts';
-import type { Member, Members } from '../../../src/consul/members.ts';
+import type { ConsulMembers, Member } from '../../../src/consul/members.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { createFeed } from '../../support/feed.ts';
 
 const logger = createLogger({ level: 'silent' });
 
-const sources = (...values: string[]): Sources => ({
+const sources = (...values: string[]): ViewSources => ({
   apps: values.map((value, index) => ({ key: `app/${index}`, value, modifyIndex: index + 1 })),
   maintenance: ['maintenance/0'],
   members: [{ name: 'n1', address: '10.0.0.1' }],
@@ -25,17 +25,17 @@ describe('openSourcesCache', () => {
   afterEach(() => rm(directory, { recursive: true }));
 
   it('loads undefined if nothing was saved', async () => {
-    expect(await lastKnownIn(directory, logger).load()).toBeUndefined();
+    expect(await openSourcesCache(directory, logger).load()).toBeUndefined();
   });
 
   it('loads the saved sources without their unused fields', async () => {
     const entry = { ...sources('a').apps[0], createIndex: 1, session: 's' } as KvEntry;
-    await lastKnownIn(directory, logger).save({ ...sources(), apps: [entry] });
-    expect(await lastKnownIn(directory, logger).load()).toEqual(sources('a'));
+    await openSourcesCache(directory, logger).save({ ...sources(), apps: [entry] });
+    expect(await openSourcesCache(directory, logger).load()).toEqual(sources('a'));
   });
 
   it('stores the last of several concurrent saves, regardless of their sizes', async () => {
-    const known = lastKnownIn(directory, logger);
+    const known = openSourcesCache(directory, logger);
     await known.save(sources('before'));
     // The second value equals the file on disk, but must not be skipped while the first write is
     // pending.
@@ -48,15 +48,15 @@ describe('openSourcesCache', () => {
 
   it('stores swarm keys, and reads a file from a version without them', async () => {
     const swarm = [{ key: 'swarm/k', value: '{}', modifyIndex: 9 }];
-    await lastKnownIn(directory, logger).save({ ...sources('a'), swarm });
-    expect(await lastKnownIn(directory, logger).load()).toEqual({ ...sources('a'), swarm });
+    await openSourcesCache(directory, logger).save({ ...sources('a'), swarm });
+    expect(await openSourcesCache(directory, logger).load()).toEqual({ ...sources('a'), swarm });
     await writeFile(join(directory, 'routes.json'), JSON.stringify(sources('a')));
-    expect(await lastKnownIn(directory, logger).load()).toEqual(sources('a'));
+    expect(await openSourcesCache(directory, logger).load()).toEqual(sources('a'));
   });
 
   it('saves again after a failed write', async () => {
     const state = join(directory, 'state');
-    const known = lastKnownIn(state, logger);
+    const known = openSourcesCache(state, logger);
     await writeFile(state, 'a file where the folder should be');
     await expect(known.save(sources('a'))).rejects.toMatchObject({ code: 'failed' });
     await rm(state);
@@ -66,7 +66,7 @@ describe('openSourcesCache', () => {
 
   it.each(['', '{', '{}'])('starts empty and logs the consequence if the file contains %j', async (text) => {
     const logged: string[] = [];
-    const known = lastKnownIn(directory, { error: (message: string) => logged.push(message) });
+    const known = openSourcesCache(directory, { error: (message: string) => logged.push(message) });
     await writeFile(join(directory, 'routes.json'), text);
     expect(await known.load()).toBeUndefined();
     expect(logged).toEqual([
@@ -107,11 +107,11 @@ describe('watchSources', () => {
         return found.watch(signal);
       },
     };
-    const watched: Pick<Members, 'watch'> = { watch: (signal) => members.watch(signal) };
+    const watched: Pick<ConsulMembers, 'watch'> = { watch: (signal) => members.watch(signal) };
     const controller = new AbortController();
-    const seen: Sources[] = [];
-    const ended = followSources(
-      { kv: kv as Kv, members: watched as Members, logger },
+    const seen: ViewSources[] = [];
+    const ended = watchSources(
+      { kv: kv as Kv, members: watched as ConsulMembers, logger },
       controller.signal,
       (each) => seen.push(each),
     );

@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import { formatKnown } from '../../../src/app/known.ts';
-import { createGate, withKnown } from '../../../src/cluster/gate.ts';
-import type { Sources } from '../../../src/cluster/view.ts';
+import { formatLastKnown } from '../../../src/app/known.ts';
+import { createRecordGate, withLastKnownRecords } from '../../../src/cluster/gate.ts';
+import type { ViewSources } from '../../../src/cluster/view.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { plainKv } from '../../support/plain-kv.ts';
+import { fakeKv } from '../../support/plain-kv.ts';
 
 const logger = createLogger({ level: 'silent' });
 const { signal } = new AbortController();
@@ -12,23 +12,23 @@ const record = (revision: number, master: string) =>
 
 /** A fake cluster. Calling a node makes it read Consul's current state through its gate. */
 function cluster() {
-  const kv = plainKv();
-  const read = async (): Promise<Sources> => ({
+  const kv = fakeKv();
+  const read = async (): Promise<ViewSources> => ({
     apps: await kv.list('app/'),
     known: await kv.list('covey/known/'),
     maintenance: [],
     members: [],
   });
-  const node = (remembered?: Sources) => {
-    const gate = createGate({ kv, logger, signal }, remembered);
+  const node = (remembered?: ViewSources) => {
+    const gate = createRecordGate({ kv, logger, signal }, remembered);
     return async () => gate(await read());
   };
   return { kv, node };
 }
 
-const mastersOf = ({ apps }: Sources) =>
+const mastersOf = ({ apps }: ViewSources) =>
   Object.fromEntries(apps.map(({ key, value }) => [key, JSON.parse(value).master]));
-const expectPublished = (kv: ReturnType<typeof plainKv>, count: number) =>
+const expectPublished = (kv: ReturnType<typeof fakeKv>, count: number) =>
   vi.waitFor(async () => expect(await kv.list('covey/known/')).toHaveLength(count));
 
 it('all nodes use the last known record after a Consul restore, even a node that only saw the older one', async () => {
@@ -47,7 +47,7 @@ it('all nodes use the last known record after a Consul restore, even a node that
   expect(mastersOf(await offlineNode())).toEqual({ 'app/shop': 'n2' });
   expect(mastersOf(await node()())).toEqual({ 'app/shop': 'n2' });
   // Reads for decisions go to Consul, and return the same record.
-  expect((await withKnown(kv).get('app/shop'))?.value).toBe(record(5, 'n2'));
+  expect((await withLastKnownRecords(kv).get('app/shop'))?.value).toBe(record(5, 'n2'));
   // A record that covey writes afterwards takes effect on all nodes.
   await kv.transaction([
     { op: 'set', key: 'app/shop', value: record(6, 'n3') },
@@ -57,7 +57,7 @@ it('all nodes use the last known record after a Consul restore, even a node that
     const now = await poll();
     expect([mastersOf(now), now.disputes]).toEqual([{ 'app/shop': 'n3' }, []]);
   }
-  expect((await withKnown(kv).get('app/shop'))?.value).toBe(record(6, 'n3'));
+  expect((await withLastKnownRecords(kv).get('app/shop'))?.value).toBe(record(6, 'n3'));
 });
 
 it('keeps all records if they vanish at once, also across a restart, but drops a destroyed app', async () => {
@@ -67,7 +67,7 @@ it('keeps all records if they vanish at once, also across a restart, but drops a
   await poll();
   await kv.transaction([
     { op: 'delete', key: 'app/wiki' },
-    { op: 'set', key: 'covey/known/wiki', value: formatKnown({ destroyed: 5 }) },
+    { op: 'set', key: 'covey/known/wiki', value: formatLastKnown({ destroyed: 5 }) },
   ]);
   const before = await poll();
   expect(before).toMatchObject({ disputes: [], apps: [{ key: 'app/blog' }, { key: 'app/shop' }] });
@@ -82,9 +82,12 @@ it('keeps all records if they vanish at once, also across a restart, but drops a
     ]);
   }
   await expectPublished(kv, 3);
-  expect((await withKnown(kv).list('app/')).map(({ key }) => key)).toEqual(['app/blog', 'app/shop']);
+  expect((await withLastKnownRecords(kv).list('app/')).map(({ key }) => key)).toEqual([
+    'app/blog',
+    'app/shop',
+  ]);
   // The last app of a cluster can be destroyed like any other.
-  for (const app of ['blog', 'shop']) kv.write(`covey/known/${app}`, formatKnown({ destroyed: 5 }));
+  for (const app of ['blog', 'shop']) kv.write(`covey/known/${app}`, formatLastKnown({ destroyed: 5 }));
   expect(await poll()).toMatchObject({ apps: [], disputes: [] });
 });
 
@@ -95,7 +98,7 @@ it('publishes nothing if the older record comes from a lagging Consul server', a
   kv.write('app/shop', record(5, 'n2'));
   const rest = { known: [], maintenance: [], members: [] };
   const transaction = vi.spyOn(kv, 'transaction');
-  const gate = createGate({ kv, logger, signal }, { ...rest, apps: await kv.list('app/') });
+  const gate = createRecordGate({ kv, logger, signal }, { ...rest, apps: await kv.list('app/') });
   expect(mastersOf(gate({ ...rest, apps: old }))).toEqual({ 'app/shop': 'n2' });
   await vi.waitFor(() => expect(transaction).toHaveBeenCalledOnce());
   expect(await transaction.mock.results[0]?.value).toMatchObject({ ok: false });
@@ -107,7 +110,7 @@ it('retries publishing the last known record after a Consul error', async () => 
   vi.spyOn(kv, 'transaction').mockRejectedValueOnce(new Error('no leader'));
   const apps = [{ key: 'app/shop', value: record(5, 'n1'), modifyIndex: 9 }];
   const rest = { known: [], maintenance: [], members: [] };
-  createGate({ kv, logger, signal }, { ...rest, apps }, 1)({ ...rest, apps: [] });
+  createRecordGate({ kv, logger, signal }, { ...rest, apps }, 1)({ ...rest, apps: [] });
   await expectPublished(kv, 1);
 });
 
@@ -116,16 +119,16 @@ it("reads return the newest record, whether Consul's or this node's copy is outd
   kv.write('app/shop', record(5, 'n2'));
   kv.write('app/wiki', record(5, 'n2'));
   const remembered = await kv.list('app/');
-  const reading = withKnown(kv, () => remembered);
+  const reading = withLastKnownRecords(kv, () => remembered);
   kv.write('app/shop', record(3, 'n1'));
   expect((await reading.get('app/shop'))?.value).toBe(record(5, 'n2'));
-  expect((await withKnown(kv).get('app/shop'))?.value).toBe(record(5, 'n2'));
+  expect((await withLastKnownRecords(kv).get('app/shop'))?.value).toBe(record(5, 'n2'));
   // A later record takes effect, and so does a destroy.
   await kv.transaction([
     { op: 'set', key: 'app/shop', value: record(6, 'n3') },
     { op: 'delete', key: 'covey/known/shop' },
     { op: 'delete', key: 'app/wiki' },
-    { op: 'set', key: 'covey/known/wiki', value: formatKnown({ destroyed: 5 }) },
+    { op: 'set', key: 'covey/known/wiki', value: formatLastKnown({ destroyed: 5 }) },
   ]);
   expect((await reading.list('app/')).map(({ value }) => value)).toEqual([record(6, 'n3')]);
   expect(await reading.get('app/wiki')).toBeUndefined();
@@ -168,13 +171,13 @@ it('drops an app that a peer of version 0.1.0 destroyed without writing a tombst
   kv.write('covey/history/news', history(6, { operation: 'deploy', by: 'ann', begun: 7 }));
   // The flag keeps a node from starting apps until the conflicts are published.
   expect(await node({ apps: remembered, maintenance: [], members: [] })()).toMatchObject({ isUntold: true });
-  expect((await withKnown(kv, () => remembered).list('app/')).map(({ key }) => key)).toEqual([
+  expect((await withLastKnownRecords(kv, () => remembered).list('app/')).map(({ key }) => key)).toEqual([
     'app/news',
     'app/wiki',
   ]);
   const now = await poll();
   expect([mastersOf(now), now.isUntold]).toEqual([{ 'app/news': 'n1', 'app/wiki': 'n1' }, false]);
-  expect((await kv.get('covey/known/blog'))?.value).toBe(formatKnown({ destroyed: 5 }));
+  expect((await kv.get('covey/known/blog'))?.value).toBe(formatLastKnown({ destroyed: 5 }));
 });
 
 /** Returns a node's view after `app/shop` was given this unreadable value and then deleted. */

@@ -1,20 +1,24 @@
 import { expect, it, test, vi } from 'vitest';
-import { isForgotten, keptIn, maintainedOf } from '../../../src/app/maintained.ts';
-import { createGate, withKnown } from '../../../src/cluster/gate.ts';
-import type { Sources } from '../../../src/cluster/view.ts';
+import {
+  hasLostMaintenanceChange,
+  maintenanceStateOf,
+  restoredMaintenanceApps,
+} from '../../../src/app/maintained.ts';
+import { createRecordGate, withLastKnownRecords } from '../../../src/cluster/gate.ts';
+import type { ViewSources } from '../../../src/cluster/view.ts';
 import { setMaintained } from '../../../src/handlers/apps/maintenance.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { plainKv } from '../../support/plain-kv.ts';
+import { fakeKv } from '../../support/plain-kv.ts';
 
 const logger = createLogger({ level: 'silent' });
 const { signal } = new AbortController();
 
 /** A fake cluster whose Consul can be backed up and restored. */
 function cluster() {
-  const kv = plainKv();
-  const readConsul = async () => maintainedOf(await kv.list('maintenance/'));
-  const node = (remembered?: Sources) => {
-    const gate = createGate({ kv, logger, signal }, remembered, 1);
+  const kv = fakeKv();
+  const readConsul = async () => maintenanceStateOf(await kv.list('maintenance/'));
+  const node = (remembered?: ViewSources) => {
+    const gate = createRecordGate({ kv, logger, signal }, remembered, 1);
     return async () => gate({ apps: [], members: [], known: [], ...(await readConsul()) });
   };
   const backup = () => {
@@ -50,9 +54,12 @@ test.each([
   await vi.waitFor(async () => expect((await readConsul()).maintenance).toEqual(keys('shop')));
   // A node without a cache gets the same state, including the list of affected apps.
   const now = await node()();
-  expect([now.maintenance, keptIn(now).toSorted()]).toEqual([keys('shop'), ['blog', 'shop']]);
+  expect([now.maintenance, restoredMaintenanceApps(now).toSorted()]).toEqual([
+    keys('shop'),
+    ['blog', 'shop'],
+  ]);
   await set('shop', false);
-  expect([(await poll()).maintenance, keptIn(await poll())]).toEqual([[], ['blog']]);
+  expect([(await poll()).maintenance, restoredMaintenanceApps(await poll())]).toEqual([[], ['blog']]);
 });
 
 it('accepts manual edits, and changes that were made while the node was offline', async () => {
@@ -72,7 +79,7 @@ it("reads and changes use the latest state even before the node's watch notices 
   const restore = backup();
   await set('shop', true);
   const known = await readConsul();
-  const reading = withKnown(
+  const reading = withLastKnownRecords(
     kv,
     () => [],
     () => known,
@@ -93,7 +100,7 @@ it('writes more keys back than fit into one Consul transaction', async () => {
   const known = await readConsul();
   restore();
   const transaction = vi.spyOn(kv, 'transaction');
-  await withKnown(
+  await withLastKnownRecords(
     kv,
     () => [],
     () => known,
@@ -108,8 +115,8 @@ it('applies both of two concurrent changes', async () => {
   const first = await readConsul();
   expect(first.maintenance).toEqual(keys('blog', 'shop'));
   await set('blog', false);
-  expect([isForgotten(first, await readConsul()), isForgotten(await readConsul(), first)]).toEqual([
-    true,
-    false,
-  ]);
+  expect([
+    hasLostMaintenanceChange(first, await readConsul()),
+    hasLostMaintenanceChange(await readConsul(), first),
+  ]).toEqual([true, false]);
 });

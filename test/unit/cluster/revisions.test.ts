@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { createRevisions } from '../../../src/cluster/served.ts';
-import type { View } from '../../../src/cluster/view.ts';
+import { createLocalRevisions } from '../../../src/cluster/served.ts';
+import type { ClusterView } from '../../../src/cluster/view.ts';
 
-const view = (): View => ({ apps: [], maintenance: new Set(), members: [] });
+const view = (): ClusterView => ({ apps: [], maintenance: new Set(), members: [] });
 const signal = () => AbortSignal.timeout(5_000);
 
 it('a local change is served once a view that contains it is applied, not by an older view', async () => {
-  const revisions = createRevisions();
+  const revisions = createLocalRevisions();
   const [before, after] = [view(), view()];
   revisions.mark(before);
   revisions.begin();
@@ -26,7 +26,7 @@ it('a local change is served once a view that contains it is applied, not by an 
 });
 
 it('waiting for a local change rejects if the signal aborts', async () => {
-  const revisions = createRevisions();
+  const revisions = createLocalRevisions();
   revisions.begin();
   await expect(revisions.served(AbortSignal.abort(new Error('enough')))).rejects.toThrow('enough');
 });

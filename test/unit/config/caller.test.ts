@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isPlainTerminal, loadCaller } from '../../../src/config/caller.ts';
+import { isPlainTerminal, loadCliEnvironment } from '../../../src/config/caller.ts';
 
 const defaults = { cluster: '', peers: [], tlsDir: '', token: '', stateDir: '/var/lib/covey', ownDir: '' };
 
@@ -11,7 +11,7 @@ test.each([
   ],
   [{ COVEY_TOKEN: 'covey_1' }, { ...defaults, token: 'covey_1' }],
 ])('reads the CLI settings from the environment %j', (env, expected) => {
-  expect(loadCaller(env)).toEqual(expected);
+  expect(loadCliEnvironment(env)).toEqual(expected);
 });
 
 test.each([

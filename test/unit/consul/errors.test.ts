@@ -1,8 +1,8 @@
 import { inspect } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { nextIndex } from '../../../src/consul/blocking.ts';
-import { translate } from '../../../src/consul/client.ts';
-import { describeHolder } from '../../../src/consul/lock-holder.ts';
+import { nextBlockingIndex } from '../../../src/consul/blocking.ts';
+import { translateConsulError } from '../../../src/consul/client.ts';
+import { describeLockHolder } from '../../../src/consul/lock-holder.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 
 /** Returns the error that the client library throws for an HTTP error response. */
@@ -58,7 +58,7 @@ describe('translateConsulError', () => {
     ['a server error', responseError(500, 'rpc error'), 'unavailable', 'failed with status 500: rpc error'],
     ['any other error', new Error('what'), 'internal', 'what'],
   ])('converts %s to a CoveyError', (_, thrown, code, message) => {
-    const error = translate(thrown, '127.0.0.1:8500', 10_000);
+    const error = translateConsulError(thrown, '127.0.0.1:8500', 10_000);
     expect(error).toBeInstanceOf(CoveyError);
     expect(error).toMatchObject({ code, cause: { message: thrown.message } });
     expect(error.message).toContain('Consul at 127.0.0.1:8500');
@@ -67,12 +67,14 @@ describe('translateConsulError', () => {
 
   it('hints that an unknown token may be due to a server that has just started', () => {
     const thrown = responseError(403, 'ACL not found');
-    expect(translate(thrown, '127.0.0.1:8500', 10_000).hint).toMatch(/has just started.*check the ACL token/);
+    expect(translateConsulError(thrown, '127.0.0.1:8500', 10_000).hint).toMatch(
+      /has just started.*check the ACL token/,
+    );
   });
 
   it('reports "ACL not found" as unavailable if the call had no token', () => {
     const thrown = responseError(403, 'ACL not found');
-    expect(translate(thrown, '127.0.0.1:8500', 10_000, false)).toMatchObject({
+    expect(translateConsulError(thrown, '127.0.0.1:8500', 10_000, false)).toMatchObject({
       code: 'unavailable',
       message: 'Consul at 127.0.0.1:8500 has not initialized its ACLs yet.',
     });
@@ -82,7 +84,11 @@ describe('translateConsulError', () => {
 describe('a translated error', () => {
   it('contains neither the request nor its token', () => {
     const response = { statusCode: 500, body: 'rpc error', req: { _header: 'x-consul-token: secret' } };
-    const error = translate(Object.assign(new Error('500'), { isResponse: true, response }), 'a:1', 1);
+    const error = translateConsulError(
+      Object.assign(new Error('500'), { isResponse: true, response }),
+      'a:1',
+      1,
+    );
     expect(inspect(error, { depth: 20 })).not.toContain('secret');
   });
 });
@@ -105,7 +111,7 @@ describe('nextBlockingIndex', () => {
       '18446744073709551615',
     ],
   ])('handles %s', (_, previous, next, ordered, expected) => {
-    expect(nextIndex(previous, next, ordered)).toBe(expected);
+    expect(nextBlockingIndex(previous, next, ordered)).toBe(expected);
   });
 });
 
@@ -126,6 +132,6 @@ describe('describeLockHolder', () => {
     ],
     [undefined, 'locked by an unknown holder (see its key under lock/ in Consul)'],
   ])('describes the holder %j', (holder, text) => {
-    expect(describeHolder(holder)).toBe(text);
+    expect(describeLockHolder(holder)).toBe(text);
   });
 });

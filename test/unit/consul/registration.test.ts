@@ -4,8 +4,8 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, it } from 'vitest';
 import { createConsulClient } from '../../../src/consul/client.ts';
-import { createRegistration } from '../../../src/consul/registration.ts';
-import { register } from '../../../src/engine/actions/routes.ts';
+import { createServiceRegistry } from '../../../src/consul/registration.ts';
+import { registerStep } from '../../../src/engine/actions/routes.ts';
 import type { StepFakes } from '../../support/steps.ts';
 
 /**
@@ -19,7 +19,7 @@ async function recordRequests(internalCertificates: boolean): Promise<unknown[]>
   }).listen(0, '127.0.0.1');
   await once(agent, 'listening');
   const client = createConsulClient({ host: '127.0.0.1', port: (agent.address() as AddressInfo).port });
-  const deps = { registration: createRegistration(client), internalCertificates } as StepFakes;
+  const deps = { registration: createServiceRegistry(client), internalCertificates } as StepFakes;
   const action = {
     kind: 'register' as const,
     name: 'foo_master.12345',
@@ -30,7 +30,7 @@ async function recordRequests(internalCertificates: boolean): Promise<unknown[]>
   };
   const mandate = { app: action.name, fence: 1, operation: 'o' };
   try {
-    await register.run(deps, action, {
+    await registerStep.run(deps, action, {
       signal: AbortSignal.timeout(5_000),
       report: () => undefined,
       mandate,

@@ -1,6 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { checkTitles, fromServiceJson, ownedBy } from '../../../src/consul/registration.ts';
+import {
+  describeServiceChecks,
+  parseServiceJson,
+  scopeServiceToApp,
+} from '../../../src/consul/registration.ts';
 import { assertServiceJson } from '../../../src/consul/service-rules.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 
@@ -10,7 +14,7 @@ describe('a service.json', () => {
     ['wrapped', '{"service": {"name": "foo"}}'],
     ['API', '{"Name": "foo", "ID": "foo"}'],
   ])('is parsed in the %s form', (_, text) => {
-    expect(fromServiceJson(text)).toEqual({ id: 'foo', name: 'foo', body: { id: 'foo', name: 'foo' } });
+    expect(parseServiceJson(text)).toEqual({ id: 'foo', name: 'foo', body: { id: 'foo', name: 'foo' } });
   });
 
   it('retains unrecognized Consul fields, with normalized keys and unchanged values', () => {
@@ -33,7 +37,7 @@ describe('a service.json', () => {
         ],
       },
     });
-    expect(fromServiceJson(text)).toEqual({
+    expect(parseServiceJson(text)).toEqual({
       id: 'foo-1',
       name: 'foo',
       body: {
@@ -168,7 +172,7 @@ describe('a service.json', () => {
   it.each(['60s', '1h30m', '1.5s', '100ms', 10_000_000_000])('may have an interval of %s', (interval) => {
     const text = JSON.stringify({ name: 'foo', check: { http: 'http://a', interval } });
     assertServiceJson(text);
-    expect(fromServiceJson(text).body).toMatchObject({ check: { interval } });
+    expect(parseServiceJson(text).body).toMatchObject({ check: { interval } });
   });
 
   it('has one description for each check', () => {
@@ -178,15 +182,15 @@ describe('a service.json', () => {
       { args: ['curl', 'a'], interval: '1m' },
       {},
     ];
-    const definition = fromServiceJson(JSON.stringify({ name: 'foo', check: { ttl: '1m' }, checks }));
-    expect(checkTitles(definition)).toEqual([
+    const definition = parseServiceJson(JSON.stringify({ name: 'foo', check: { ttl: '1m' }, checks }));
+    expect(describeServiceChecks(definition)).toEqual([
       'ttl 1m',
       'http http://a/',
       'by script',
       'args curl a',
       'a check',
     ]);
-    expect(checkTitles(fromServiceJson('{"name": "foo"}'))).toEqual([]);
+    expect(describeServiceChecks(parseServiceJson('{"name": "foo"}'))).toEqual([]);
   });
 
   it('is registered with IDs scoped to the app, so that two branches can use the same file', () => {
@@ -199,7 +203,7 @@ describe('a service.json', () => {
         checks: [{ id: 'two', ttl: '1m' }, { ttl: '2m' }],
       },
     });
-    expect(ownedBy(fromServiceJson(text), 'foo_master.12345')).toEqual({
+    expect(scopeServiceToApp(parseServiceJson(text), 'foo_master.12345')).toEqual({
       id: 'foo_master.12345',
       name: 'foo',
       body: {
@@ -216,7 +220,7 @@ describe('a service.json', () => {
     fc.assert(
       fc.property(fc.json(), (text) => {
         try {
-          expect(fromServiceJson(text).name).not.toBe('');
+          expect(parseServiceJson(text).name).not.toBe('');
         } catch (error) {
           expect(error).toMatchObject({ code: 'invalid' });
         }

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { createSlots } from '../../../src/consul/client.ts';
+import { createSemaphore } from '../../../src/consul/client.ts';
 
 it('the semaphore limits concurrency and serves waiters in order', async () => {
-  const semaphore = createSlots(2);
+  const semaphore = createSemaphore(2);
   const running = new Set<number>();
   const order: number[] = [];
   let maxRunning = 0;
@@ -22,7 +22,7 @@ it('the semaphore limits concurrency and serves waiters in order', async () => {
 });
 
 it('an aborted waiter leaves the queue and does not consume a slot', async () => {
-  const semaphore = createSlots(1);
+  const semaphore = createSemaphore(1);
   const release = await semaphore.take();
   const stop = new AbortController();
   const aborted = semaphore.take(stop.signal);
@@ -35,7 +35,7 @@ it('an aborted waiter leaves the queue and does not consume a slot', async () =>
 });
 
 it('an urgent waiter is served before all others', async () => {
-  const semaphore = createSlots(1);
+  const semaphore = createSemaphore(1);
   const release = await semaphore.take();
   const order: string[] = [];
   const run = async (name: string, urgent: boolean) => {

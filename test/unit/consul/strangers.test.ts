@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { createConsulClient } from '../../../src/consul/client.ts';
-import { openDoors } from '../../../src/consul/strangers.ts';
+import { probeConsulExposure } from '../../../src/consul/strangers.ts';
 import { freePort } from '../../support/free-port.ts';
 
 let directory: string;
@@ -52,7 +52,7 @@ it('an unreachable server port is reported as closed', async () => {
   const address = { host: '127.0.0.1', port: (agent.address() as AddressInfo).port };
   const client = createConsulClient(address);
   try {
-    expect(await openDoors(client, address, AbortSignal.timeout(5_000))).toEqual({
+    expect(await probeConsulExposure(client, address, AbortSignal.timeout(5_000))).toEqual({
       server: false,
       api: true,
     });

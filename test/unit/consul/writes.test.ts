@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { ConsulClient } from '../../../src/consul/client.ts';
-import { createEvents } from '../../../src/consul/events.ts';
+import { createConsulEvents } from '../../../src/consul/events.ts';
 import { createKv } from '../../../src/consul/kv.ts';
 
 /** Returns a fake client that responds to every call with this body. */
@@ -35,7 +35,7 @@ it.each([
 });
 
 it.each(['', '_private'])('firing an event with the invalid name "%s" fails', async (name) => {
-  await expect(createEvents(respondingWith({})).fire(name, '')).rejects.toMatchObject({
+  await expect(createConsulEvents(respondingWith({})).fire(name, '')).rejects.toMatchObject({
     code: 'invalid',
     message: `"${name}" is not a valid Consul event name.`,
   });

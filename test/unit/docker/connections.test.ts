@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { connectionsTo, isInTheWay, parseListeners } from '../../../src/docker/connections.ts';
+import { blocksBindAddress, countConnectionsTo, parseListeners } from '../../../src/docker/connections.ts';
 
 const HEADER =
   '  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode';
@@ -16,7 +16,7 @@ it.each<[string, string[], number]>([
   ['connections to other addresses', [line('040012AC:1F90', '01'), line('00000000:0000', '0A')], 0],
 ])('counts only established connections to the addresses: %s', (_, lines, count) => {
   const table = [HEADER, ...lines, ''].join('\n');
-  expect(connectionsTo(table, ['172.18.0.3', '172.18.0.10'])).toBe(count);
+  expect(countConnectionsTo(table, ['172.18.0.3', '172.18.0.10'])).toBe(count);
 });
 
 it('parses listening sockets, and detects the bind addresses that they block', () => {
@@ -38,7 +38,7 @@ it('parses listening sockets, and detects the bind addresses that they block', (
     [],
     [],
   ]);
-  const isBlocked = (address: string) => isInTheWay(loopback ?? { address: '' }, address);
+  const isBlocked = (address: string) => blocksBindAddress(loopback ?? { address: '' }, address);
   expect(['', '127.0.0.1', '10.0.0.1'].map(isBlocked)).toEqual([true, true, false]);
-  expect(isInTheWay(all ?? { address: 'x' }, '10.0.0.1')).toBe(true);
+  expect(blocksBindAddress(all ?? { address: 'x' }, '10.0.0.1')).toBe(true);
 });

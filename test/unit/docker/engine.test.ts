@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type Docker from 'dockerode';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { readContainer } from '../../../src/docker/containers.ts';
+import { parseContainer } from '../../../src/docker/containers.ts';
 import { callDocker, dockerError } from '../../../src/docker/docker-call.ts';
-import { makeEngine } from '../../../src/docker/engine.ts';
+import { createDockerEngine } from '../../../src/docker/engine.ts';
 import { splitImageName } from '../../../src/docker/images/image-name.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 
@@ -19,7 +19,7 @@ afterEach(() => rm(dir, { recursive: true }));
 
 describe('a Docker Engine whose socket does not exist', () => {
   it('fails every call as unavailable', async () => {
-    const engine = makeEngine({ socket: path.join(dir, 'none.sock') });
+    const engine = createDockerEngine({ socket: path.join(dir, 'none.sock') });
     const unavailable = { code: 'unavailable', message: expect.stringContaining('none.sock') };
     await expect(engine.containers()).rejects.toMatchObject(unavailable);
     await expect(engine.stopContainer('x')).rejects.toMatchObject(unavailable);
@@ -29,7 +29,7 @@ describe('a Docker Engine whose socket does not exist', () => {
   });
 
   it('retries watching containers until the signal aborts', async () => {
-    const engine = makeEngine({ socket: path.join(dir, 'none.sock') });
+    const engine = createDockerEngine({ socket: path.join(dir, 'none.sock') });
     const controller = new AbortController();
     const errors: CoveyError[] = [];
     const onError = (error: CoveyError) => {
@@ -46,7 +46,7 @@ it("aborts a request to an unresponsive engine with the signal's reason", async 
   const socket = path.join(dir, 'silent.sock');
   const unresponsive = createServer((client) => client.resume());
   await new Promise<void>((resolve) => unresponsive.listen(socket, resolve));
-  const engine = makeEngine({ socket });
+  const engine = createDockerEngine({ socket });
   await expect(engine.containers({ signal: AbortSignal.timeout(50) })).rejects.toMatchObject({
     code: 'timeout',
   });
@@ -70,7 +70,7 @@ async function fakeEngine(handlers: Record<string, (response: ServerResponse) =>
   });
   await new Promise<void>((resolve) => server.listen(socket, resolve));
   onTestFinished(() => void server.close());
-  return { socket, engine: makeEngine({ socket }) };
+  return { socket, engine: createDockerEngine({ socket }) };
 }
 
 const json = (value: unknown) => (response: ServerResponse) => {
@@ -194,7 +194,7 @@ describe('parseContainer', () => {
         ],
       };
       const inspected = { ...info, State: { ...info.State, Health: health } } as Docker.ContainerInspectInfo;
-      expect(readContainer(inspected).member).toEqual(member);
+      expect(parseContainer(inspected).member).toEqual(member);
     },
   );
 
@@ -208,12 +208,12 @@ describe('parseContainer', () => {
     (Status, ExitCode, Output, expected) => {
       const Health = { Status, Log: [{ ExitCode, Output }] };
       const inspected = { ...info, State: { ...info.State, Health } } as Docker.ContainerInspectInfo;
-      expect(readContainer(inspected).complaint).toBe(expected);
+      expect(parseContainer(inspected).complaint).toBe(expected);
     },
   );
 
   it('returns the fields that the cluster uses', () => {
-    expect(readContainer(info)).toEqual({
+    expect(parseContainer(info)).toEqual({
       id: 'abc',
       name: 'foo-web-1',
       project: 'foo',
@@ -252,7 +252,7 @@ describe('parseContainer', () => {
     ['always', true, true],
   ])('derives the restart behavior from the policy "%s"', (Name, restartable, alwaysRestarted) => {
     const HostConfig = { RestartPolicy: { Name } };
-    expect(readContainer({ ...info, HostConfig } as Docker.ContainerInspectInfo)).toMatchObject({
+    expect(parseContainer({ ...info, HostConfig } as Docker.ContainerInspectInfo)).toMatchObject({
       restartable,
       alwaysRestarted,
     });
@@ -266,7 +266,7 @@ describe('parseContainer', () => {
       HostConfig: { RestartPolicy: { Name: 'no' } },
       NetworkSettings: { Networks: null },
     } as unknown as Docker.ContainerInspectInfo;
-    expect(readContainer(bare)).toMatchObject({
+    expect(parseContainer(bare)).toMatchObject({
       project: '',
       service: '',
       workingDir: '',

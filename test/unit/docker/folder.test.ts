@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
-  deploymentsOf,
-  placeDeployment,
-  removeDeployment,
-  sweepDeployments,
+  createReleaseDir,
+  listReleaseDirs,
+  removeReleaseDir,
+  sweepReleaseDirs,
 } from '../../../src/docker/folder.ts';
 
 let root: string;
@@ -25,17 +25,17 @@ describe('createReleaseDir', () => {
   const siblings = () => readdir(path.dirname(dir()));
 
   it('creates the directory, and replaces an existing one', async () => {
-    await placeDeployment(dir(), fill('one'));
+    await createReleaseDir(dir(), fill('one'));
     expect(await text()).toBe('one');
-    await placeDeployment(dir(), fill('two'));
+    await createReleaseDir(dir(), fill('two'));
     expect(await text()).toBe('two');
     expect(await siblings()).toEqual(['foo-1']);
   });
 
   it('changes nothing on a failure, and uses a staging directory that is swept after a crash', async () => {
-    await placeDeployment(dir(), fill('one'));
+    await createReleaseDir(dir(), fill('one'));
     let staging = '';
-    const failing = placeDeployment(dir(), async (stagingDir) => {
+    const failing = createReleaseDir(dir(), async (stagingDir) => {
       staging = stagingDir;
       await fill('two')(stagingDir);
       throw new Error('broke');
@@ -44,7 +44,7 @@ describe('createReleaseDir', () => {
     expect(await text()).toBe('one');
     expect(await siblings()).toEqual(['foo-1']);
     await fill('cut off')(staging);
-    expect(await sweepDeployments(path.dirname(dir()))).toEqual([path.basename(staging)]);
+    expect(await sweepReleaseDirs(path.dirname(dir()))).toEqual([path.basename(staging)]);
   });
 
   it('changes nothing and reports the cause if only the final sync fails', async () => {
@@ -53,7 +53,7 @@ describe('createReleaseDir', () => {
       // With mode 0o300, entries can be renamed, but the directory cannot be opened for the sync.
       const expectSyncFailure = async (text: string) => {
         await chmod(parent, 0o300);
-        await expect(placeDeployment(dir(), fill(text))).rejects.toMatchObject({
+        await expect(createReleaseDir(dir(), fill(text))).rejects.toMatchObject({
           code: 'EACCES',
           path: parent,
         });
@@ -62,7 +62,7 @@ describe('createReleaseDir', () => {
       await mkdir(parent);
       await expectSyncFailure('one');
       expect(await readdir(parent)).toEqual([]);
-      await placeDeployment(dir(), fill('one'));
+      await createReleaseDir(dir(), fill('one'));
       await expectSyncFailure('two');
       expect(await text()).toBe('one');
       expect(await readdir(parent)).toEqual(['foo-1']);
@@ -72,14 +72,14 @@ describe('createReleaseDir', () => {
   it('reports the original error if the cleanup fails too', async () => {
     await asNobody(async () => {
       const parent = path.dirname(dir());
-      const failing = placeDeployment(dir(), async (staging) => {
+      const failing = createReleaseDir(dir(), async (staging) => {
         await fill('one')(staging);
         await chmod(parent, 0o500);
         throw new Error('broke');
       });
       await expect(failing).rejects.toThrow('broke');
       await chmod(parent, 0o700);
-      expect(await sweepDeployments(parent)).toHaveLength(1);
+      expect(await sweepReleaseDirs(parent)).toHaveLength(1);
     });
   });
 });
@@ -110,13 +110,13 @@ describe('release directories', () => {
       '.foo_a.12345-1.cloning-00000000',
     );
     await writeFile(path.join(root, 'foo_a.12345-file'), '');
-    expect(await deploymentsOf(root, 'foo_a.12345')).toEqual(expected.map((name) => path.join(root, name)));
-    expect(await deploymentsOf(path.join(root, 'none'), 'foo')).toEqual([]);
+    expect(await listReleaseDirs(root, 'foo_a.12345')).toEqual(expected.map((name) => path.join(root, name)));
+    expect(await listReleaseDirs(path.join(root, 'none'), 'foo')).toEqual([]);
   });
 
   it('are removed idempotently, and other paths are rejected', async () => {
     await make('foo-1', 'foo-2');
-    for (let i = 0; i < 2; i++) await removeDeployment(root, path.join(root, 'foo-1'));
+    for (let i = 0; i < 2; i++) await removeReleaseDir(root, path.join(root, 'foo-1'));
     expect(await readdir(root)).toEqual(['foo-2']);
     for (const dir of [
       root,
@@ -125,7 +125,7 @@ describe('release directories', () => {
       path.join(root, '..'),
       path.join(root, 'foo-2', '..'),
     ]) {
-      await expect(removeDeployment(root, dir)).rejects.toThrow(
+      await expect(removeReleaseDir(root, dir)).rejects.toThrow(
         `${dir} is not a release directory in ${root}.`,
       );
     }
@@ -134,11 +134,11 @@ describe('release directories', () => {
 
   it('are swept or restored if a crash left them incomplete', async () => {
     await make('.foo-1.cloning-0a1b2c3d', '.foo-1.leaving-0a1b2c3d', 'foo-1', '.other');
-    expect((await sweepDeployments(root)).length).toBe(2);
+    expect((await sweepReleaseDirs(root)).length).toBe(2);
     expect((await readdir(root)).sort()).toEqual(['.other', 'foo-1']);
     // Simulate crashes between the two renames of a replacement, and after them.
     await make('.foo-1.replaced-0a1b2c3d', '.foo-2.replaced-0a1b2c3d', '.foo-2.cloning-0a1b2c3d');
-    await sweepDeployments(root);
+    await sweepReleaseDirs(root);
     expect((await readdir(root)).sort()).toEqual(['.other', 'foo-1', 'foo-2']);
   });
 });

@@ -1,10 +1,10 @@
 import type Docker from 'dockerode';
 import { expect, it } from 'vitest';
-import type { Call } from '../../../src/docker/docker-call.ts';
-import { networkCalls } from '../../../src/docker/networks.ts';
+import type { RunDockerRequest } from '../../../src/docker/docker-call.ts';
+import { createNetworkApi } from '../../../src/docker/networks.ts';
 
 const MTU = 'com.docker.network.driver.mtu';
-const call: Call = (_action, _options, run) => run(new AbortController().signal);
+const call: RunDockerRequest = (_action, _options, run) => run(new AbortController().signal);
 
 it.each([
   ['gets the MTU of cluster_default', { [MTU]: '1450' }, '1450'],
@@ -18,6 +18,6 @@ it.each([
     ],
     createNetwork: async (network: { Options: Record<string, string> }) => created.push(network.Options),
   };
-  await networkCalls(docker as unknown as Docker, call).createNetwork('tenant', { bridge: 'br0' });
+  await createNetworkApi(docker as unknown as Docker, call).createNetwork('tenant', { bridge: 'br0' });
   expect(created.map((options) => options[MTU])).toEqual([expected]);
 });

@@ -1,10 +1,10 @@
 import type Docker from 'dockerode';
 import { expect, it } from 'vitest';
-import type { Call } from '../../../src/docker/docker-call.ts';
-import { networkCalls } from '../../../src/docker/networks.ts';
+import type { RunDockerRequest } from '../../../src/docker/docker-call.ts';
+import { createNetworkApi } from '../../../src/docker/networks.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 
-const call: Call = (_action, _options, work) => work(new AbortController().signal);
+const call: RunDockerRequest = (_action, _options, work) => work(new AbortController().signal);
 
 /**
  * A fake Docker with free address pools for `pools` networks. `did` logs creations and removals.
@@ -28,7 +28,7 @@ function docker(pools: number, leftovers: Record<string, number> = {}) {
     },
     getNetwork: (id: string) => ({ remove: async () => void did.push(`remove ${id}`) }),
   };
-  return { did, ...networkCalls(fake as unknown as Docker, call) };
+  return { did, ...createNetworkApi(fake as unknown as Docker, call) };
 }
 
 it('probes all networks together and removes them, even if one cannot be created', async () => {
@@ -63,7 +63,7 @@ it("skips a project's network that is in use, and removes the others", async () 
         },
       }),
     };
-    return networkCalls(fake as unknown as Docker, call);
+    return createNetworkApi(fake as unknown as Docker, call);
   };
   await failing(403).removeNetworks('shop');
   expect(removed).toEqual(['own']);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { opened, type Seal, sealed } from '../../../src/docker/compose/sealed.ts';
-import { withLinksOf } from '../../../src/docker/own-names.ts';
+import { type PinOptions, pinModel, unpinModel } from '../../../src/docker/compose/sealed.ts';
+import { withContainerLinks } from '../../../src/docker/own-names.ts';
 
 const model = {
   name: 'shop',
@@ -14,10 +14,10 @@ const model = {
     host: { network_mode: 'host' },
   },
 };
-const pinOptions: Seal = { images: {}, logLimits: undefined };
+const pinOptions: PinOptions = { images: {}, logLimits: undefined };
 
 it("adds scoped aliases to each service, and links the app's service names to them", () => {
-  const pinned = sealed(model, pinOptions) as typeof model;
+  const pinned = pinModel(model, pinOptions) as typeof model;
   expect(pinned.services).toEqual({
     web: {
       networks: {
@@ -48,7 +48,7 @@ it("adds scoped aliases to each service, and links the app's service names to th
     },
     host: { network_mode: 'host' },
   });
-  expect(opened(pinned)).toEqual(model);
+  expect(unpinModel(pinned)).toEqual(model);
 });
 
 it('does not link the names of services that the release does not start', () => {
@@ -62,7 +62,7 @@ it('does not link the names of services that the release does not start', () => 
   };
   // Only the services that are started have a pinned image.
   const images = { web: 'kept:1', mail: 'kept:2', cache: 'kept:3', search: 'kept:4' };
-  const pinned = sealed({ name: 'shop', services }, { ...pinOptions, images }) as typeof model;
+  const pinned = pinModel({ name: 'shop', services }, { ...pinOptions, images }) as typeof model;
   const links = ['mail.shop:mail', 'web.shop:web'];
   expect(pinned.services.web.external_links).toEqual(links);
   // The inactive service gets the links too, because a script may run it.
@@ -73,7 +73,7 @@ it('does not link the names of services that the release does not start', () => 
 
 it('adds each alias only once, even if the names differ in case, as compose requires', () => {
   const api = { container_name: 'API', networks: { cluster: { aliases: ['Api', 'api'] } } };
-  const pinned = sealed({ name: 'shop', services: { api } }, pinOptions);
+  const pinned = pinModel({ name: 'shop', services: { api } }, pinOptions);
   expect(pinned).toMatchObject({
     services: {
       api: {
@@ -86,9 +86,9 @@ it('adds each alias only once, even if the names differ in case, as compose requ
 
 it('keeps the scoped links of a running container and the links that the app declares', () => {
   const links = ['shop-db-1:data', 'somebody:api', 'web.shop:web'];
-  const pinned = withLinksOf(sealed(model, pinOptions), [
+  const pinned = withContainerLinks(pinModel(model, pinOptions), [
     { service: 'web', links },
   ]) as unknown as typeof model;
   expect(pinned.services.web.external_links).toEqual(['somebody:api', 'web.shop:web']);
-  expect(pinned.services.api).toEqual((sealed(model, pinOptions) as typeof model).services.api);
+  expect(pinned.services.api).toEqual((pinModel(model, pinOptions) as typeof model).services.api);
 });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { type Stoppable, slowStop, stopOrder } from '../../../src/docker/stop-order.ts';
+import { extraStopSeconds, type Stoppable, stopOrder } from '../../../src/docker/stop-order.ts';
 
 /**
  * Parses `web-1 > db cache` as container `web-1` of service `web`, which depends on `db` and
@@ -56,6 +56,8 @@ it.each<[string, string[], Record<string, number>, number]>([
   ['two longer grace periods in parallel', ['db-1', 'web-1'], { 'db-1': 40, 'web-1': 25 }, 30],
 ])('computes the extra time that a stop may take: %s', (_, lines, graces, seconds) => {
   expect(
-    slowStop(containers(...lines).map((container) => ({ ...container, grace: graces[container.id] ?? 0 }))),
+    extraStopSeconds(
+      containers(...lines).map((container) => ({ ...container, grace: graces[container.id] ?? 0 })),
+    ),
   ).toBe(seconds);
 });

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { apiPage } from '../../../docs/generate/api-page.ts';
-import { readProtos, uncommented } from '../../../docs/generate/protos.ts';
+import { findUncommented, readProtos } from '../../../docs/generate/protos.ts';
 import { root } from '../../../docs/generate/root.ts';
 import { clusterMethods, peerMethods } from '../../../src/rpc/proto.ts';
 
@@ -14,7 +14,7 @@ test('docs/reference/api.md is up to date', () => {
 });
 
 test('every proto service, call, field and enum value has a comment', () => {
-  expect(uncommented(protos)).toEqual([]);
+  expect(findUncommented(protos)).toEqual([]);
 });
 
 test('the API reference has a heading for every call, and its internal links resolve', () => {

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { cliPage } from '../../../docs/generate/cli-page.ts';
 import { root } from '../../../docs/generate/root.ts';
-import { exitsOfVerbs } from '../../../src/cli/exit.ts';
+import { exitStatusesByCommand } from '../../../src/cli/exit.ts';
 import { commandNames } from '../../../src/cli/verbs.ts';
 
 test('docs/reference/cli.md is up to date', async () => {
@@ -11,5 +11,5 @@ test('docs/reference/cli.md is up to date', async () => {
 });
 
 test('every command-specific exit status belongs to an existing command', () => {
-  expect(commandNames).toEqual(expect.arrayContaining(Object.keys(exitsOfVerbs)));
+  expect(commandNames).toEqual(expect.arrayContaining(Object.keys(exitStatusesByCommand)));
 });

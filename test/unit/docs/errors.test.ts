@@ -4,15 +4,15 @@ import { expect, test } from 'vitest';
 import { root } from '../../../docs/generate/root.ts';
 import { exitCodes } from '../../../src/cli/exit.ts';
 import { ERROR_REASONS, type ErrorCode } from '../../../src/lib/errors.ts';
-import { statuses } from '../../../src/rpc/status.ts';
+import { GRPC_STATUS_BY_CODE } from '../../../src/rpc/status.ts';
 
 const page = readFileSync(`${root}docs/reference/errors.md`, 'utf8');
-const codes = Object.keys(statuses) as ErrorCode[];
+const codes = Object.keys(GRPC_STATUS_BY_CODE) as ErrorCode[];
 
 test('the errors reference lists exactly the error codes, with their gRPC and exit statuses', () => {
   const rows = [...page.matchAll(/^\| \[`([a-z-]+)`\]\(#\1\) \| `(\w+)` \| (\d+) \| .+\. \|$/gm)];
   expect(rows.map(([, code, grpcStatus, exitStatus]) => [code, grpcStatus, Number(exitStatus)])).toEqual(
-    codes.map((code) => [code, status[statuses[code]], exitCodes[code]]),
+    codes.map((code) => [code, status[GRPC_STATUS_BY_CODE[code]], exitCodes[code]]),
   );
 });
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { root } from '../../../docs/generate/root.ts';
-import { describedSettings, settingsPage } from '../../../docs/generate/settings-page.ts';
+import { describeSettings, settingsPage } from '../../../docs/generate/settings-page.ts';
 
 test('docs/reference/settings.md is up to date', () => {
   const hasPage = readFileSync(`${root}docs/reference/settings.md`, 'utf8') === settingsPage();
@@ -9,5 +9,5 @@ test('docs/reference/settings.md is up to date', () => {
 });
 
 test('each setting has a comment', () => {
-  expect(describedSettings().filter(({ meaning }) => !/\S.*\.$/.test(meaning))).toEqual([]);
+  expect(describeSettings().filter(({ meaning }) => !/\S.*\.$/.test(meaning))).toEqual([]);
 });

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { root } from '../../../docs/generate/root.ts';
-import { diff } from '../../../src/occurrences/diff.ts';
-import { kinds } from '../../../src/occurrences/occurrence.ts';
-import { ended } from '../../../src/occurrences/operations.ts';
-import { member, picture } from '../occurrences/pictures.ts';
+import { diffObservations } from '../../../src/occurrences/diff.ts';
+import { CLUSTER_EVENT_KINDS } from '../../../src/occurrences/occurrence.ts';
+import { operationFinishedEvent } from '../../../src/occurrences/operations.ts';
+import { member, observation } from '../occurrences/pictures.ts';
 
 const page = readFileSync(`${root}docs/guides/webhooks.md`, 'utf8');
 const examples = [...page.matchAll(/```json\n(.*?)```/gs)].map(([, json = '']) => JSON.parse(json));
@@ -13,7 +13,7 @@ test('the webhooks guide lists each event kind with its description', () => {
   const rows = [...page.matchAll(/^\| `([a-z]+\.[a-z]+)` +\| (.*?) +\| (.*?) +\|$/gm)].map(
     ([, kind, text]) => [kind, text],
   );
-  expect(rows).toEqual(Object.entries(kinds));
+  expect(rows).toEqual(Object.entries(CLUSTER_EVENT_KINDS));
 });
 
 test('the webhooks guide lists the detail fields of each event kind', () => {
@@ -42,7 +42,7 @@ test('the webhooks guide lists the detail fields of each event kind', () => {
 });
 
 test('the JSON examples in the webhooks guide match the events that are sent', () => {
-  const lost = picture({
+  const lost = observation({
     at: 1772359200000,
     members: [member('node1'), member('node2'), member('node3', 'failed')],
   });
@@ -54,8 +54,11 @@ test('the JSON examples in the webhooks guide match the events that are sent', (
     coordinator: 'node2',
   };
   const sent = [
-    ...diff(picture(), lost),
-    ended({ ...failed, outcome: 'failed', elapsedMs: 1_200, error: 'no disk' }, 1772359200000),
+    ...diffObservations(observation(), lost),
+    operationFinishedEvent(
+      { ...failed, outcome: 'failed', elapsedMs: 1_200, error: 'no disk' },
+      1772359200000,
+    ),
   ];
   expect(examples).toEqual(
     sent.map((each, at) => ({ id: expect.any(String), from: `node${at + 1}`, app: '', ...each })),

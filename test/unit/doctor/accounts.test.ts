@@ -1,6 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { judgeFolders, judgeMount, judgeSettings } from '../../../src/doctor/accounts.ts';
-import { storeMount } from '../../../src/peer/doctor/accounts.ts';
+import {
+  checkDirectoryPermissions,
+  checkMountOptions,
+  checkSettingsPermissions,
+} from '../../../src/doctor/accounts.ts';
+import { parseStoreMount } from '../../../src/peer/doctor/accounts.ts';
 
 const root = '/var/lib/buttervolume';
 
@@ -11,7 +15,7 @@ describe('the accounts check', () => {
     [0o755, 'warning'],
     [0o711, 'warning'],
   ])('rates a directory with mode %i as %s', (mode, state) => {
-    expect(judgeFolders([{ path: '/deploy', mode }]).state).toBe(state);
+    expect(checkDirectoryPermissions([{ path: '/deploy', mode }]).state).toBe(state);
   });
 
   it('lists the accessible directories and suggests the chmod command', () => {
@@ -19,7 +23,7 @@ describe('the accounts check', () => {
       path,
       mode: index ? 0o755 : 0o700,
     }));
-    expect(judgeFolders(directories)).toMatchObject({
+    expect(checkDirectoryPermissions(directories)).toMatchObject({
       found: expect.stringMatching(/passwords of apps in \/deploy, \/var\/lib\/covey$/),
       hint: expect.stringContaining('`chmod o= /deploy /var/lib/covey`'),
     });
@@ -34,16 +38,16 @@ describe('the accounts check', () => {
     ['webhooks:\n  - url: https://a/5e88', 0o644, 'warning'],
     ['node: token', 0o644, 'ok'],
   ])('rates the settings %j with mode %i as %s', (text, mode, state) => {
-    const finding = judgeSettings({ path: '/etc/covey/covey.yml', mode, text });
+    const finding = checkSettingsPermissions({ path: '/etc/covey/covey.yml', mode, text });
     expect(finding.state).toBe(state);
     expect(finding.hint).toBe(state === 'ok' ? '' : 'Run `chmod 600 /etc/covey/covey.yml`.');
   });
 
   it('warns if the volume store is mounted without nosuid', () => {
     const file = '/var/lib/buttervolume.img';
-    expect(judgeMount(undefined).state).toBe('ok');
-    expect(judgeMount({ root, file, options: ['rw', 'nosuid', 'nodev'] }).state).toBe('ok');
-    const { state, hint } = judgeMount({ root, file, options: ['rw', 'nodev'] });
+    expect(checkMountOptions(undefined).state).toBe('ok');
+    expect(checkMountOptions({ root, file, options: ['rw', 'nosuid', 'nodev'] }).state).toBe('ok');
+    const { state, hint } = checkMountOptions({ root, file, options: ['rw', 'nodev'] });
     expect(state).toBe('warning');
     expect(hint).toContain(`chmod 600 ${file}; mount -o remount,nosuid ${root}; sed -i`);
     expect(hint).toContain(`mount -o remount,suid,dev ${root}`);
@@ -61,11 +65,11 @@ describe('the mount of the volume store', () => {
       line('/', root, 'rw,nosuid,nodev'),
       '',
     ].join('\n');
-    expect(storeMount(root, text)).toEqual({ options: ['rw', 'nosuid', 'nodev'], device: '/dev/loop4' });
+    expect(parseStoreMount(root, text)).toEqual({ options: ['rw', 'nosuid', 'nodev'], device: '/dev/loop4' });
   });
 
   it('is undefined if the store is part of another file system', () => {
-    expect(storeMount(root, line('/var/lib/buttervolume', root, 'rw'))).toBeUndefined();
-    expect(storeMount(root, line('/', '/deploy', 'rw'))).toBeUndefined();
+    expect(parseStoreMount(root, line('/var/lib/buttervolume', root, 'rw'))).toBeUndefined();
+    expect(parseStoreMount(root, line('/', '/deploy', 'rw'))).toBeUndefined();
   });
 });

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import {
   certificateChecks,
+  checkCertificateDates,
+  checkGitSshFiles,
+  checkInternalRoot,
+  checkKeyMode,
+  checkRunningCertificate,
   internalRootChecks,
-  judgeDates,
-  judgeGit,
-  judgeKeyMode,
-  judgeRoots,
-  judgeRunning,
 } from '../../../src/doctor/certificates.ts';
 
 describe('the certificate checks', () => {
@@ -23,14 +23,16 @@ describe('the certificate checks', () => {
     [at(0), at(90), 'ok', 'is valid until'],
     [at(0, 1), at(90), 'error', 'is not valid until 2026-03-01T00:00:00.001Z'],
   ])('rate a certificate valid from %s to %s as %s', (from, to, state, found) => {
-    const finding = judgeDates([{ file: 'node.pem', from, to }], now, 'issue');
+    const finding = checkCertificateDates([{ file: 'node.pem', from, to }], now, 'issue');
     expect(finding).toMatchObject({ state, found: expect.stringContaining(`node.pem ${found}`) });
     expect(finding.hint.includes('issue')).toBe(state !== 'ok');
   });
 
   it('report only the expired one of two certificates', () => {
     const good = { file: 'ca.pem', from: at(-1), to: at(99) };
-    expect(judgeDates([good, { file: 'node.pem', from: at(-9), to: at(-1) }], now, 'issue')).toEqual({
+    expect(
+      checkCertificateDates([good, { file: 'node.pem', from: at(-9), to: at(-1) }], now, 'issue'),
+    ).toEqual({
       state: 'error',
       found: 'node.pem expired on 2026-02-28',
       hint: 'issue.',
@@ -44,15 +46,15 @@ describe('the certificate checks', () => {
     [0o604, 'error'],
     [0o644, 'error'],
   ])('rate a key with mode %o as %s', (mode, state) => {
-    expect(judgeKeyMode('/k', mode)).toMatchObject({
+    expect(checkKeyMode('/k', mode)).toMatchObject({
       state,
       hint: state === 'ok' ? '' : 'Run `chmod 600 /k`.',
     });
   });
 
   it('warn if the peer has not loaded the current certificate yet', () => {
-    expect(judgeRunning('node1', true).state).toBe('ok');
-    expect(judgeRunning('node1', false)).toMatchObject({
+    expect(checkRunningCertificate('node1', true).state).toBe('ok');
+    expect(checkRunningCertificate('node1', false)).toMatchObject({
       state: 'warning',
       hint: expect.stringContaining('docker restart covey-peer'),
     });
@@ -79,7 +81,7 @@ it.each([
   [{ isSeen: true, own: undefined, agreed: 'AB:CD' }, 'warning', 'docker logs --tail 20 covey-caddy'],
   [{ isSeen: false, own: undefined, agreed: 'AB:CD' }, 'warning', 'docker compose up -d'],
 ])('rates the root fingerprints %j as %s', (roots, state, hint) => {
-  const finding = judgeRoots(roots);
+  const finding = checkInternalRoot(roots);
   expect(finding.state).toBe(state);
   expect(finding.hint).toContain(hint);
 });
@@ -96,7 +98,7 @@ it.each([
   [0o600, ' \n', 'error', 'ssh-keyscan HOST >> /s/known_hosts'],
   [0o644, 'host key', 'error', 'chmod 600 /s/id'],
 ])('rates a git key with mode %j and known_hosts %j as %s', (mode, knownHosts, state, hint) => {
-  const finding = judgeGit('/s', mode, knownHosts);
+  const finding = checkGitSshFiles('/s', mode, knownHosts);
   expect(finding.state).toBe(state);
   expect(finding.hint).toContain(hint);
 });

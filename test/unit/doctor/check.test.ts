@@ -1,5 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { type Check, error, examine, ok, together, warning } from '../../../src/doctor/check.ts';
+import {
+  type Check,
+  combineFindings,
+  errorFinding,
+  okFinding,
+  runChecks,
+  warningFinding,
+} from '../../../src/doctor/check.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 
 const never = new AbortController().signal;
@@ -7,9 +14,9 @@ const check = (name: string, run: Check['run']): Check => ({ name, hint: `mend $
 
 describe('runChecks', () => {
   it("returns the findings in order, and an error with the check's hint for a check that throws", async () => {
-    const found = await examine(
+    const found = await runChecks(
       [
-        check('a', async () => ok('fine')),
+        check('a', async () => okFinding('fine')),
         check('b', async () => {
           throw new CoveyError('unavailable', 'nobody there', { hint: 'is it?' });
         }),
@@ -33,8 +40,8 @@ describe('runChecks', () => {
       (signal) => new Promise((_, reject) => signal.addEventListener('abort', () => reject(new Error('x')))),
     );
     const startedAt = Date.now();
-    const found = await examine(
-      [ignoresSignal, obeysSignal, check('quick', async () => ok('fine'))],
+    const found = await runChecks(
+      [ignoresSignal, obeysSignal, check('quick', async () => okFinding('fine'))],
       never,
       50,
     );
@@ -45,19 +52,29 @@ describe('runChecks', () => {
 
   it('rejects with the reason of the signal if the caller cancels', async () => {
     const controller = new AbortController();
-    const running = examine([check('deaf', () => new Promise(() => undefined))], controller.signal);
+    const running = runChecks([check('deaf', () => new Promise(() => undefined))], controller.signal);
     controller.abort(new CoveyError('cancelled', 'gave up'));
     await expect(running).rejects.toMatchObject({ code: 'cancelled', message: 'gave up' });
   });
 });
 
 it('combines findings into the most severe state, and omits the ok ones if any is not ok', () => {
-  expect(together([])).toEqual({ state: 'ok', found: '', hint: '' });
-  expect(together([ok('a'), ok('b')])).toEqual({ state: 'ok', found: 'a; b', hint: '' });
-  expect(together([ok('a'), warning('b', 'do b'), error('c', 'do c'), error('d', 'do c')])).toEqual({
+  expect(combineFindings([])).toEqual({ state: 'ok', found: '', hint: '' });
+  expect(combineFindings([okFinding('a'), okFinding('b')])).toEqual({ state: 'ok', found: 'a; b', hint: '' });
+  expect(
+    combineFindings([
+      okFinding('a'),
+      warningFinding('b', 'do b'),
+      errorFinding('c', 'do c'),
+      errorFinding('d', 'do c'),
+    ]),
+  ).toEqual({
     state: 'error',
     found: 'b; c; d',
     hint: 'do b. do c.',
   });
-  expect(together([ok('a'), warning('b', 'do b')])).toMatchObject({ state: 'warning', found: 'b' });
+  expect(combineFindings([okFinding('a'), warningFinding('b', 'do b')])).toMatchObject({
+    state: 'warning',
+    found: 'b',
+  });
 });

@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import {
-  judgeDoors,
-  judgeLeader,
-  judgeMembers,
-  judgeSelf,
-  judgeServers,
+  checkConsulAccess,
+  checkConsulIdentity,
+  checkConsulLeader,
+  checkConsulMembers,
+  checkConsulServers,
 } from '../../../src/doctor/consul.ts';
 
 describe('the Consul checks', () => {
   it('report an error if there is no leader', () => {
-    expect(judgeLeader('10.0.0.1:8300')).toMatchObject({ state: 'ok' });
-    expect(judgeLeader(undefined)).toMatchObject({
+    expect(checkConsulLeader('10.0.0.1:8300')).toMatchObject({ state: 'ok' });
+    expect(checkConsulLeader(undefined)).toMatchObject({
       state: 'error',
       hint: expect.stringContaining('majority'),
     });
@@ -26,7 +26,10 @@ describe('the Consul checks', () => {
       'Consul advertises 10.0.0.1, but the address in the settings is 10.0.0.9',
     ],
   ] as const)("rate the agent's identity with the settings %j as %s", (settings, state, found) => {
-    expect(judgeSelf(settings, { name: 'n1', address: '10.0.0.1' })).toMatchObject({ state, found });
+    expect(checkConsulIdentity(settings, { name: 'n1', address: '10.0.0.1' })).toMatchObject({
+      state,
+      found,
+    });
   });
 
   it('name failed members and ignore those that left', () => {
@@ -34,8 +37,8 @@ describe('the Consul checks', () => {
       { name: 'n1', state: 'alive' },
       { name: 'n2', state: 'left' },
     ] as const;
-    expect(judgeMembers(members)).toMatchObject({ state: 'ok', found: 'alive: n1' });
-    expect(judgeMembers([...members, { name: 'n3', state: 'failed' }])).toMatchObject({
+    expect(checkConsulMembers(members)).toMatchObject({ state: 'ok', found: 'alive: n1' });
+    expect(checkConsulMembers([...members, { name: 'n3', state: 'failed' }])).toMatchObject({
       state: 'error',
       found: 'not alive: n3',
       hint: expect.stringContaining('covey remove n3'),
@@ -50,7 +53,10 @@ describe('the Consul checks', () => {
     // `insecure` is for a developer's machine.
     [{ server: true, api: true }, true, 'ok', '`insecure` is set'],
   ])('rate the open access %j with insecure=%s as %s', (doors, insecure, state, found) => {
-    expect(judgeDoors(doors, insecure)).toMatchObject({ state, found: expect.stringContaining(found) });
+    expect(checkConsulAccess(doors, insecure)).toMatchObject({
+      state,
+      found: expect.stringContaining(found),
+    });
   });
 
   it.each([
@@ -63,7 +69,7 @@ describe('the Consul checks', () => {
   ])('rate %i servers as %s', (count, state, found) => {
     const members = Array.from({ length: count }, () => ({ state: 'alive', server: true }) as const);
     const others = [{ state: 'left', server: true } as const, { state: 'alive', server: false } as const];
-    expect(judgeServers([...members, ...others])).toMatchObject({
+    expect(checkConsulServers([...members, ...others])).toMatchObject({
       state,
       found: expect.stringContaining(found),
       hint:

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import {
+  checkBlockedVolumes,
+  checkHostDisk,
+  checkStoreLeftovers,
+  checkStoreSpace,
+  checkStoreSubvolume,
+  checkVolumeStore,
   hostDiskChecks,
-  judgeHostDisk,
-  judgeLeftovers,
-  judgeSpace,
-  judgeStore,
-  judgeSubvolume,
-  judgeTroubles,
 } from '../../../src/doctor/disks.ts';
 
 const root = '/var/lib/buttervolume';
@@ -21,7 +21,7 @@ describe('the volume store checks', () => {
   ] as const)(
     'rate the file system %j with writable=%j as %s',
     (filesystem, writable, state, found, hint) => {
-      const finding = judgeStore(root, filesystem, writable);
+      const finding = checkVolumeStore(root, filesystem, writable);
       expect(finding).toMatchObject({ state, found: expect.stringContaining(found) });
       expect(finding.hint).toContain(hint);
     },
@@ -36,11 +36,11 @@ describe('the volume store checks', () => {
     [GIB - 1, 2 * GIB, 'error'],
     [0, 0, 'error'],
   ])('rate %i of %i bytes free as %s', (free, size, state) => {
-    expect(judgeSpace({ free, size }).state).toBe(state);
+    expect(checkStoreSpace({ free, size }).state).toBe(state);
   });
 
   it('report the free space, with a hint about which snapshots to keep', () => {
-    expect(judgeSpace({ free: 3 * GIB, size: 40 * GIB })).toEqual({
+    expect(checkStoreSpace({ free: 3 * GIB, size: 40 * GIB })).toEqual({
       state: 'warning',
       found: '3.0 of 40.0 GiB are free (8 %)',
       hint: expect.stringMatching(/Keep the newest snapshot.*"@\+".*only copy/),
@@ -48,16 +48,16 @@ describe('the volume store checks', () => {
   });
 
   it('warn if the store is a plain directory, which cannot receive increments', () => {
-    expect(judgeSubvolume(root, true).state).toBe('ok');
-    expect(judgeSubvolume(root, false)).toMatchObject({
+    expect(checkStoreSubvolume(root, true).state).toBe('ok');
+    expect(checkStoreSubvolume(root, false)).toMatchObject({
       state: 'warning',
       hint: expect.stringContaining(`btrfs subvolume create ${root}`),
     });
   });
 
   it('name the leftover that blocks a volume', () => {
-    expect(judgeTroubles([]).state).toBe('ok');
-    expect(judgeTroubles([{ volume: 'db', path: '/s/.old@db', error: 'busy' }])).toEqual({
+    expect(checkBlockedVolumes([]).state).toBe('ok');
+    expect(checkBlockedVolumes([{ volume: 'db', path: '/s/.old@db', error: 'busy' }])).toEqual({
       state: 'error',
       found: '/s/.old@db blocks volume db: busy',
       hint: expect.stringContaining('btrfs subvolume delete'),
@@ -65,13 +65,13 @@ describe('the volume store checks', () => {
   });
 
   it('name leftovers, with the cleanup command for each kind', () => {
-    expect(judgeLeftovers(root, []).state).toBe('ok');
-    expect(judgeLeftovers(root, [`${root}/snapshots/.incoming-1`])).toEqual({
+    expect(checkStoreLeftovers(root, []).state).toBe('ok');
+    expect(checkStoreLeftovers(root, [`${root}/snapshots/.incoming-1`])).toEqual({
       state: 'warning',
       found: 'leftovers from interrupted transfers: .incoming-1',
       hint: 'Run `docker restart covey-peer`. The peer removes the leftovers at startup, or logs why it cannot.',
     });
-    expect(judgeLeftovers(root, [`${root}/snapshots/a@1`]).hint).toBe(
+    expect(checkStoreLeftovers(root, [`${root}/snapshots/a@1`]).hint).toBe(
       `Copy out any files that you need, then run \`btrfs subvolume delete ${root}/snapshots/a@1\`.`,
     );
   });
@@ -92,7 +92,7 @@ it.each([
   // BTRFS has no inode limit.
   [{ files: 0, freeFiles: 0 }, 'ok', '50 %'],
 ])('rates a host disk with %j as %s', (change, state, found) => {
-  expect(judgeHostDisk({ ...disk, ...change })).toMatchObject({
+  expect(checkHostDisk({ ...disk, ...change })).toMatchObject({
     state,
     found: expect.stringContaining(found),
   });

@@ -1,19 +1,19 @@
 import { describe, expect, it } from 'vitest';
 import type { Container } from '../../../src/docker/engine.ts';
-import { mistakableNames } from '../../../src/docker/own-names.ts';
-import { examine } from '../../../src/doctor/check.ts';
+import { findAmbiguousServiceNames } from '../../../src/docker/own-names.ts';
+import { runChecks } from '../../../src/doctor/check.ts';
 import {
+  checkAddressPools,
+  checkComposeVersion,
+  checkDockerDisk,
+  checkDockerNetwork,
+  checkHaproxyNetwork,
   checkMtus,
   checkStorageDriver,
-  judgeAddresses,
-  judgeCompose,
-  judgeDockerDisk,
-  judgeDriver,
-  judgeHaproxyNetwork,
-  judgeNetwork,
+  checkVolumeDriver,
   serviceNameChecks,
 } from '../../../src/doctor/docker.ts';
-import { serviceNames } from '../../../src/peer/doctor/programs.ts';
+import { createServiceNameSource } from '../../../src/peer/doctor/programs.ts';
 
 describe('the Docker checks', () => {
   it.each([
@@ -25,21 +25,21 @@ describe('the Docker checks', () => {
     ['v1.29.2', 'error'],
     ['', 'error'],
   ])('rate the Compose version %j as %s', (version, state) => {
-    expect(judgeCompose(version).state).toBe(state);
+    expect(checkComposeVersion(version).state).toBe(state);
   });
 
   it('report an error if the network is missing or HAProxy is not on the host network', () => {
-    expect(judgeNetwork('cluster_default', true).state).toBe('ok');
-    expect(judgeNetwork('cluster_default', false)).toMatchObject({
+    expect(checkDockerNetwork('cluster_default', true).state).toBe('ok');
+    expect(checkDockerNetwork('cluster_default', false)).toMatchObject({
       state: 'error',
       hint: expect.stringContaining('node/install.sh'),
     });
-    expect(judgeHaproxyNetwork('h', true).state).toBe('ok');
-    expect(judgeHaproxyNetwork('h', false)).toMatchObject({
+    expect(checkHaproxyNetwork('h', true).state).toBe('ok');
+    expect(checkHaproxyNetwork('h', false)).toMatchObject({
       state: 'error',
       found: 'h does not use the host network',
     });
-    expect(judgeHaproxyNetwork('h', undefined)).toMatchObject({
+    expect(checkHaproxyNetwork('h', undefined)).toMatchObject({
       state: 'error',
       found: 'container h does not exist',
     });
@@ -54,14 +54,14 @@ describe('the Docker checks', () => {
     [0, 0, undefined, 'error', '0 %'],
     [100 * gib, 50 * gib, 12, 'error', 'fewer than 1,000 free inodes'],
   ])('rate a disk of %d bytes with %d bytes and %s inodes free as %s', (size, free, files, state, found) => {
-    const finding = judgeDockerDisk({ root: '/d', size, free, files });
+    const finding = checkDockerDisk({ root: '/d', size, free, files });
     expect(finding).toMatchObject({ state, found: expect.stringContaining(found) });
     expect(finding.hint).toEqual(state === 'ok' ? '' : expect.stringContaining('docker system df'));
   });
 
   it('warn if Docker cannot create another network', () => {
-    expect(judgeAddresses(undefined).state).toBe('ok');
-    expect(judgeAddresses('no available pool')).toMatchObject({
+    expect(checkAddressPools(undefined).state).toBe('ok');
+    expect(checkAddressPools('no available pool')).toMatchObject({
       state: 'warning',
       found: expect.stringContaining('no available pool'),
       hint: expect.stringMatching(/network prune.*default-address-pools.*`bip`/),
@@ -86,8 +86,8 @@ describe('the Docker checks', () => {
   });
 
   it('report an error if the plugin is not a volume driver', () => {
-    expect(judgeDriver('any:1', ['VolumeDriver']).state).toBe('ok');
-    expect(judgeDriver('any:1', ['NetworkDriver'])).toMatchObject({
+    expect(checkVolumeDriver('any:1', ['VolumeDriver']).state).toBe('ok');
+    expect(checkVolumeDriver('any:1', ['NetworkDriver'])).toMatchObject({
       state: 'error',
       found: expect.stringContaining('NetworkDriver'),
     });
@@ -109,7 +109,10 @@ const two = (project: string, more?: object) => ['web', 'api'].map((each) => con
 
 const runCheck = async (containers: Container[]) => {
   const deps = { config: { deploy: '/deploy' }, engine: { containers: async () => containers } };
-  const [finding] = await examine(serviceNameChecks(serviceNames(deps)), new AbortController().signal);
+  const [finding] = await runChecks(
+    serviceNameChecks(createServiceNameSource(deps)),
+    new AbortController().signal,
+  );
   return finding;
 };
 
@@ -151,5 +154,5 @@ it('warns about an app started by an older version if its service names can reso
     apps: [expect.objectContaining({ app: 'shop_master.12345', reason: 'service-name-ambiguous' })],
     hint: expect.stringContaining('covey deploy'),
   });
-  expect(mistakableNames(apps).map(({ other }) => other)).toEqual(['blog']);
+  expect(findAmbiguousServiceNames(apps).map(({ other }) => other)).toEqual(['blog']);
 });

@@ -1,5 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { judgeClock, judgePeers, type PeerSource, peerChecks } from '../../../src/doctor/peers.ts';
+import {
+  checkClockDrifts,
+  checkPeersReachable,
+  type PeerSource,
+  peerChecks,
+} from '../../../src/doctor/peers.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 
 const signal = new AbortController().signal;
@@ -17,7 +22,7 @@ describe('the clock check', () => {
     [-30_001, 0, 'error'],
     [30_001, 1, 'warning'],
   ])('rates a clock %i ms ahead (± %i) as %s', (ahead, error, state) => {
-    const finding = judgeClock([{ node: 'n2', ahead, error }], 1);
+    const finding = checkClockDrifts([{ node: 'n2', ahead, error }], 1);
     expect(finding.state).toBe(state);
     if (state !== 'ok') expect(finding.hint).toMatch(/timedatectl set-ntp true.*Snapshot.*certificate/);
   });
@@ -27,22 +32,25 @@ describe('the clock check', () => {
       { node: 'n2', ahead: 12, error: 3 },
       { node: 'n3', ahead: -40_000, error: 4 },
     ];
-    expect(judgeClock(drifts, 2).found).toBe('n3 is 40.000 s behind (± 0.004 s)');
+    expect(checkClockDrifts(drifts, 2).found).toBe('n3 is 40.000 s behind (± 0.004 s)');
   });
 
   it('is ok without other nodes, and warns if none of them responds', () => {
-    expect(judgeClock([], 0).state).toBe('ok');
-    expect(judgeClock([], 2).state).toBe('warning');
+    expect(checkClockDrifts([], 0).state).toBe('ok');
+    expect(checkClockDrifts([], 2).state).toBe('warning');
   });
 });
 
 describe('the peers check', () => {
   it('names each unreachable node and the reason', () => {
     const drift = { node: 'n2', ahead: 0, error: 0 };
-    expect(judgePeers(7700, []).state).toBe('ok');
-    expect(judgePeers(7700, [['n2', drift]])).toMatchObject({ state: 'ok', found: 'n2 is reachable' });
+    expect(checkPeersReachable(7700, []).state).toBe('ok');
+    expect(checkPeersReachable(7700, [['n2', drift]])).toMatchObject({
+      state: 'ok',
+      found: 'n2 is reachable',
+    });
     expect(
-      judgePeers(7700, [
+      checkPeersReachable(7700, [
         ['n2', drift],
         ['n3', 'refused'],
       ] as const),

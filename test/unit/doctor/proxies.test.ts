@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import {
+  checkCaddyModules,
+  checkHaproxyConfiguration,
+  checkPortOwners,
+  checkProxyContainer,
   haproxyChecks,
-  judgeConfiguration,
-  judgeContainer,
-  judgeModules,
-  judgePorts,
-  parseSockets,
+  parseSocketInodes,
 } from '../../../src/doctor/proxies.ts';
 
 describe('the HAProxy and Caddy checks', () => {
@@ -15,7 +15,7 @@ describe('the HAProxy and Caddy checks', () => {
     ['restarting', 'error', 'docker start c'],
     [undefined, 'error', 'docker compose up -d'],
   ])('rate the container state %j as %s', (container, state, hint) => {
-    const finding = judgeContainer('c', container);
+    const finding = checkProxyContainer('c', container);
     expect(finding.state).toBe(state);
     expect(finding.hint).toContain(hint);
   });
@@ -28,7 +28,7 @@ describe('the HAProxy and Caddy checks', () => {
     [{ said: 'a', is: 'b' }, 'a', 'error', 'haproxy.cfg on disk was edited manually'],
     [undefined, 'a', 'error', 'haproxy.cfg on disk was not written by the peer'],
   ])('rate the digests %j on disk and %j live as %s', (disk, live, state, found) => {
-    expect(judgeConfiguration(node, disk, live)).toMatchObject({ state, found });
+    expect(checkHaproxyConfiguration(node, disk, live)).toMatchObject({ state, found });
   });
 
   it('retry while a configuration is being applied', async () => {
@@ -43,8 +43,8 @@ describe('the HAProxy and Caddy checks', () => {
   });
 
   it('report an error if Caddy does not support the PROXY protocol', () => {
-    expect(judgeModules('v2.10.0', ['http', 'caddy.listeners.proxy_protocol']).state).toBe('ok');
-    expect(judgeModules('v2.6.2', ['http'])).toMatchObject({
+    expect(checkCaddyModules('v2.10.0', ['http', 'caddy.listeners.proxy_protocol']).state).toBe('ok');
+    expect(checkCaddyModules('v2.6.2', ['http'])).toMatchObject({
       state: 'error',
       hint: expect.stringContaining('docker compose pull caddy'),
     });
@@ -58,7 +58,7 @@ describe('the ports check', () => {
   ] as const;
   const sockets = { haproxy: new Set(['1']), peer: new Set(['2']) };
   const check = (...listeners: [number, string][]) =>
-    judgePorts(
+    checkPortOwners(
       { expected, haproxyContainer: 'h' },
       listeners.map(([port, inode]) => ({ port, inode })),
       sockets,
@@ -114,6 +114,6 @@ describe('the ports check', () => {
   );
 
   it('parses socket inodes from file descriptor links', () => {
-    expect(parseSockets('socket:[42]\n/dev/null\nsocket:[7]\n')).toEqual(new Set(['42', '7']));
+    expect(parseSocketInodes('socket:[42]\n/dev/null\nsocket:[7]\n')).toEqual(new Set(['42', '7']));
   });
 });

@@ -1,17 +1,17 @@
 import type { Http2ServerResponse } from 'node:http2';
 import { describe, expect, test } from 'vitest';
-import type { Asker } from '../../../src/drill/connections/asker.ts';
-import { keptAlive, newConnections } from '../../../src/drill/connections/http1.ts';
-import { http2Session, speaksHttp2 } from '../../../src/drill/connections/http2.ts';
-import { answer, PAGE, startForgetful, startSite, useServers } from './servers.ts';
+import type { DrillClient } from '../../../src/drill/connections/asker.ts';
+import { createKeepAliveClient, createOneShotClient } from '../../../src/drill/connections/http1.ts';
+import { createHttp2Client, supportsHttp2 } from '../../../src/drill/connections/http2.ts';
+import { PAGE, respondWith, startClosingServer, startSite, useServers } from './servers.ts';
 
 useServers();
 
 const signal = () => AbortSignal.timeout(10_000);
-const makers = { keepAlive: keptAlive, oneShot: newConnections, http2: http2Session };
+const makers = { keepAlive: createKeepAliveClient, oneShot: createOneShotClient, http2: createHttp2Client };
 
 /** Sends requests one after another and returns their responses. */
-async function sendRequests(client: Asker, times: number) {
+async function sendRequests(client: DrillClient, times: number) {
   const responses = [];
   for (let i = 0; i < times; i++) responses.push(await client.send(signal()));
   return responses.map(({ status, body, retried }) => ({ status, body: body.toString(), retried }));
@@ -38,7 +38,7 @@ describe.each([
 
   test('rejects a body larger than 8 MiB', async () => {
     const site = await startSite();
-    site.behave(answer(200, 'x'.repeat(8 * 1024 * 1024 + 1)));
+    site.behave(respondWith(200, 'x'.repeat(8 * 1024 * 1024 + 1)));
     const target = site.targets.find((each) => each.site.scheme === scheme);
     if (!target) throw new Error(scheme);
     const client = makers[maker](target);
@@ -48,8 +48,8 @@ describe.each([
 });
 
 test('retries a request if the server closes a reused keep-alive connection', async () => {
-  const target = await startForgetful();
-  const client = keptAlive(target);
+  const target = await startClosingServer();
+  const client = createKeepAliveClient(target);
   expect((await sendRequests(client, 2)).map(({ retried }) => retried)).toEqual([false, true]);
   client.close();
 });
@@ -59,8 +59,8 @@ test('does not retry a request if the server closes a new connection', async () 
   site.behave((_, response) => response.socket?.destroy());
   const [target] = site.targets;
   if (!target) throw new Error('no target');
-  await expect(newConnections(target).send(signal())).rejects.toThrow('socket hang up');
-  const client = keptAlive(target);
+  await expect(createOneShotClient(target).send(signal())).rejects.toThrow('socket hang up');
+  const client = createKeepAliveClient(target);
   await expect(client.send(signal())).rejects.toThrow('socket hang up');
   expect(site.seen).toHaveLength(2);
   client.close();
@@ -72,14 +72,14 @@ describe('the HTTP/2 client', () => {
     const site = await startSite();
     const target = site.targets.find((each) => each.site.scheme === 'https');
     if (!target) throw new Error('no target');
-    return { site, client: http2Session(target), target };
+    return { site, client: createHttp2Client(target), target };
   };
 
   test('retries a request whose stream was refused', async () => {
     const { site, client } = await start();
     await sendRequests(client, 1);
     site.behave((_, response) => {
-      site.behave(answer(200, PAGE));
+      site.behave(respondWith(200, PAGE));
       (response as Http2ServerResponse).stream.close(REFUSED);
     });
     expect(await sendRequests(client, 1)).toEqual([{ status: 200, body: PAGE, retried: true }]);
@@ -91,7 +91,7 @@ describe('the HTTP/2 client', () => {
     const refuse = (times: number) =>
       site.behave((request, response) => {
         if (times > 0) (response as Http2ServerResponse).stream.close(REFUSED);
-        else answer(200, PAGE)(request, response);
+        else respondWith(200, PAGE)(request, response);
         times -= 1;
       });
     refuse(2);
@@ -105,7 +105,7 @@ describe('the HTTP/2 client', () => {
   test('opens a new session without failing a request if the server closes the session gracefully', async () => {
     const { site, client } = await start();
     site.behave((request, response) => {
-      answer(200, PAGE)(request, response);
+      respondWith(200, PAGE)(request, response);
       (response as Http2ServerResponse).stream.session?.close();
     });
     const responses = await sendRequests(client, 4);
@@ -119,14 +119,14 @@ describe('the HTTP/2 client', () => {
     await sendRequests(client, 1);
     site.behave((_, response) => (response as Http2ServerResponse).stream.session?.destroy());
     await expect(client.send(signal())).rejects.toThrow();
-    site.behave(answer(200, PAGE));
+    site.behave(respondWith(200, PAGE));
     expect(await sendRequests(client, 1)).toEqual([{ status: 200, body: PAGE, retried: false }]);
     client.close();
   });
 
   test('detects that a site supports HTTP/2, and throws if it cannot connect', async () => {
     const { target } = await start();
-    expect(await speaksHttp2(target, signal())).toBe(true);
-    await expect(speaksHttp2({ ...target, port: 1 }, signal())).rejects.toThrow('ECONNREFUSED');
+    expect(await supportsHttp2(target, signal())).toBe(true);
+    await expect(supportsHttp2({ ...target, port: 1 }, signal())).rejects.toThrow('ECONNREFUSED');
   });
 });

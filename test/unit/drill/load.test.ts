@@ -1,8 +1,8 @@
 import { describe, expect, test, vi } from 'vitest';
-import { type LoadOptions, startLoad } from '../../../src/drill/load.ts';
-import { lanesOf } from '../../../src/drill/look.ts';
-import type { Sample } from '../../../src/drill/report.ts';
-import { answer, faults, PAGE, startSite, useServers } from './servers.ts';
+import { type DrillLoadOptions, startDrillLoad } from '../../../src/drill/load.ts';
+import { openDrillLanes } from '../../../src/drill/look.ts';
+import type { DrillSample } from '../../../src/drill/report.ts';
+import { faults, PAGE, respondWith, startSite, useServers } from './servers.ts';
 
 useServers();
 
@@ -16,17 +16,21 @@ const CONNECTION_KINDS = [
 ];
 
 /** Starts a site and a load on it, and collects the samples. */
-async function startLoadedSite(options: Partial<LoadOptions> = {}) {
+async function startLoadedSite(options: Partial<DrillLoadOptions> = {}) {
   const site = await startSite();
-  const lanes = await lanesOf(site.targets, { signal, probeIntervalMs: 0 });
-  const samples: Sample[] = [];
+  const lanes = await openDrillLanes(site.targets, { signal, probeIntervalMs: 0 });
+  const samples: DrillSample[] = [];
   const startedAt = performance.now();
-  const load = startLoad({ lanes, rate: 200, onSample: (sample) => samples.push(sample), ...options }, 'a');
+  const load = startDrillLoad(
+    { lanes, rate: 200, onSample: (sample) => samples.push(sample), ...options },
+    'a',
+  );
   await load.waitForAllLanes(signal);
   return { site, load, samples, startedAt };
 }
 
-const connectionKindsOf = (samples: readonly Sample[]) => [...new Set(samples.map(({ way }) => way))].sort();
+const connectionKindsOf = (samples: readonly DrillSample[]) =>
+  [...new Set(samples.map(({ way }) => way))].sort();
 
 describe.each(Object.entries(faults))('a site that responds with %s', (_, { behave, problemPattern }) => {
   test('fails requests on every kind of connection during the fault, but not before or after it', async () => {
@@ -41,9 +45,9 @@ describe.each(Object.entries(faults))('a site that responds with %s', (_, { beha
       () => expect(connectionKindsOf(samples.filter(({ problem }) => problem))).toEqual(CONNECTION_KINDS),
       10_000,
     );
-    site.behave(answer(200, PAGE));
+    site.behave(respondWith(200, PAGE));
     load.mark('after');
-    const isAfter = ({ phase, problem }: Sample) => phase === 'after' && problem === undefined;
+    const isAfter = ({ phase, problem }: DrillSample) => phase === 'after' && problem === undefined;
     await vi.waitFor(
       () => expect(connectionKindsOf(samples.filter(isAfter))).toEqual(CONNECTION_KINDS),
       10_000,
@@ -59,7 +63,7 @@ describe('the drill load', () => {
   test('sends at its rate on all kinds of connection, even while responses are held', async () => {
     const { site, load, samples, startedAt } = await startLoadedSite();
     const held: (() => void)[] = [];
-    site.behave((request, response) => held.push(() => answer(200, PAGE)(request, response)));
+    site.behave((request, response) => held.push(() => respondWith(200, PAGE)(request, response)));
     load.mark('held');
     const since = performance.now();
     await vi.waitFor(() => {
@@ -68,7 +72,7 @@ describe('the drill load', () => {
     }, 10_000);
     const maxRequests = ((performance.now() - startedAt) / 1000) * 200 + 1;
     expect(site.seen.length - 2 * CONNECTION_KINDS.length).toBeLessThanOrEqual(maxRequests);
-    site.behave(answer(200, PAGE));
+    site.behave(respondWith(200, PAGE));
     for (const release of held) release();
     await load.stop();
     const waited = samples.filter(({ phase }) => phase === 'held');
@@ -97,9 +101,9 @@ describe('the drill load', () => {
 
   test('stops waiting for the lanes when the signal aborts', async () => {
     const site = await startSite();
-    const lanes = await lanesOf(site.targets, { signal, probeIntervalMs: 0 });
+    const lanes = await openDrillLanes(site.targets, { signal, probeIntervalMs: 0 });
     site.behave(() => undefined);
-    const load = startLoad({ lanes, rate: 50, onSample: () => undefined }, 'a');
+    const load = startDrillLoad({ lanes, rate: 50, onSample: () => undefined }, 'a');
     const controller = new AbortController();
     const waiting = load.waitForAllLanes(controller.signal);
     controller.abort(new Error('gone'));

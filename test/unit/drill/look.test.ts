@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { whatCame } from '../../../src/drill/expected.ts';
-import { lanesOf } from '../../../src/drill/look.ts';
-import { answer, startSite, useServers } from './servers.ts';
+import { describeRequestError } from '../../../src/drill/expected.ts';
+import { openDrillLanes } from '../../../src/drill/look.ts';
+import { respondWith, startSite, useServers } from './servers.ts';
 
 useServers();
 
@@ -10,8 +10,8 @@ const signal = AbortSignal.timeout(60_000);
 test('opens a lane for each kind of connection and probes each one twice', async () => {
   const site = await startSite();
   let count = 0;
-  site.behave((request, response) => answer(200, `page ${Math.ceil(++count / 5)}`)(request, response));
-  const lanes = await lanesOf(site.targets, { signal });
+  site.behave((request, response) => respondWith(200, `page ${Math.ceil(++count / 5)}`)(request, response));
+  const lanes = await openDrillLanes(site.targets, { signal });
   expect(lanes.map(({ client }) => client.way)).toEqual([
     'http, kept connection',
     'http, new connection',
@@ -28,16 +28,24 @@ test('opens a lane for each kind of connection and probes each one twice', async
 
 test('requires that the page contains the given text', async () => {
   const site = await startSite();
-  const [lane, ...others] = await lanesOf(site.targets, { text: 'page of', signal, probeIntervalMs: 0 });
+  const [lane, ...others] = await openDrillLanes(site.targets, {
+    text: 'page of',
+    signal,
+    probeIntervalMs: 0,
+  });
   expect(lane?.expected).toEqual({ status: 200, body: { text: 'page of' } });
   for (const { client } of [lane, ...others].flatMap((each) => each ?? [])) client.close();
-  await expect(lanesOf(site.targets, { text: 'nope', signal, probeIntervalMs: 0 })).rejects.toThrow('"nope"');
+  await expect(openDrillLanes(site.targets, { text: 'nope', signal, probeIntervalMs: 0 })).rejects.toThrow(
+    '"nope"',
+  );
 });
 
 test('fails if a node does not serve the site', async () => {
   const site = await startSite();
   const unreachable = site.targets.map((target) => ({ ...target, node: 'node3', port: 1 }));
-  await expect(lanesOf([...site.targets, ...unreachable], { signal, probeIntervalMs: 0 })).rejects.toMatchObject({
+  await expect(
+    openDrillLanes([...site.targets, ...unreachable], { signal, probeIntervalMs: 0 }),
+  ).rejects.toMatchObject({
     code: 'unavailable',
     message: expect.stringMatching(
       /^Cannot reach https?:..shop.lab.page through node3: the connection was refused\.$/,
@@ -49,7 +57,7 @@ test("rejects with the signal's reason when it is aborted", async () => {
   const site = await startSite();
   site.behave(() => undefined);
   const controller = new AbortController();
-  const opening = lanesOf(site.targets, { signal: controller.signal, probeIntervalMs: 0 });
+  const opening = openDrillLanes(site.targets, { signal: controller.signal, probeIntervalMs: 0 });
   controller.abort(new Error('gone'));
   await expect(opening).rejects.toThrow('gone');
 });
@@ -60,5 +68,5 @@ test.each<[unknown, string]>([
   [Object.assign(new Error(''), { code: 'ETIMEDOUT' }), 'ETIMEDOUT'],
   ['odd', 'odd'],
 ])('describes the error %s as %s', (thrown, description) => {
-  expect(whatCame(thrown)).toBe(description);
+  expect(describeRequestError(thrown)).toBe(description);
 });

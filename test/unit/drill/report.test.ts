@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { newRecorder, type Sample } from '../../../src/drill/report.ts';
+import { createDrillRecorder, type DrillSample } from '../../../src/drill/report.ts';
 
-const sample = (overrides: Partial<Sample>): Sample => ({
+const sample = (overrides: Partial<DrillSample>): DrillSample => ({
   phase: 'redeploy',
   node: 'node1',
   way: 'http, new connection',
@@ -12,7 +12,7 @@ const sample = (overrides: Partial<Sample>): Sample => ({
 });
 
 test('summarizes requests per phase, in total and per node', () => {
-  const recorder = newRecorder(['node1', 'node2']);
+  const recorder = createDrillRecorder(['node1', 'node2']);
   for (let wait = 1; wait <= 200; wait++) recorder.add(sample({ wait }));
   recorder.add(sample({ phase: 'there', wait: 2000.4, node: 'node2', retried: true }));
   recorder.add(sample({ phase: 'there', wait: 3, node: 'node2', problem: '503 instead of 200' }));
@@ -39,7 +39,7 @@ test('summarizes requests per phase, in total and per node', () => {
 });
 
 test('reports the ten earliest failures in order of their start time', () => {
-  const recorder = newRecorder([]);
+  const recorder = createDrillRecorder([]);
   for (let at = 30; at > 0; at--) recorder.add(sample({ at: at + 0.4, problem: `at ${at}` }));
   const failures = recorder.failures();
   expect(failures.map(({ problem }) => problem)).toEqual(Array.from({ length: 10 }, (_, i) => `at ${i + 1}`));

@@ -6,8 +6,8 @@ import { type AddressInfo, createServer as createTcpServer, type Server, type So
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll } from 'vitest';
-import type { Target } from '../../../src/drill/connections/asker.ts';
-import { initCa, issue } from '../../../src/rpc/ca.ts';
+import type { DrillTarget } from '../../../src/drill/connections/asker.ts';
+import { initCa, issueCertificate } from '../../../src/rpc/ca.ts';
 
 type Behaviour = (
   request: IncomingMessage | Http2ServerRequest,
@@ -16,7 +16,7 @@ type Behaviour = (
 
 export const PAGE = 'the page of the app\n';
 
-export const answer =
+export const respondWith =
   (status: number, body: string): Behaviour =>
   (_, response) => {
     response.statusCode = status;
@@ -41,16 +41,16 @@ const truncateResponse: Behaviour = (request, response) => {
 
 /** Faulty server behaviors, each with the problem that a drill reports for it. */
 export const faults: Record<string, { behave: Behaviour; problemPattern: RegExp }> = {
-  'the wrong status': { behave: answer(503, PAGE), problemPattern: /^503 instead of 200$/ },
+  'the wrong status': { behave: respondWith(503, PAGE), problemPattern: /^503 instead of 200$/ },
   'a different body of the same length': {
-    behave: answer(200, PAGE.toUpperCase()),
+    behave: respondWith(200, PAGE.toUpperCase()),
     problemPattern: /^different content$/,
   },
   'a body of a different length': {
-    behave: answer(200, 'hello'),
+    behave: respondWith(200, 'hello'),
     problemPattern: /^a body of 5 bytes instead of 20$/,
   },
-  'an empty body': { behave: answer(200, ''), problemPattern: /^a body of 0 bytes instead of 20$/ },
+  'an empty body': { behave: respondWith(200, ''), problemPattern: /^a body of 0 bytes instead of 20$/ },
   'a closed connection': { behave: abortResponse, problemPattern: /reset|hang up|closed/ },
   'a truncated body': { behave: truncateResponse, problemPattern: /reset|aborted|closed/ },
   'nothing before the timeout': { behave: () => undefined, problemPattern: /^no response within 1 s$/ },
@@ -67,7 +67,12 @@ export function useServers(): void {
   beforeAll(async () => {
     directory = await mkdtemp(join(tmpdir(), 'covey-drill-'));
     await initCa({ dir: directory });
-    const { cert, key } = await issue({ name: 'node1', role: 'peer', dir: directory, out: directory });
+    const { cert, key } = await issueCertificate({
+      name: 'node1',
+      role: 'peer',
+      dir: directory,
+      out: directory,
+    });
     tls = { cert: await readFile(cert), key: await readFile(key) };
   });
   afterAll(() => rm(directory, { recursive: true }));
@@ -83,14 +88,14 @@ export function useServers(): void {
 
 /** Starts a site on HTTP and HTTPS (with HTTP/2) whose behavior a test can change. */
 export async function startSite(): Promise<{
-  targets: Target[];
+  targets: DrillTarget[];
   behave: (behaviour: Behaviour) => void;
   /** The requests received so far, such as `http GET /page shop.lab`. */
   seen: string[];
   /** Returns the number of connections accepted so far. */
   connections: () => number;
 }> {
-  let behaviour = answer(200, PAGE);
+  let behaviour = respondWith(200, PAGE);
   const seen: string[] = [];
   const handle =
     (scheme: string): Behaviour =>
@@ -101,7 +106,7 @@ export async function startSite(): Promise<{
     };
   const plain = await listen(createServer(handle('http')));
   const secure = await listen(createSecureServer({ ...tls, allowHTTP1: true }, handle('https')));
-  const target = (scheme: 'http' | 'https', port: number): Target => ({
+  const target = (scheme: 'http' | 'https', port: number): DrillTarget => ({
     node: 'node1',
     address: '127.0.0.1',
     port,
@@ -121,7 +126,7 @@ export async function startSite(): Promise<{
  * Starts a server that responds to the first request on a connection, and closes the connection on
  * the second one without a response.
  */
-export async function startForgetful(): Promise<Target> {
+export async function startClosingServer(): Promise<DrillTarget> {
   const text = `HTTP/1.1 200 OK\r\ncontent-length: ${PAGE.length}\r\n\r\n${PAGE}`;
   const server = createTcpServer((socket) => {
     let requests = 0;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { sitesOf, urlOf } from '../../../src/drill/sites.ts';
+import { drillSiteUrl, selectDrillSites } from '../../../src/drill/sites.ts';
 
 test.each<[string[], string | undefined, string[]]>([
   [['http://shop.lab', 'https://shop.lab'], undefined, ['http://shop.lab/', 'https://shop.lab/']],
@@ -9,5 +9,5 @@ test.each<[string[], string | undefined, string[]]>([
   [['Shop.Lab', 'http://10.0.0.1', 'http://shop.lab'], '/', ['http://shop.lab/', 'https://shop.lab/']],
   [['http://[::1]', 'ftp://shop.lab', '//', ''], undefined, []],
 ])("selects the drill's sites from the addresses %j with the path %s", (urls, path, sites) => {
-  expect(sitesOf(urls, path).map(urlOf)).toEqual(sites);
+  expect(selectDrillSites(urls, path).map(drillSiteUrl)).toEqual(sites);
 });

@@ -2,10 +2,10 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { makeCompose } from '../../../src/docker/compose/compose.ts';
+import { createCompose } from '../../../src/docker/compose/compose.ts';
 import type { Container, Engine } from '../../../src/docker/engine.ts';
 import type { Action } from '../../../src/engine/plan.ts';
-import type { Store } from '../../../src/volumes/store.ts';
+import type { VolumeStore } from '../../../src/volumes/store.ts';
 import type { StepFakes } from '../../support/steps.ts';
 import { actionsWith } from '../../support/steps.ts';
 
@@ -38,14 +38,14 @@ function node() {
     volumes: async () => [...state.volumes],
     removeVolume: async (name) => void state.volumes.delete(name),
   };
-  const store: Pick<Store, 'remove' | 'exists' | 'provisional' | 'volumePath'> = {
+  const store: Pick<VolumeStore, 'remove' | 'exists' | 'provisional' | 'volumePath'> = {
     remove: async (name) => state.subvolumes.delete(name),
     exists: async (name) => state.subvolumes.has(name),
     provisional: async () => [],
     // An empty path, because saving the data of a removed volume would need BTRFS.
     volumePath: () => '/dev/null',
   };
-  const deps = { engine, store, compose: makeCompose(), dockerConfig: '' } as unknown as StepFakes;
+  const deps = { engine, store, compose: createCompose(), dockerConfig: '' } as unknown as StepFakes;
   return { state, actions: actionsWith(deps) };
 }
 

@@ -2,8 +2,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { prune } from '../../../src/engine/actions/images.ts';
-import { kept, node, OF_ANOTHER } from './actions/images-node.ts';
+import { pruneStep } from '../../../src/engine/actions/images.ts';
+import { createFakeNode, OTHER_APP_IMAGE, retainedName } from './actions/images-node.ts';
 
 const [OLD, WEB, DB] = ['sha256:0', 'sha256:1', 'sha256:2'] as const;
 const declared = { web: null, db: 'db:7' };
@@ -18,15 +18,15 @@ async function unpinnedContainer() {
 
 describe('the default tag that Compose gives a built image', () => {
   it('is removed after the build, while the image names from the compose file stay', async () => {
-    const { build, names } = await node(builtApp);
+    const { build, names } = await createFakeNode(builtApp);
     await build();
-    expect([...names.keys()].toSorted()).toEqual([kept(WEB), kept(DB), 'db:7'].toSorted());
+    expect([...names.keys()].toSorted()).toEqual([retainedName(WEB), retainedName(DB), 'db:7'].toSorted());
   });
 
   it('is removed from a slave that copies its images, if version 0.1.0 left it there', async () => {
-    const { build, names, here } = await node({
+    const { build, names, here } = await createFakeNode({
       declared,
-      given: [kept(WEB), kept(DB)],
+      given: [retainedName(WEB), retainedName(DB)],
       names: { 'shop-web': OLD },
     });
     await build({ ids: { web: WEB, db: DB }, giver: 'n1' });
@@ -34,7 +34,7 @@ describe('the default tag that Compose gives a built image', () => {
   });
 
   it('stays while containers of version 0.1.0 may have to be recreated from it', async () => {
-    const { build, run, names } = await node({
+    const { build, run, names } = await createFakeNode({
       ...builtApp,
       containers: [await unpinnedContainer()],
       nameless: [OLD],
@@ -47,16 +47,18 @@ describe('the default tag that Compose gives a built image', () => {
       heldFor: undefined,
       landsFor: undefined,
     };
-    const filled = prune.fill?.(
+    const filled = pruneStep.fill?.(
       { kind: 'prune', project: 'shop', keep: [], from: ['build@n1'] },
       fillContext,
     );
     if (filled) await run(filled);
-    expect([...names.keys()].toSorted()).toEqual([kept(OLD), kept(WEB), kept(DB), 'db:7'].toSorted());
+    expect([...names.keys()].toSorted()).toEqual(
+      [retainedName(OLD), retainedName(WEB), retainedName(DB), 'db:7'].toSorted(),
+    );
   });
 
   it('is removed with its image by the undo of a failed build', async () => {
-    const { build, undoBuild, names, here } = await node({ ...builtApp, buildFails: 'no space' });
+    const { build, undoBuild, names, here } = await createFakeNode({ ...builtApp, buildFails: 'no space' });
     await expect(build()).rejects.toThrow('no space');
     expect(here.has(WEB)).toBe(true);
     for (const _ of [1, 2]) await undoBuild(undefined);
@@ -64,8 +66,8 @@ describe('the default tag that Compose gives a built image', () => {
   });
 
   it('is removed from a node that no longer has a role, even for services that are run manually', async () => {
-    const names = { 'shop-tool': WEB, 'shop-other': OF_ANOTHER, [kept(DB)]: DB, 'db:7': DB };
-    const all = await node({ names });
+    const names = { 'shop-tool': WEB, 'shop-other': OTHER_APP_IMAGE, [retainedName(DB)]: DB, 'db:7': DB };
+    const all = await createFakeNode({ names });
     await all.run({ kind: 'prune', project: 'shop', keep: [] });
     expect([...all.names.keys()]).toEqual(['shop-tool', 'shop-other', 'db:7']);
     await all.run({ kind: 'prune', project: 'shop', keep: [], everything: true });
@@ -78,7 +80,7 @@ it('the retain step of version 0.1.0 returns the images of the containers that a
     { id: 'a', image: 'shop-web', imageId: WEB },
     { id: 'b', image: 'db:7', imageId: DB },
   ];
-  const { run } = await node({ containers });
+  const { run } = await createFakeNode({ containers });
   expect(await run({ kind: 'retain', project: 'shop', images: {}, except: ['b'] })).toEqual({
     images: { 'shop-web': WEB },
   });
@@ -86,12 +88,18 @@ it('the retain step of version 0.1.0 returns the images of the containers that a
 
 it('prune untags the images that no release needs, except those in use', async () => {
   const ids = ['0', '1', '2', '3'].map((id) => `sha256:${id}`);
-  const { run, said, names, here } = await node({
-    names: { ...Object.fromEntries(ids.map((id) => [kept(id), id])), [`${kept('x')}-y`]: OLD, other: DB },
+  const { run, said, names, here } = await createFakeNode({
+    names: {
+      ...Object.fromEntries(ids.map((id) => [retainedName(id), id])),
+      [`${retainedName('x')}-y`]: OLD,
+      other: DB,
+    },
     containers: [{ imageId: WEB }],
   });
   await run({ kind: 'prune', project: 'shop', keep: ['sha256:2'] });
-  expect([...names.keys()]).toEqual([kept(WEB), kept(DB), 'other']);
+  expect([...names.keys()]).toEqual([retainedName(WEB), retainedName(DB), 'other']);
   expect([...here]).toEqual([WEB, DB]);
-  expect(said).toEqual([kept(OLD), kept('sha256:3'), `${kept('x')}-y`].map((name) => `removed ${name}`));
+  expect(said).toEqual(
+    [retainedName(OLD), retainedName('sha256:3'), `${retainedName('x')}-y`].map((name) => `removed ${name}`),
+  );
 });

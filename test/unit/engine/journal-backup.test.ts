@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { journalOf, newEntry, readJournal } from '../../../src/engine/journal.ts';
+import { newJournalEntry, openJournal, readJournal } from '../../../src/engine/journal.ts';
 import type { Step } from '../../../src/engine/plan.ts';
-import { plainKv } from '../../support/plain-kv.ts';
+import { fakeKv } from '../../support/plain-kv.ts';
 
 const LOCK = 'lock/app/shop';
 const deployment = { folder: '/deploy/x', project: 'x' };
@@ -15,15 +15,19 @@ const stop: Step = {
 
 /** An operation that has stopped the app. `restore` resets Consul to a backup from before it. */
 async function interruptedOperation() {
-  const kv = plainKv();
+  const kv = fakeKv();
   kv.write('app/shop', '{}');
   kv.write(LOCK, 'who had it before');
   const backup = new Map(kv.entries);
   kv.write(LOCK, 'this operation');
   const lock = { key: LOCK, fence: kv.entries.get(LOCK)?.modifyIndex ?? 0 };
-  const entry = newEntry({ requestId: 'r', coordinator: 'n1', plan: { operation: 'deploy', steps: [stop] } });
+  const entry = newJournalEntry({
+    requestId: 'r',
+    coordinator: 'n1',
+    plan: { operation: 'deploy', steps: [stop] },
+  });
   const guard = { op: 'check-session', key: LOCK, session: 's' } as const;
-  const journal = journalOf(kv, guard, 'shop', { entry, index: 0 });
+  const journal = openJournal(kv, guard, 'shop', { entry, index: 0 });
   await journal.begin(stop);
   const restore = () => {
     kv.entries.clear();

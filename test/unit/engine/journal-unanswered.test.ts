@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { journalOf, newEntry, readJournal } from '../../../src/engine/journal.ts';
+import { newJournalEntry, openJournal, readJournal } from '../../../src/engine/journal.ts';
 import type { Step } from '../../../src/engine/plan.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { plainKv } from '../../support/plain-kv.ts';
+import { fakeKv } from '../../support/plain-kv.ts';
 
 const APP = 'foo_master.12345';
 const guard = { op: 'check-session', key: `lock/app/${APP}`, session: 's' } as const;
@@ -20,7 +20,7 @@ const commit: Step = { ...common, id: 'commit@n1', action: { kind: 'commit' } };
  * A journal of these steps. Consul applies every write, but the next `silent` responses are lost.
  */
 function journalOfPlan(...steps: Step[]) {
-  const kv = plainKv();
+  const kv = fakeKv();
   const consul = { silent: 0 };
   const transaction: typeof kv.transaction = async (ops, signal) => {
     const done = await kv.transaction(ops, signal);
@@ -28,8 +28,8 @@ function journalOfPlan(...steps: Step[]) {
     consul.silent -= 1;
     throw new CoveyError('unavailable', 'Consul did not answer');
   };
-  const entry = newEntry({ requestId: 'r', coordinator: 'n1', plan: { operation: 'deploy', steps } });
-  return { kv, consul, journal: journalOf({ ...kv, transaction }, guard, APP, { entry, index: 0 }) };
+  const entry = newJournalEntry({ requestId: 'r', coordinator: 'n1', plan: { operation: 'deploy', steps } });
+  return { kv, consul, journal: openJournal({ ...kv, transaction }, guard, APP, { entry, index: 0 }) };
 }
 
 it('keeps writing after Consul applied a write whose response was lost', async () => {

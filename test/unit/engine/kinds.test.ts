@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import type { Kv } from '../../../src/consul/kv.ts';
-import { actionSchema, kindOf, kinds } from '../../../src/engine/actions/table.ts';
+import { actionSchema, stepKindOf, stepKinds } from '../../../src/engine/actions/table.ts';
 import { readJournal } from '../../../src/engine/journal.ts';
 
 const ACTIONS_DIRECTORY = new URL('../../../src/engine/actions/', import.meta.url);
@@ -14,11 +14,11 @@ async function exportedKindNames(): Promise<string[]> {
   const modules = files.map((file) => import(new URL(file, ACTIONS_DIRECTORY).href));
   const exported: unknown[] = (await Promise.all(modules)).flatMap((each) => Object.values(each));
   const found = exported.filter((each) => typeof each === 'object' && each !== null && 'schema' in each);
-  return (found as (typeof kinds)[number][]).map(({ schema }) => schema.shape.kind.value).sort();
+  return (found as (typeof stepKinds)[number][]).map(({ schema }) => schema.shape.kind.value).sort();
 }
 
 describe('the table of step kinds', () => {
-  const names = kinds.map(({ schema }) => schema.shape.kind.value);
+  const names = stepKinds.map(({ schema }) => schema.shape.kind.value);
 
   it('lists every exported kind exactly once, as does the action schema', async () => {
     expect(names.toSorted()).toEqual(await exportedKindNames());
@@ -27,7 +27,7 @@ describe('the table of step kinds', () => {
   });
 
   it('returns the matching kind for each action', () => {
-    for (const kind of kinds) expect(kindOf({ kind: kind.schema.shape.kind.value })).toBe(kind);
+    for (const kind of stepKinds) expect(stepKindOf({ kind: kind.schema.shape.kind.value })).toBe(kind);
   });
 });
 

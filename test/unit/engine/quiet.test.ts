@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
 import type { Container } from '../../../src/docker/engine.ts';
-import { untilQuiet } from '../../../src/engine/actions/drain.ts';
+import { waitUntilDrained } from '../../../src/engine/actions/drain.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import type { Requests } from '../../../src/proxy/caddy/requests.ts';
+import type { UpstreamRequests } from '../../../src/proxy/caddy/requests.ts';
 import type { StepFakes } from '../../support/steps.ts';
 
 const NETWORK = 'cluster_default';
@@ -11,7 +11,7 @@ const TO_WEB = '   1: 020012AC:D8F4 030012AC:1F90 01 x x x';
 interface Node {
   wait?: number;
   idle?: () => Promise<void>;
-  caddyRequests?: () => Promise<Requests[]>;
+  caddyRequests?: () => Promise<UpstreamRequests[]>;
   only?: string[];
 }
 
@@ -45,7 +45,7 @@ function node(
   return {
     reported,
     polls: () => polls,
-    run: () => untilQuiet(deps, { project: 'foo', ...(only && { only }) }, options),
+    run: () => waitUntilDrained(deps, { project: 'foo', ...(only && { only }) }, options),
   };
 }
 

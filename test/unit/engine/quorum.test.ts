@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../src/app/record.ts';
 import type { Release } from '../../../src/app/release.ts';
-import type { Survey } from '../../../src/engine/actions/survey.ts';
+import type { NodeSurvey } from '../../../src/engine/actions/survey.ts';
 import { planDeploy } from '../../../src/engine/planner/deploy.ts';
 import type { DeployInput } from '../../../src/engine/planner/deploy-input.ts';
 import { aWarning } from '../../support/warnings.ts';
@@ -9,7 +9,7 @@ import { aWarning } from '../../support/warnings.ts';
 type Role = 'leader' | 'replica' | undefined;
 
 /** The survey of a node whose member reports this role. An undefined role means unhealthy. */
-const survey = (role: Role): Survey => ({
+const survey = (role: Role): NodeSurvey => ({
   volumes: ['db_data'],
   images: {},
   running: true,

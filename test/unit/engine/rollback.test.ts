@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { type AppRecord, parseRecord } from '../../../src/app/record.ts';
 import type { Release } from '../../../src/app/release.ts';
 import type { PastRelease } from '../../../src/app/releases.ts';
-import type { Existing } from '../../../src/cluster/records.ts';
+import type { ExistingRecord } from '../../../src/cluster/records.ts';
 import type { Action, ActionKind, Plan } from '../../../src/engine/plan.ts';
 import { planDeploy } from '../../../src/engine/planner/deploy.ts';
 import type { DeployInput } from '../../../src/engine/planner/deploy-input.ts';
@@ -39,7 +39,7 @@ interface Case {
   images?: DeployInput['images'];
 }
 
-function input(each: Case = {}): DeployInput & { existing: Existing } {
+function input(each: Case = {}): DeployInput & { existing: ExistingRecord } {
   const { present = ['db'], target = ['db'], held = present, kept = ['db'], slave = null } = each;
   const {
     live = ['n1', 'n2', 'n4'],

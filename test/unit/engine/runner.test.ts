@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { Action, Plan, Step } from '../../../src/engine/plan.ts';
 import {
-  finishStep,
   type Performer,
-  type RunOptions,
+  type RunPlanOptions,
   runPlan,
+  runStepAfterCommit,
   type StepChange,
 } from '../../../src/engine/runner.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
@@ -42,9 +42,9 @@ function fakePerformer(failAt: { run?: string; undo?: string } = {}) {
 }
 
 /** A fake journal that records its writes in order. */
-function fakeJournal(): { written: string[]; journal: RunOptions['journal'] } {
+function fakeJournal(): { written: string[]; journal: RunPlanOptions['journal'] } {
   const written: string[] = [];
-  const journal: RunOptions['journal'] = {
+  const journal: RunPlanOptions['journal'] = {
     begin: async ({ id }) => void written.push(`begin ${id}`),
     end: async ({ id }) => void written.push(`end ${id}`),
     undone: async ({ id }) => void written.push(`undone ${id}`),
@@ -210,7 +210,7 @@ describe('runPlan', () => {
       signal: new AbortController().signal,
       journal,
     };
-    expect(await finishStep(late, options, results)).toEqual({
+    expect(await runStepAfterCommit(late, options, results)).toEqual({
       failed: true,
       warnings: [aWarning('step-failed', { message: 'broke. The step "send" failed on node1.' })],
     });
@@ -237,12 +237,12 @@ describe('runPlan', () => {
       signal: new AbortController().signal,
     };
     const keptWarning = aWarning('release-directory-kept', { node: 'node1' });
-    expect(await finishStep(late, { ...options, journal }, new Map())).toEqual({
+    expect(await runStepAfterCommit(late, { ...options, journal }, new Map())).toEqual({
       failed: false,
       warnings: [keptWarning],
     });
     const end = async () => Promise.reject(new CoveyError('unavailable', 'no leader'));
-    expect(await finishStep(late, { ...options, journal: { ...journal, end } }, new Map())).toEqual({
+    expect(await runStepAfterCommit(late, { ...options, journal: { ...journal, end } }, new Map())).toEqual({
       failed: true,
       warnings: [keptWarning, aWarning('step-failed', { message: expect.stringContaining('no leader') })],
     });

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { type Action, newSteps } from '../../../src/engine/plan.ts';
-import { sentBytes } from '../../../src/engine/runner.ts';
+import { type Action, createPlanBuilder } from '../../../src/engine/plan.ts';
+import { sentBytesOf } from '../../../src/engine/runner.ts';
 
 test('sums the bytes of all send steps, and counts a failed step as zero', () => {
-  const steps = newSteps('node3');
+  const steps = createPlanBuilder('node3');
   const send = (rounds: number): Action => ({ kind: 'send', volumes: ['a'], to: 'node2', rounds });
   steps.add('node1', 'send a first copy', send(5), 'first');
   steps.add('node1', 'send the rest', send(1));
@@ -13,7 +13,7 @@ test('sums the bytes of all send steps, and counts a failed step as zero', () =>
     ['send-first@node1', { snapshots: { a: 'a@1' }, bytes: 1000 }],
     ['inspect@node1', { bytes: 5 }],
   ]);
-  expect(sentBytes(plan, results)).toBe(1000);
+  expect(sentBytesOf(plan, results)).toBe(1000);
   results.set('send@node1', { snapshots: { a: 'a@2' }, bytes: 24 });
-  expect(sentBytes(plan, results)).toBe(1024);
+  expect(sentBytesOf(plan, results)).toBe(1024);
 });

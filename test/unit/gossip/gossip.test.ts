@@ -2,18 +2,18 @@ import { describe, expect, it } from 'vitest';
 import {
   createGossip,
   exchangeRound,
+  type GossipRequestMessage,
   newsFanout,
   newsRound,
-  type Request,
-  sample,
+  randomSample,
 } from '../../../src/gossip/gossip.ts';
 import { replyBytes, requestBytes } from '../../support/gossip-bytes.ts';
-import { seeded } from '../../support/gossip-simulation.ts';
-import { entriesOf, makeReplica, tell } from './replicas.ts';
+import { seededRandom } from '../../support/gossip-simulation.ts';
+import { entriesOf, makeReplica, sendState } from './replicas.ts';
 
 function makeNode(name: string, limit?: number) {
   const { replica } = makeReplica(name);
-  const gossip = createGossip({ replica, random: seeded(1), ...(limit !== undefined && { limit }) });
+  const gossip = createGossip({ replica, random: seededRandom(1), ...(limit !== undefined && { limit }) });
   return { replica, gossip };
 }
 
@@ -28,15 +28,15 @@ describe('an exchange', () => {
     const followUp = a.gossip.handleReply(reply);
     expect(entriesOf(a.replica, 'b')).toEqual({ l: '2' });
     expect(followUp?.kind).toBe('deltas');
-    expect(b.gossip.receive(followUp as Request)).toEqual({ want: [], deltas: [] });
+    expect(b.gossip.receive(followUp as GossipRequestMessage)).toEqual({ want: [], deltas: [] });
     expect(entriesOf(b.replica, 'a')).toEqual({ k: '1' });
   });
 
   it('finishes after the reply if both nodes have the same state', () => {
     const a = makeNode('a');
     const b = makeNode('b');
-    tell(a.replica, b.replica);
-    tell(b.replica, a.replica);
+    sendState(a.replica, b.replica);
+    sendState(b.replica, a.replica);
     const reply = b.gossip.receive(a.gossip.syn());
     expect(reply).toEqual({ want: [], deltas: [] });
     expect(a.gossip.handleReply(reply)).toBeUndefined();
@@ -48,7 +48,7 @@ describe('an exchange', () => {
     for (let index = 0; index < 40; index++) {
       const { replica } = makeReplica(`other${index}`);
       for (const key of ['k', 'l', 'm']) replica.write(key, `"${'x'.repeat(index)}"`);
-      tell(replica, index % 2 === 0 ? a.replica : b.replica);
+      sendState(replica, index % 2 === 0 ? a.replica : b.replica);
     }
     let rounds = 0;
     for (; a.replica.states().size < 42 || b.replica.states().size < 42; rounds++) {
@@ -72,7 +72,7 @@ describe('news', () => {
     const [a, b] = [makeNode('a'), makeNode('b')];
     expect(a.gossip.news()).toBeUndefined();
     a.replica.write('k', '1');
-    const news = a.gossip.news() as Request;
+    const news = a.gossip.news() as GossipRequestMessage;
     expect(news.kind).toBe('news');
     b.gossip.receive(news);
     expect(b.gossip.news()).toEqual(news);
@@ -93,9 +93,9 @@ describe('news', () => {
     a.replica.write('k', '1');
     a.gossip.news();
     a.replica.write('l', '2');
-    const reply = b.gossip.receive(a.gossip.news() as Request);
+    const reply = b.gossip.receive(a.gossip.news() as GossipRequestMessage);
     expect(entriesOf(b.replica, 'a')).toEqual({});
-    b.gossip.receive(a.gossip.handleReply(reply) as Request);
+    b.gossip.receive(a.gossip.handleReply(reply) as GossipRequestMessage);
     expect(entriesOf(b.replica, 'a')).toEqual({ k: '1', l: '2' });
   });
 });
@@ -107,13 +107,13 @@ describe('a round', () => {
     const { gossip, replica } = makeNode('a');
     const sent: string[] = [];
     const transport = {
-      send: async (node: string, { kind }: Request) => {
+      send: async (node: string, { kind }: GossipRequestMessage) => {
         sent.push(`${kind} to ${node}`);
         if (node === 'c') throw new Error('refused');
         return { want: [], deltas: [] };
       },
     };
-    const deps = { gossip, transport, random: seeded(2) };
+    const deps = { gossip, transport, random: seededRandom(2) };
     expect(await newsRound(deps, ['b', 'c'], signal)).toEqual([]);
     replica.write('k', '1');
     const contacts = await newsRound(deps, ['b', 'c'], signal);
@@ -136,11 +136,12 @@ describe('a round', () => {
   });
 
   it('samples all nodes with equal probability', () => {
-    const random = seeded(3);
+    const random = seededRandom(3);
     const counts = new Map<string, number>();
     for (let draw = 0; draw < 3_000; draw++)
-      for (const item of sample(['a', 'b', 'c'], 2, random)) counts.set(item, (counts.get(item) ?? 0) + 1);
+      for (const item of randomSample(['a', 'b', 'c'], 2, random))
+        counts.set(item, (counts.get(item) ?? 0) + 1);
     for (const count of counts.values()) expect(Math.abs(count - 2_000)).toBeLessThan(120);
-    expect(sample(['a'], 5, random)).toEqual(['a']);
+    expect(randomSample(['a'], 5, random)).toEqual(['a']);
   });
 });

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { compareStamps, type Stamp } from '../../../src/gossip/node-state.ts';
-import { createWorld, type Deed } from './world.ts';
+import { compareStamps, type GossipStamp } from '../../../src/gossip/node-state.ts';
+import { createWorld, type WorldAction } from './world.ts';
 
 const node = fc.nat(3);
 const legs = fc.constantFrom(0, 1, 2, 3, 3, 3);
@@ -11,8 +11,8 @@ const value = fc.oneof(
   { arbitrary: fc.constant(undefined), weight: 1 },
 );
 
-const weighted = (weight: number, arbitrary: fc.Arbitrary<Deed>) => ({ weight, arbitrary });
-const kind = <T extends Deed['do']>(name: T) => fc.constant(name);
+const weighted = (weight: number, arbitrary: fc.Arbitrary<WorldAction>) => ({ weight, arbitrary });
+const kind = <T extends WorldAction['do']>(name: T) => fc.constant(name);
 
 const action = fc.oneof(
   weighted(24, fc.record({ do: kind('write'), node: fc.nat(1), key, value })),
@@ -44,9 +44,9 @@ test('no deleted entry returns and none is missing, even if messages are lost, l
           // A node that has not restarted never moves backwards.
           if (replica !== replicasBefore[index]) continue;
           for (const [name, { stamp }] of before[index] ?? [])
-            expect(compareStamps(replica.states().get(name)?.stamp as Stamp, stamp)).toBeGreaterThanOrEqual(
-              0,
-            );
+            expect(
+              compareStamps(replica.states().get(name)?.stamp as GossipStamp, stamp),
+            ).toBeGreaterThanOrEqual(0);
         }
       }
     }),

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { unknown } from '../../../src/gossip/node-state.ts';
-import { ENTRY_LIMIT } from '../../../src/gossip/replica.ts';
-import { deltaOf, entriesOf, makeReplica, stampOf, tell } from './replicas.ts';
+import { emptyStamp } from '../../../src/gossip/node-state.ts';
+import { MAX_GOSSIP_ENTRY_BYTES } from '../../../src/gossip/replica.ts';
+import { deltaOf, entriesOf, makeReplica, sendState, stampOf } from './replicas.ts';
 
 describe('a write', () => {
   it('increases the version only if the value changes', () => {
@@ -17,8 +17,8 @@ describe('a write', () => {
 
   it('is rejected if the entry exceeds the size limit', () => {
     const { replica } = makeReplica('a');
-    expect(() => replica.write('k', 'x'.repeat(ENTRY_LIMIT))).toThrow(
-      `k has ${ENTRY_LIMIT + 11} bytes, but the limit is ${ENTRY_LIMIT}.`,
+    expect(() => replica.write('k', 'x'.repeat(MAX_GOSSIP_ENTRY_BYTES))).toThrow(
+      `k has ${MAX_GOSSIP_ENTRY_BYTES + 11} bytes, but the limit is ${MAX_GOSSIP_ENTRY_BYTES}.`,
     );
     expect(stampOf(replica).version).toBe(0);
   });
@@ -56,12 +56,12 @@ describe('a restart', () => {
     const before = makeReplica('a').replica;
     const other = makeReplica('b').replica;
     before.write('old', '1');
-    tell(before, other);
+    sendState(before, other);
     const after = makeReplica('a', { incarnation: 2_000 }).replica;
     after.write('new', '1');
-    tell(after, other);
+    sendState(after, other);
     expect(entriesOf(other, 'a')).toEqual({ new: '1' });
-    tell(before, other);
+    sendState(before, other);
     expect(entriesOf(other, 'a')).toEqual({ new: '1' });
   });
 
@@ -69,7 +69,7 @@ describe('a restart', () => {
     const before = makeReplica('a').replica;
     const other = makeReplica('b').replica;
     before.write('old', '1');
-    tell(before, other);
+    sendState(before, other);
     const after = makeReplica('a', { incarnation: 10 }).replica;
     after.write('new', '1');
     after.write('gone', '1');
@@ -80,7 +80,7 @@ describe('a restart', () => {
     );
     expect(stampOf(after)).toMatchObject({ version: 1, floor: 0 });
     expect(stampOf(after).incarnation).toBeGreaterThan(stampOf(before).incarnation);
-    tell(after, other);
+    sendState(after, other);
     expect(entriesOf(other, 'a')).toEqual({ new: '1' });
   });
 });
@@ -91,13 +91,13 @@ describe('a node that leaves', () => {
     const { replica: b, clock } = makeReplica('b');
     const stale = makeReplica('c').replica;
     a.write('k', '1');
-    tell(a, b);
-    tell(a, stale);
+    sendState(a, b);
+    sendState(a, stale);
     a.leave();
     a.leave();
     a.write('l', '1');
-    tell(a, b);
-    tell(stale, b, 'a');
+    sendState(a, b);
+    sendState(stale, b, 'a');
     expect(b.states().get('a')).toMatchObject({ stamp: { goneAt: 1_000 }, entries: [] });
     clock.now += 1_000;
     b.collect();
@@ -108,12 +108,12 @@ describe('a node that leaves', () => {
     const a = makeReplica('a').replica;
     const b = makeReplica('b');
     const c = makeReplica('c');
-    tell(a, b.replica);
+    sendState(a, b.replica);
     b.replica.remove('a');
-    tell(b.replica, c.replica, 'a');
+    sendState(b.replica, c.replica, 'a');
     b.clock.now += 1_000;
     b.replica.collect();
-    tell(c.replica, b.replica, 'a');
+    sendState(c.replica, b.replica, 'a');
     const stamps = [...c.replica.states().values()].map(({ stamp }) => stamp);
     expect(b.replica.compare(stamps, true).behind.map(({ node }) => node)).toEqual(['c']);
     expect(b.replica.states().has('a')).toBe(false);
@@ -122,14 +122,14 @@ describe('a node that leaves', () => {
   it('returns as soon as it restarts', () => {
     const a = makeReplica('a').replica;
     const b = makeReplica('b').replica;
-    tell(a, b);
+    sendState(a, b);
     b.remove('a');
     b.remove('nobody');
     b.remove('b');
     expect([...b.states().keys()]).toEqual(['b', 'a']);
     const again = makeReplica('a', { incarnation: 2_000 }).replica;
     again.write('k', '1');
-    tell(again, b);
+    sendState(again, b);
     expect(entriesOf(b, 'a')).toEqual({ k: '1' });
   });
 
@@ -137,10 +137,10 @@ describe('a node that leaves', () => {
     const a = makeReplica('a').replica;
     const b = makeReplica('b').replica;
     a.write('k', '1');
-    tell(a, b);
+    sendState(a, b);
     b.remove('a');
-    tell(b, a, 'a');
-    tell(a, b);
+    sendState(b, a, 'a');
+    sendState(a, b);
     expect(entriesOf(b, 'a')).toEqual({ k: '1' });
   });
 });
@@ -151,15 +151,15 @@ describe('comparing states', () => {
     const b = makeReplica('b').replica;
     const c = makeReplica('c').replica;
     a.write('k', '1');
-    tell(a, b);
+    sendState(a, b);
     a.write('k', '2');
-    tell(c, b);
+    sendState(c, b);
     const ofB = [...b.states().values()].map(({ stamp }) => stamp);
     const { ahead, behind } = a.compare(ofB, true);
     expect(ahead).toMatchObject([{ node: 'a', version: 1 }]);
-    expect(behind).toEqual([unknown('b'), unknown('c')]);
+    expect(behind).toEqual([emptyStamp('b'), emptyStamp('c')]);
     expect(b.compare([stampOf(a)], true)).toMatchObject({
-      ahead: [unknown('b'), unknown('c')],
+      ahead: [emptyStamp('b'), emptyStamp('c')],
       behind: [{ node: 'a', version: 1 }],
     });
     expect(b.compare([stampOf(a)], false).ahead).toEqual([]);
@@ -171,7 +171,7 @@ describe('comparing states', () => {
     a.write('k', '1');
     a.write('k', '2');
     const { stamp, entries } = deltaOf(a, 'a');
-    expect(b.apply([{ stamp, from: 1, to: 2, entries }], { news: true })).toEqual([unknown('a')]);
+    expect(b.apply([{ stamp, from: 1, to: 2, entries }], { news: true })).toEqual([emptyStamp('a')]);
     expect(b.takeNews().size).toBe(0);
   });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { MESSAGE_LIMIT } from '../../../src/gossip/gossip.ts';
-import { type Simulation, type SimulationOptions, simulate } from '../../support/gossip-simulation.ts';
+import { MAX_GOSSIP_MESSAGE_BYTES } from '../../../src/gossip/gossip.ts';
+import { type Simulation, type SimulationOptions, simulateGossip } from '../../support/gossip-simulation.ts';
 
 const NODES = 1_000;
 /** A change must reach all live nodes within this many rounds, or twice as many with 20% loss. */
@@ -10,7 +10,7 @@ const container = (health: string, restarts = 0) => JSON.stringify({ health, res
 
 /** Returns a converged cluster in which each node has a few entries. */
 function cluster(options: SimulationOptions): Simulation {
-  const simulation = simulate(options);
+  const simulation = simulateGossip(options);
   for (const replica of simulation.live())
     for (let app = 0; app < 5; app++) replica.write(`container/app${app}`, container('healthy'));
   simulation.acquaint();
@@ -39,8 +39,8 @@ describe('a change in a cluster of 1,000 nodes', () => {
     expect(simulation.agree()).toBe(true);
     const { perNodeAndRound, longest } = simulation.traffic();
     // A node's traffic consists of its digest, the rest of its exchange, its news and its replies.
-    expect(Math.max(...perNodeAndRound)).toBeLessThan(MESSAGE_LIMIT);
-    expect(longest).toBeLessThan(MESSAGE_LIMIT);
+    expect(Math.max(...perNodeAndRound)).toBeLessThan(MAX_GOSSIP_MESSAGE_BYTES);
+    expect(longest).toBeLessThan(MAX_GOSSIP_MESSAGE_BYTES);
   });
 
   it('reaches all nodes if messages take up to two rounds and 20% of them are lost', async () => {
@@ -94,21 +94,21 @@ describe('a partitioned cluster of 1,000 nodes', () => {
       expect(states().get(crashed)?.entries.length).toBe(5);
     }
     expect(Math.max(...simulation.traffic().perNodeAndRound.slice(0, 100_000))).toBeLessThan(
-      8 * MESSAGE_LIMIT,
+      8 * MAX_GOSSIP_MESSAGE_BYTES,
     );
   });
 });
 
 describe('a new cluster', () => {
   it.each([1, 2, 3, 10, 100])('of %i nodes converges', async (nodes) => {
-    const simulation = simulate({ nodes, seed: nodes });
+    const simulation = simulateGossip({ nodes, seed: nodes });
     for (const replica of simulation.live()) replica.write('version', '"0.1.0"');
     await simulation.until(simulation.agree, Math.ceil(Math.log2(nodes)) + 8);
     expect(simulation.live().every(({ states }) => states().size === nodes)).toBe(true);
   });
 
   it('converges even if its state does not fit into one message', async () => {
-    const simulation = simulate({ nodes: 60, seed: 5, limit: 500, loss: 0.1 });
+    const simulation = simulateGossip({ nodes: 60, seed: 5, limit: 500, loss: 0.1 });
     for (const replica of simulation.live())
       for (let app = 0; app < 8; app++) replica.write(`container/app${app}`, container('healthy'));
     await simulation.until(simulation.agree, 400);

@@ -1,6 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import type { Reply, Request } from '../../../src/gossip/gossip.ts';
-import { parseReply, parseRequest, wireReply, wireRequest } from '../../../src/gossip/wire.ts';
+import type { GossipReplyMessage, GossipRequestMessage } from '../../../src/gossip/gossip.ts';
+import {
+  encodeGossipReply,
+  encodeGossipRequest,
+  parseGossipReply,
+  parseGossipRequest,
+} from '../../../src/gossip/wire.ts';
 import { peerMethods } from '../../../src/rpc/proto.ts';
 import { replyBytes, requestBytes } from '../../support/gossip-bytes.ts';
 
@@ -16,13 +21,13 @@ const delta = {
 };
 const gone = { stamp: { ...stamp, goneAt: 1_790_000_000_001 }, from: 0, to: 0, entries: [] };
 
-const requests: Request[] = [
+const requests: GossipRequestMessage[] = [
   { kind: 'syn', digest: { stamps: [stamp, gone.stamp], whole: true } },
   { kind: 'syn', digest: { stamps: [], whole: false } },
   { kind: 'deltas', deltas: [delta, gone] },
   { kind: 'news', deltas: [delta] },
 ];
-const replies: Reply[] = [
+const replies: GossipReplyMessage[] = [
   { want: [stamp], deltas: [delta] },
   { want: [], deltas: [] },
 ];
@@ -34,16 +39,16 @@ describe('a gossip message', () => {
   it.each(requests)(
     'survives gRPC serialization as a $kind request, and has about the estimated size',
     (request) => {
-      const bytes = peerMethods.Gossip.requestSerialize(wireRequest(request));
-      expect(parseRequest(peerMethods.Gossip.requestDeserialize(bytes))).toEqual(request);
+      const bytes = peerMethods.Gossip.requestSerialize(encodeGossipRequest(request));
+      expect(parseGossipRequest(peerMethods.Gossip.requestDeserialize(bytes))).toEqual(request);
       expect(bytes.length).toBeLessThanOrEqual(requestBytes(request) + FRAME_BYTES);
       expect(requestBytes(request)).toBeLessThanOrEqual(bytes.length + 12);
     },
   );
 
   it.each(replies)('survives gRPC serialization as a reply, and has about the estimated size', (reply) => {
-    const bytes = peerMethods.Gossip.responseSerialize(wireReply(reply));
-    expect(parseReply(peerMethods.Gossip.responseDeserialize(bytes))).toEqual(reply);
+    const bytes = peerMethods.Gossip.responseSerialize(encodeGossipReply(reply));
+    expect(parseGossipReply(peerMethods.Gossip.responseDeserialize(bytes))).toEqual(reply);
     expect(bytes.length).toBeLessThanOrEqual(replyBytes(reply));
     expect(replyBytes(reply)).toBeLessThanOrEqual(bytes.length + 12);
   });
@@ -62,13 +67,15 @@ describe('a gossip message', () => {
     ['a node without a name', { ...delta, stamp: { ...stamp, node: '' } }],
     ['no stamp', { ...delta, stamp: null }],
   ])('is rejected with %s', (_, bad) => {
-    expect(() => parseRequest({ kind: 'news', news: { deltas: [bad] } })).toThrow(
+    expect(() => parseGossipRequest({ kind: 'news', news: { deltas: [bad] } })).toThrow(
       'Received a malformed gossip message: ',
     );
-    expect(() => parseReply({ want: [], deltas: [bad] })).toThrow('Received a malformed gossip message: ');
+    expect(() => parseGossipReply({ want: [], deltas: [bad] })).toThrow(
+      'Received a malformed gossip message: ',
+    );
   });
 
   it('is rejected if it is empty', () => {
-    expect(() => parseRequest({})).toThrow('Received a malformed gossip message: ');
+    expect(() => parseGossipRequest({})).toThrow('Received a malformed gossip message: ');
   });
 });

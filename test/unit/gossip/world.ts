@@ -1,15 +1,15 @@
-import { createGossip, type Gossip, type Request } from '../../../src/gossip/gossip.ts';
+import { createGossip, type Gossip, type GossipRequestMessage } from '../../../src/gossip/gossip.ts';
 import {
   compareStamps,
-  type Entry,
+  deletionHorizon,
+  type GossipEntry,
+  type GossipStamp,
   type NodeState,
-  type Stamp,
-  settled,
 } from '../../../src/gossip/node-state.ts';
-import { createReplica, type Replica } from '../../../src/gossip/replica.ts';
+import { createGossipReplica, type GossipReplica } from '../../../src/gossip/replica.ts';
 
 /** An action on a small cluster. Nodes and requests are given by index, modulo their count. */
-export type Deed =
+export type WorldAction =
   | { do: 'write'; node: number; key: string; value: string | undefined }
   | { do: 'wait'; ms: number }
   | { do: 'exchange'; node: number; with: number; legs: number }
@@ -20,7 +20,7 @@ export type Deed =
   | { do: 'remove'; node: number; by: number };
 
 interface Node {
-  replica: Replica;
+  replica: GossipReplica;
   gossip: Gossip;
   /** The highest version that this node has ever had of each key in each incarnation. */
   seen: Map<string, number>;
@@ -36,9 +36,9 @@ export function createWorld(options: { nodes: number; limit: number }) {
   const random = () => (draws++ % 997) / 997;
   const names = Array.from({ length: options.nodes }, (_, index) => `n${index}`);
   /** Every entry that each incarnation of each node has written, in version order. */
-  const histories = new Map<string, Entry[]>();
+  const histories = new Map<string, GossipEntry[]>();
   /** Every request that was sent. */
-  const requests: Request[] = [];
+  const requests: GossipRequestMessage[] = [];
   const nodes = names.map((name) => create(name, now));
 
   function create(node: string, incarnation: number): Node {
@@ -48,14 +48,14 @@ export function createWorld(options: { nodes: number; limit: number }) {
     // start in the same millisecond are not tested here.
     let first = incarnation * 10_000;
     while (histories.has(`${node}/${first}`)) first += 10_000;
-    const replica = createReplica({ node, incarnation: first, now: clock, random, ...keep });
+    const replica = createGossipReplica({ node, incarnation: first, now: clock, random, ...keep });
     return { replica, gossip: createGossip({ replica, random, limit: options.limit }), seen: new Map() };
   }
 
   const at = (index: number) => nodes[index % nodes.length] as Node;
 
   /** @param legs how many of the three messages arrive */
-  function runExchange(from: Node, to: Node, request: Request, legs: number): void {
+  function runExchange(from: Node, to: Node, request: GossipRequestMessage, legs: number): void {
     requests.push(request);
     if (legs < 1) return;
     const reply = to.gossip.receive(request);
@@ -66,7 +66,7 @@ export function createWorld(options: { nodes: number; limit: number }) {
     if (legs > 2) to.gossip.receive(followUp);
   }
 
-  function perform(action: Deed): void {
+  function perform(action: WorldAction): void {
     if (action.do === 'write') at(action.node).replica.write(action.key, action.value);
     if (action.do === 'exchange') {
       const from = at(action.node);
@@ -77,7 +77,7 @@ export function createWorld(options: { nodes: number; limit: number }) {
       if (request) runExchange(at(action.node), at(action.to), request, action.legs);
     }
     if (action.do === 'replay' && requests.length > 0)
-      at(action.to).gossip.receive(requests[action.request % requests.length] as Request);
+      at(action.to).gossip.receive(requests[action.request % requests.length] as GossipRequestMessage);
     if (action.do === 'leave') at(action.node).replica.leave();
     if (action.do === 'remove') at(action.by).replica.remove(names[action.node % names.length] as string);
     if (action.do === 'restart') {
@@ -92,7 +92,7 @@ export function createWorld(options: { nodes: number; limit: number }) {
     for (const { replica } of nodes) remember(replica);
   }
 
-  function remember({ node, states }: Replica): void {
+  function remember({ node, states }: GossipReplica): void {
     const { stamp, entries } = states().get(node) as NodeState;
     const name = `${node}/${stamp.incarnation}`;
     const history = histories.get(name) ?? [];
@@ -115,7 +115,7 @@ export function createWorld(options: { nodes: number; limit: number }) {
       // An outdated entry is a fault only if the stamp covers the key's latest change. An
       // intermediate change may have been replaced by one that has not arrived yet.
       const latest = history.findLast((other) => other.key === key);
-      if (latest && latest.version > version && latest.version <= settled(stamp))
+      if (latest && latest.version > version && latest.version <= deletionHorizon(stamp))
         return `${key} of version ${version} is dead since ${latest.version}: ${dump}`;
     }
     for (const written of history) {
@@ -166,4 +166,4 @@ export function createWorld(options: { nodes: number; limit: number }) {
   return { nodes, perform, faults, agree };
 }
 
-const ownStamp = (replica: Replica) => replica.states().get(replica.node)?.stamp as Stamp;
+const ownStamp = (replica: GossipReplica) => replica.states().get(replica.node)?.stamp as GossipStamp;

@@ -6,15 +6,15 @@ import { requestIdOf } from '../../../src/engine/operations/request.ts';
 import type { DeployRequest__Output } from '../../../src/generated/covey/v1/DeployRequest.ts';
 import type { DestroyRequest__Output } from '../../../src/generated/covey/v1/DestroyRequest.ts';
 import type { StepRequest__Output } from '../../../src/generated/covey/v1/StepRequest.ts';
-import { deploy } from '../../../src/handlers/apps/deploy/handler.ts';
-import { destroy } from '../../../src/handlers/apps/destroy.ts';
-import { maintenance } from '../../../src/handlers/apps/maintenance.ts';
-import { liveMember, placesOf } from '../../../src/handlers/apps/targets.ts';
+import { deployHandler } from '../../../src/handlers/apps/deploy/handler.ts';
+import { destroyHandler } from '../../../src/handlers/apps/destroy.ts';
+import { maintenanceHandler } from '../../../src/handlers/apps/maintenance.ts';
+import { liveMember, resolvePlacement } from '../../../src/handlers/apps/targets.ts';
 import type { Deps } from '../../../src/handlers/deps.ts';
-import { runStep, type StepDeps } from '../../../src/handlers/operations/run-step.ts';
-import { volumes } from '../../../src/handlers/volumes/volumes.ts';
+import { runStepHandler, type StepDeps } from '../../../src/handlers/operations/run-step.ts';
+import { volumesHandler } from '../../../src/handlers/volumes/volumes.ts';
 import type { CallContext } from '../../../src/rpc/handler.ts';
-import { memoryOf } from '../../support/memory.ts';
+import { fakeMemory } from '../../support/memory.ts';
 
 const call: CallContext = {
   signal: new AbortController().signal,
@@ -36,7 +36,7 @@ function cluster(records: Record<string, string> = {}): Deps {
       { name: 'node2', address: '10.0.0.2', state: 'failed' },
     ],
     kv: { list: async () => entries, get: async () => undefined },
-    memory: memoryOf({
+    memory: fakeMemory({
       records: Object.fromEntries(entries.map(({ key, value }) => [key.replace('app/', ''), value])),
     }),
   } as unknown as Deps;
@@ -95,7 +95,7 @@ describe('a deploy request', () => {
     ],
   ])('is rejected if it %s', async (_, overrides, error) => {
     const request = { repo, branch: 'main', master: 'node1', slave: '', requestId: '', ...overrides };
-    const events = deploy(cluster())(request as DeployRequest__Output, call);
+    const events = deployHandler(cluster())(request as DeployRequest__Output, call);
     await expect(consume(events)).rejects.toMatchObject(error);
   });
 
@@ -119,14 +119,16 @@ describe('the placement of a redeploy', () => {
     ['has no slave if only the master is specified', ['node1', ''], 'node2', ['node1', '']],
   ])('%s', (_, [master, slave], before, [to, replica]) => {
     const requested = { master, slave, fromReplica: false };
-    expect(placesOf(requested, existing(before))).toEqual({ master: to, slave: replica });
+    expect(resolvePlacement(requested, existing(before))).toEqual({ master: to, slave: replica });
   });
 
   it('requires a master for a failover, and a slave that differs from the master', () => {
     const requested = { master: '', slave: '', fromReplica: true };
-    expect(() => placesOf(requested, existing('node2'))).toThrow('No master was specified.');
+    expect(() => resolvePlacement(requested, existing('node2'))).toThrow('No master was specified.');
     const same = { master: '', slave: 'node1', fromReplica: false };
-    expect(() => placesOf(same, existing('node2'))).toThrow('node1 cannot be both the master and the slave.');
+    expect(() => resolvePlacement(same, existing('node2'))).toThrow(
+      'node1 cannot be both the master and the slave.',
+    );
   });
 });
 
@@ -135,18 +137,18 @@ describe('a request for an app', () => {
   const { name } = identify(repo, 'main');
 
   it('that does not exist fails with not-found', async () => {
-    await expect(consume(destroy(cluster())(request, call))).rejects.toMatchObject({
+    await expect(consume(destroyHandler(cluster())(request, call))).rejects.toMatchObject({
       code: 'not-found',
       message: expect.stringMatching(/^There is no app \S+ \(https:\/\/git.example.com\/shop, main\)\.$/),
       hint: 'Run `covey apps` to list the apps.',
     });
     for (const app of ['shop', '']) {
-      await expect(maintenance(cluster())({ app, on: true }, call)).rejects.toMatchObject({
+      await expect(maintenanceHandler(cluster())({ app, on: true }, call)).rejects.toMatchObject({
         code: 'not-found',
         message: app ? `There is no app ${app}.` : 'No app was specified.',
       });
     }
-    await expect(volumes(cluster())({ app: 'shop', retention: false }, call)).rejects.toMatchObject({
+    await expect(volumesHandler(cluster())({ app: 'shop', retention: false }, call)).rejects.toMatchObject({
       code: 'not-found',
       message: 'There is no app shop.',
     });
@@ -159,14 +161,16 @@ describe('a request for an app', () => {
       hint: `Correct the key \`app/${name}\` in Consul.`,
     };
     const deps = cluster({ [`app/${name}`]: '{' });
-    await expect(consume(destroy(deps)(request, call))).rejects.toMatchObject(broken);
-    await expect(volumes(deps)({ app: name, retention: false }, call)).rejects.toMatchObject(broken);
+    await expect(consume(destroyHandler(deps)(request, call))).rejects.toMatchObject(broken);
+    await expect(volumesHandler(deps)({ app: name, retention: false }, call)).rejects.toMatchObject(broken);
   });
 });
 
 it('a step of an unknown kind is rejected', async () => {
   const request = { app: 'shop', fence: 1, operationId: 'o', action: '{"kind":"fly"}', result: '' };
-  await expect(consume(runStep({} as StepDeps)(request as StepRequest__Output, call))).rejects.toMatchObject({
+  await expect(
+    consume(runStepHandler({} as StepDeps)(request as StepRequest__Output, call)),
+  ).rejects.toMatchObject({
     code: 'invalid',
     message: 'The coordinator requested a step that this peer does not support.',
   });

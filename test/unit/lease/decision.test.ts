@@ -1,17 +1,17 @@
 import { describe, expect, it } from 'vitest';
-import { SHORTEST_AFTER } from '../../../src/app/definition/takeover.ts';
+import { MIN_FAILOVER_DELAY_MS } from '../../../src/app/definition/takeover.ts';
 import {
-  graceAt,
-  KILL_AFTER,
-  RENEW_EVERY,
-  RENEWAL_DEADLINE,
-  STOP_AFTER,
-  UNGUARDED_AFTER,
+  LEASE_KILL_AFTER_MS,
+  LEASE_RENEW_INTERVAL_MS,
+  LEASE_RENEW_TIMEOUT_MS,
+  LEASE_STOP_AFTER_MS,
+  LEASE_UNGUARDED_AFTER_MS,
+  stopGraceSeconds,
 } from '../../../src/lease/bounds.ts';
-import { decide, hindrance, type Situation } from '../../../src/lease/decision.ts';
+import { decideFailover, type FailoverSituation, failoverObstacle } from '../../../src/lease/decision.ts';
 
 const lease = { covers: true, guarded: true, silentFor: 10_000, hasChanged: true, seenAfter: 500 };
-const lost: Situation = {
+const lost: FailoverSituation = {
   master: 'node1',
   after: 10_000,
   maxAge: 3_600_000,
@@ -24,22 +24,22 @@ const lost: Situation = {
 };
 
 describe('the slave takes over', () => {
-  it.each<[string, Partial<Situation>]>([
+  it.each<[string, Partial<FailoverSituation>]>([
     ['from a lost master', {}],
     ['with a replica of exactly the maximum age', { volumes: [{ volume: 'db', age: 3_600_000 }] }],
     ['an app without volumes', { volumes: [] }],
     [
       'if the master outlived its last renewal by exactly the limit',
-      { lease: { ...lease, seenAfter: UNGUARDED_AFTER } },
+      { lease: { ...lease, seenAfter: LEASE_UNGUARDED_AFTER_MS } },
     ],
   ])('%s', (_label, more) => {
-    expect(decide({ ...lost, ...more })).toEqual({ verdict: 'take over' });
-    expect(hindrance({ ...lost, ...more })).toBeUndefined();
+    expect(decideFailover({ ...lost, ...more })).toEqual({ verdict: 'take over' });
+    expect(failoverObstacle({ ...lost, ...more })).toBeUndefined();
   });
 });
 
 describe('the slave waits', () => {
-  it.each<[string, Partial<Situation>, string]>([
+  it.each<[string, Partial<FailoverSituation>, string]>([
     ['while Consul is unreachable', { isConsulReachable: false }, 'Consul is unreachable'],
     ['if the master is not a Consul member', { state: undefined }, 'node1 is not a Consul member'],
     ['while the master is alive', { state: 'alive' }, 'node1 is alive'],
@@ -59,12 +59,12 @@ describe('the slave waits', () => {
       'node1 has been unreachable for 30 s of the required 1 min',
     ],
   ])('%s', (_label, more, why) => {
-    expect(decide({ ...lost, ...more })).toEqual({ verdict: 'wait', why });
+    expect(decideFailover({ ...lost, ...more })).toEqual({ verdict: 'wait', why });
   });
 });
 
 describe('the slave leaves the decision to an operator', () => {
-  it.each<[string, Partial<Situation>, string]>([
+  it.each<[string, Partial<FailoverSituation>, string]>([
     [
       'if the master has left the cluster',
       { state: 'left' },
@@ -112,20 +112,20 @@ describe('the slave leaves the decision to an operator', () => {
       'the replica of volume db is 2 h old, and the limit is 1 h; volume files has no replica',
     ],
   ])('%s', (_label, more, why) => {
-    expect(decide({ ...lost, ...more })).toEqual({ verdict: 'refuse', why });
-    expect(hindrance({ ...lost, ...more })).toBe(why);
+    expect(decideFailover({ ...lost, ...more })).toEqual({ verdict: 'refuse', why });
+    expect(failoverObstacle({ ...lost, ...more })).toBe(why);
   });
 });
 
 describe('while the master is alive, failoverObstacle reports', () => {
-  const alive: Situation = {
+  const alive: FailoverSituation = {
     ...lost,
     state: 'alive',
     reachedBy: ['node3'],
     lease: { ...lease, silentFor: 1_000 },
   };
 
-  it.each<[string, Partial<Situation>, string | undefined]>([
+  it.each<[string, Partial<FailoverSituation>, string | undefined]>([
     ['nothing if a failover would succeed', {}, undefined],
     ['a missing replica', { volumes: [{ volume: 'db', age: null }] }, 'volume db has no replica'],
     [
@@ -139,7 +139,7 @@ describe('while the master is alive, failoverObstacle reports', () => {
       'node1 is alive, but does not renew its lease',
     ],
   ])('%s', (_label, more, why) => {
-    expect(hindrance({ ...alive, ...more })).toBe(why);
+    expect(failoverObstacle({ ...alive, ...more })).toBe(why);
   });
 });
 
@@ -154,11 +154,11 @@ it('the slave takes over if and only if all conditions hold', () => {
           for (const guarded of both)
             for (const hasChanged of both)
               for (const silentFor of [0, 5_999, 6_000, 90_000])
-                for (const seenAfter of [0, UNGUARDED_AFTER, UNGUARDED_AFTER + 1])
+                for (const seenAfter of [0, LEASE_UNGUARDED_AFTER_MS, LEASE_UNGUARDED_AFTER_MS + 1])
                   for (const unfinishedOn of [undefined, 'node3'])
                     for (const age of [null, 0, 3_600_000, 3_600_001]) {
                       const leaseState = { covers, guarded, hasChanged, silentFor, seenAfter };
-                      const { verdict } = decide({
+                      const { verdict } = decideFailover({
                         ...lost,
                         isConsulReachable,
                         state,
@@ -175,7 +175,7 @@ it('the slave takes over if and only if all conditions hold', () => {
                         guarded &&
                         hasChanged &&
                         silentFor >= 6_000 &&
-                        seenAfter <= UNGUARDED_AFTER &&
+                        seenAfter <= LEASE_UNGUARDED_AFTER_MS &&
                         unfinishedOn === undefined &&
                         age !== null &&
                         age <= 3_600_000;
@@ -187,15 +187,16 @@ it('the slave takes over if and only if all conditions hold', () => {
 
 describe('the lease timing', () => {
   it('allows two failed renewals before any app stops', () => {
-    expect(RENEW_EVERY + 2 * RENEWAL_DEADLINE).toBeLessThan(STOP_AFTER);
+    expect(LEASE_RENEW_INTERVAL_MS + 2 * LEASE_RENEW_TIMEOUT_MS).toBeLessThan(LEASE_STOP_AFTER_MS);
   });
 
   it("kills the master's containers before the slave may start", () => {
-    for (let age = 0; age <= KILL_AFTER + 2_000; age += 100) {
-      const stoppedAt = Math.max(age, STOP_AFTER) + graceAt(Math.max(age, STOP_AFTER)) * 1000;
-      if (age <= KILL_AFTER) expect(stoppedAt).toBeLessThanOrEqual(KILL_AFTER + 1_000);
-      else expect(graceAt(age)).toBe(0);
+    for (let age = 0; age <= LEASE_KILL_AFTER_MS + 2_000; age += 100) {
+      const stoppedAt =
+        Math.max(age, LEASE_STOP_AFTER_MS) + stopGraceSeconds(Math.max(age, LEASE_STOP_AFTER_MS)) * 1000;
+      if (age <= LEASE_KILL_AFTER_MS) expect(stoppedAt).toBeLessThanOrEqual(LEASE_KILL_AFTER_MS + 1_000);
+      else expect(stopGraceSeconds(age)).toBe(0);
     }
-    expect(KILL_AFTER + 1_000).toBeLessThan(SHORTEST_AFTER);
+    expect(LEASE_KILL_AFTER_MS + 1_000).toBeLessThan(MIN_FAILOVER_DELAY_MS);
   });
 });

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { STOP_DEADLINE } from '../../../src/lease/bounds.ts';
-import { createKeeper, type Keeper, type LastLease } from '../../../src/lease/keeper.ts';
+import { LEASE_STOP_TIMEOUT_MS } from '../../../src/lease/bounds.ts';
+import { createLeaseKeeper, type LeaseKeeper, type StoredLease } from '../../../src/lease/keeper.ts';
 import { formatLease, type Lease, parseLease } from '../../../src/lease/value.ts';
 import { createVirtualConsul, type VirtualConsul } from '../../support/virtual-consul.ts';
 import { createVirtualTime, type VirtualTime } from '../../support/virtual-time.ts';
@@ -13,7 +13,7 @@ let isPartitioned: boolean;
 /** The apps that run on this node. `actions` lists each start and stop with its time in seconds. */
 let running: Set<string>;
 let actions: string[];
-let stored: LastLease | null;
+let stored: StoredLease | null;
 /** The number of peer starts. Each start ends the previous incarnation. */
 let incarnations: number;
 /**
@@ -37,11 +37,11 @@ beforeEach(() => {
 const seconds = () => Math.floor(time.now() / 1000);
 
 /** Starts a new incarnation of the peer. */
-function startPeer(apps: readonly string[] | undefined, boot = 'boot 1'): Keeper {
+function startPeer(apps: readonly string[] | undefined, boot = 'boot 1'): LeaseKeeper {
   incarnations += 1;
   const ownIncarnation = incarnations;
   const isDead = () => ownIncarnation !== incarnations;
-  const keeper = createKeeper({
+  const keeper = createLeaseKeeper({
     node: 'node1',
     kv: consul.from(() => isPartitioned || isDead()),
     boot,
@@ -65,7 +65,7 @@ function startPeer(apps: readonly string[] | undefined, boot = 'boot 1'): Keeper
           exiting.add(name);
           time.at(time.now() + (slow.get(name) ?? 0), () => exiting.delete(name) && running.delete(name));
         }
-      if (failed.length > 0) await time.sleep(STOP_DEADLINE, new AbortController().signal);
+      if (failed.length > 0) await time.sleep(LEASE_STOP_TIMEOUT_MS, new AbortController().signal);
       return { ran, failed };
     },
   });
@@ -146,7 +146,7 @@ describe('while Consul is unreachable', () => {
     startPeer(['a']);
     await time.runTo(10_000);
     isPartitioned = true;
-    slow.set('a', STOP_DEADLINE + 500);
+    slow.set('a', LEASE_STOP_TIMEOUT_MS + 500);
     while (actions.length === 0) await time.runTo(time.now() + 100);
     isPartitioned = false;
     await time.runTo(30_000);

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { createSigns, type Signs } from '../../../src/lease/signs.ts';
+import { createLeaseObserver, type LeaseObserver } from '../../../src/lease/signs.ts';
 import { formatLease, type Lease, parseLease } from '../../../src/lease/value.ts';
 
 const lease: Lease = { incarnation: 'a', counter: 1, apps: ['app'], guarded: true };
@@ -8,10 +8,10 @@ const entries = (more: Partial<Lease> = {}) => [
 ];
 
 let now = 0;
-let observer: Signs;
+let observer: LeaseObserver;
 beforeEach(() => {
   now = 1_000;
-  observer = createSigns(() => now);
+  observer = createLeaseObserver(() => now);
 });
 
 describe('an observed lease', () => {

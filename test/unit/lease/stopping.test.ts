@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import type { Container } from '../../../src/docker/engine.ts';
-import { createEnforcer } from '../../../src/lease/keeper.ts';
-import { stoppingBy } from '../../../src/lease/stopping.ts';
+import { createLeaseEnforcer } from '../../../src/lease/keeper.ts';
+import { createAppStopper } from '../../../src/lease/stopping.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 
 /** Returns an app stopper on a fake Docker engine that has these containers, by project. */
 function stopperWith(states: Record<string, Record<string, Container['state']>>, failing: string[] = []) {
   const stopped: string[] = [];
   const errors: string[] = [];
-  const stop = stoppingBy(
+  const stop = createAppStopper(
     {
       containers: async ({ project = '' } = {}) => {
         if (failing.includes(project)) throw new CoveyError('unavailable', 'Docker does not answer');
@@ -60,7 +60,7 @@ it('a restart is aborted if the lease is lost again, and is retried later', asyn
     isRunning = false;
     return { ran, failed: [] };
   };
-  const enforcer = createEnforcer(stop, { error: () => undefined });
+  const enforcer = createLeaseEnforcer(stop, { error: () => undefined });
   expect(await enforcer.stopAll(['a'], 5_000)).toBe(false);
   expect(await enforcer.stopAll(['a'], 5_200)).toBe(true);
   const { signal } = new AbortController();

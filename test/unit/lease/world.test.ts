@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { seeded } from '../../support/gossip-simulation.ts';
-import { type Mishap, simulateTakeover } from '../../support/takeover-world.ts';
+import { seededRandom } from '../../support/gossip-simulation.ts';
+import { type SimulatedFault, simulateTakeover } from '../../support/takeover-world.ts';
 
 const RUNS = Number(process.env.COVEY_TAKEOVER_RUNS ?? 500);
 
@@ -10,10 +10,10 @@ const seeds = (count: number) => Array.from({ length: count }, (_, index) => ind
  * Returns random faults, which may overlap. A dead peer restarts within two seconds, as under
  * Docker.
  */
-function randomFaults(seed: number): Mishap[] {
-  const random = seeded(seed * 7919);
+function randomFaults(seed: number): SimulatedFault[] {
+  const random = seededRandom(seed * 7919);
   const between = (min: number, max: number) => min + random() * (max - min);
-  const kinds: readonly Mishap['kind'][] = ['partition', 'machine', 'peer', 'consul', 'stop'];
+  const kinds: readonly SimulatedFault['kind'][] = ['partition', 'machine', 'peer', 'consul', 'stop'];
   return Array.from({ length: 1 + Math.floor(random() * 5) }, () => {
     const kind = kinds[Math.floor(random() * kinds.length)] ?? 'partition';
     const node = random() < 0.75 || kind === 'machine' ? 'node1' : 'node2';
@@ -26,8 +26,8 @@ function randomFaults(seed: number): Mishap[] {
  * Returns a scenario in which the peer restarts twice and its node is then cut off. Before, during
  * or after that, Consul is restored to a backup from the first or second incarnation.
  */
-function restoreScenario(seed: number): Mishap[] {
-  const random = seeded(seed * 7919);
+function restoreScenario(seed: number): SimulatedFault[] {
+  const random = seededRandom(seed * 7919);
   const between = (min: number, max: number) => min + random() * (max - min);
   const cutOffAt = between(26_000, 45_000);
   const restoredAt = between(cutOffAt - 6_000, cutOffAt + 25_000);
@@ -40,7 +40,11 @@ function restoreScenario(seed: number): Mishap[] {
   ];
 }
 
-const faultAt = (kind: Mishap['kind'], at: number, more: Partial<Mishap> = {}): Mishap => ({
+const faultAt = (
+  kind: SimulatedFault['kind'],
+  at: number,
+  more: Partial<SimulatedFault> = {},
+): SimulatedFault => ({
   kind,
   node: 'node1',
   at,
@@ -77,7 +81,7 @@ describe('two nodes never run the app at the same time', () => {
 });
 
 describe('the slave', () => {
-  it.each<[string, Mishap['kind']]>([
+  it.each<[string, SimulatedFault['kind']]>([
     ['whose machine dies', 'machine'],
     ['that is cut off from the network', 'partition'],
   ])('runs the app within 20 s of the loss of a master %s', async (_label, kind) => {
@@ -91,7 +95,7 @@ describe('the slave', () => {
     }
   });
 
-  it.each<[string, Mishap[]]>([
+  it.each<[string, SimulatedFault[]]>([
     ['that loses only its peer', [faultAt('peer', 20_000)]],
     ['that loses only its connection to Consul', [faultAt('consul', 20_000)]],
     [

@@ -1,13 +1,13 @@
 import { execFileSync } from 'node:child_process';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { quoted } from '../../../src/lib/command.ts';
+import { shellQuote } from '../../../src/lib/command.ts';
 
 test('a shell reads any quoted string as exactly that one word', () => {
   const characters = fc.constantFrom(...'ab \'"$`\\;&|<>*?~#!()[]{}\n\t=-äö');
   fc.assert(
     fc.property(fc.string({ unit: characters, maxLength: 12 }), (word) => {
-      const script = `printf '%s.' ${quoted(word)}`;
+      const script = `printf '%s.' ${shellQuote(word)}`;
       expect(execFileSync('sh', ['-c', script], { encoding: 'utf8' })).toBe(`${word}.`);
     }),
     { numRuns: 60 },

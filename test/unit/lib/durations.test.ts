@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import {
   formatAge,
   formatDuration,
-  formatTook,
+  formatElapsed,
   parseInterval,
   parseRetention,
 } from '../../../src/lib/durations.ts';
@@ -86,5 +86,5 @@ it.each([
   [2 * HOUR + 5 * MINUTE + 1, '2 h 5 min'],
   [HOUR, '1 h'],
 ])('formats an elapsed time of %s ms as %s', (span, text) => {
-  expect(formatTook(span)).toBe(text);
+  expect(formatElapsed(span)).toBe(text);
 });

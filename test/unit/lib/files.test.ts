@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { readIfThere, writeIfChanged, writeNew } from '../../../src/lib/files.ts';
+import { readIfExists, writeIfChanged, writeNewFile } from '../../../src/lib/files.ts';
 
 let directory: string;
 beforeEach(async () => {
@@ -13,7 +13,7 @@ afterEach(() => rm(directory, { recursive: true }));
 const pathOf = (name: string) => join(directory, name);
 
 it('a failed read names the file', async () => {
-  await expect(readIfThere(directory)).rejects.toMatchObject({
+  await expect(readIfExists(directory)).rejects.toMatchObject({
     code: 'failed',
     message: expect.stringContaining(`Cannot read ${directory}: Error: EISDIR`),
   });
@@ -31,7 +31,9 @@ it('a failed write names the file and leaves nothing behind', async () => {
 
 it('writeNewFile leaves no temporary file if the target cannot be replaced', async () => {
   await mkdir(pathOf('folder'));
-  await expect(writeNew(pathOf('folder'), 'text', { mode: 0o600, overwrite: true })).rejects.toMatchObject({
+  await expect(
+    writeNewFile(pathOf('folder'), 'text', { mode: 0o600, overwrite: true }),
+  ).rejects.toMatchObject({
     code: 'failed',
     message: expect.stringContaining(`Cannot write ${pathOf('folder')}`),
   });
@@ -40,11 +42,11 @@ it('writeNewFile leaves no temporary file if the target cannot be replaced', asy
 
 it('writeNewFile replaces an existing file only if overwrite is set', async () => {
   await writeFile(pathOf('file'), 'old');
-  await expect(writeNew(pathOf('file'), 'new', { mode: 0o600, overwrite: false })).rejects.toMatchObject({
+  await expect(writeNewFile(pathOf('file'), 'new', { mode: 0o600, overwrite: false })).rejects.toMatchObject({
     code: 'conflict',
     message: `${pathOf('file')} already exists.`,
     hint: 'Use `--force` to overwrite it.',
   });
-  await writeNew(pathOf('file'), 'new', { mode: 0o600, overwrite: true });
-  expect(await readIfThere(pathOf('file'))).toBe('new');
+  await writeNewFile(pathOf('file'), 'new', { mode: 0o600, overwrite: true });
+  expect(await readIfExists(pathOf('file'))).toBe('new');
 });

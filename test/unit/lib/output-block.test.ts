@@ -9,7 +9,7 @@ import {
   withOutput,
   withoutOutput,
 } from '../../../src/lib/output-block.ts';
-import { toStatus } from '../../../src/rpc/status.ts';
+import { toGrpcStatus } from '../../../src/rpc/status.ts';
 
 const CAUSE = 'web exited with 3.';
 const UNDONE = 'Everything is as it was.';
@@ -77,7 +77,7 @@ it('shortenOutput meets every limit that the sentences allow', () => {
 });
 
 it('a gRPC status keeps the end of a long output and the sentences after it', () => {
-  const { details } = toStatus(new Error(failure(`${'noise\n'.repeat(2_000)}no such table`)));
+  const { details } = toGrpcStatus(new Error(failure(`${'noise\n'.repeat(2_000)}no such table`)));
   expect(details.length).toBeLessThanOrEqual(4_000);
   expect(details).toMatch(/^web exited with 3\.\n {4}….*\n {4}no such table\nEverything is as it was\.$/s);
 });

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { mayBeLost, openStateFile } from '../../../src/lib/state-file.ts';
+import { logStateLoss, openStateFile } from '../../../src/lib/state-file.ts';
 
 const schema = z.record(z.string(), z.number());
 
@@ -18,7 +18,10 @@ let logged: string[];
 beforeEach(() => {
   logged = [];
 });
-const lossHandler = mayBeLost({ error: (message: string) => logged.push(message) }, 'all is done once more');
+const lossHandler = logStateLoss(
+  { error: (message: string) => logged.push(message) },
+  'all is done once more',
+);
 const open = (path: string, sync = false) =>
   openStateFile(path, { schema, empty: {}, loss: lossHandler, sync });
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { createMetrics } from '../../../src/monitoring/metrics.ts';
-import type { Picture } from '../../../src/monitoring/node.ts';
-import { empty, well } from './pictures.ts';
+import type { ScrapeState } from '../../../src/monitoring/node.ts';
+import { emptyState, populatedState } from './pictures.ts';
 
 /** Returns the samples whose names have this prefix, in the Prometheus text format. */
 async function scrape(metrics: ReturnType<typeof createMetrics>, prefix: string): Promise<string[]> {
@@ -9,7 +9,7 @@ async function scrape(metrics: ReturnType<typeof createMetrics>, prefix: string)
   return text.split('\n').filter((line) => line.startsWith(prefix));
 }
 
-const metricsFor = (readState: () => Picture) => createMetrics('1.2.3', readState);
+const metricsFor = (readState: () => ScrapeState) => createMetrics('1.2.3', readState);
 
 describe('the node gauges', () => {
   it.each([
@@ -56,29 +56,32 @@ describe('the node gauges', () => {
   ])('export %s', async (name, values) => {
     expect(
       await scrape(
-        metricsFor(() => well),
+        metricsFor(() => populatedState),
         name,
       ),
     ).toEqual(values.map((value) => `${name}${value}`));
   });
 
   it('are absent before the node has published any facts, and after the facts are gone', async () => {
-    let state = empty;
+    let state = emptyState;
     const metrics = metricsFor(() => state);
     const names = ['covey_served', 'covey_load1', 'covey_quarantined', 'covey_certificate', 'covey_records'];
     const all = async () => (await Promise.all(names.map((name) => scrape(metrics, name)))).flat();
     expect(await all()).toEqual([]);
-    state = well;
+    state = populatedState;
     expect(await all()).toHaveLength(5);
-    state = empty;
+    state = emptyState;
     expect(await all()).toEqual([]);
   });
 
   it('report no replication lag for a volume that was never replicated or is not replicated', async () => {
-    const [volume] = well.facts.volumes;
+    const [volume] = populatedState.facts.volumes;
     if (!volume) return expect.unreachable();
     for (const overrides of [{ replicatedAt: 0 }, { replicatedTo: '' }, { intervalMs: 0 }]) {
-      const state = { ...well, told: { ...well.facts, volumes: [{ ...volume, ...overrides }] } };
+      const state = {
+        ...populatedState,
+        told: { ...populatedState.facts, volumes: [{ ...volume, ...overrides }] },
+      };
       expect(
         await scrape(
           metricsFor(() => state),
@@ -90,7 +93,7 @@ describe('the node gauges', () => {
 });
 
 it('operations are counted and timed by kind and outcome', async () => {
-  const metrics = metricsFor(() => empty);
+  const metrics = metricsFor(() => emptyState);
   const operation = { app: 'shop', requestId: 'r1', by: 'alice' };
   expect(await scrape(metrics, 'covey_operations_total{kind="move",outcome="failed"}')).toEqual([
     'covey_operations_total{kind="move",outcome="failed"} 0',
@@ -108,7 +111,7 @@ it('operations are counted and timed by kind and outcome', async () => {
 });
 
 it('gossip rounds, exchanges and messages are counted', async () => {
-  const { gossip, ...metrics } = metricsFor(() => empty);
+  const { gossip, ...metrics } = metricsFor(() => emptyState);
   gossip.conversations([]);
   gossip.conversations([{ node: 'node2' }, { node: 'node3', error: new Error('refused') }]);
   gossip.heard({ kind: 'news' });
@@ -125,7 +128,7 @@ it('gossip rounds, exchanges and messages are counted', async () => {
 it('the Node.js process metrics are exported, including the event loop lag', async () => {
   expect(
     await scrape(
-      metricsFor(() => empty),
+      metricsFor(() => emptyState),
       'nodejs_eventloop_lag_p99_seconds',
     ),
   ).toHaveLength(1);

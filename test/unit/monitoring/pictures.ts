@@ -1,7 +1,7 @@
-import { unknown } from '../../../src/gossip/node-state.ts';
-import type { Picture } from '../../../src/monitoring/node.ts';
-import { checksOf } from '../../../src/monitoring/server.ts';
-import { toldBy } from '../../../src/observed/told.ts';
+import { emptyStamp } from '../../../src/gossip/node-state.ts';
+import type { ScrapeState } from '../../../src/monitoring/node.ts';
+import { evaluateReadiness } from '../../../src/monitoring/server.ts';
+import { publishedFactsOf } from '../../../src/observed/told.ts';
 
 const NOW = 1_700_000_000_000;
 
@@ -17,7 +17,7 @@ const web = {
 };
 
 /** The state of a running node, with a sample for each gauge. */
-export const well: Picture = {
+export const populatedState: ScrapeState = {
   now: NOW,
   facts: {
     peer: { version: '1.0.0', address: '10.0.0.1' },
@@ -92,7 +92,7 @@ export const well: Picture = {
   newestRecord: 8,
   behindSince: NOW - 2_500,
   certificateExpiresAt: NOW + 1_000,
-  checks: checksOf({
+  checks: evaluateReadiness({
     now: NOW,
     isServing: true,
     hasRecords: true,
@@ -103,9 +103,9 @@ export const well: Picture = {
 };
 
 /** The state of a node that has just started. */
-export const empty: Picture = {
+export const emptyState: ScrapeState = {
   now: NOW,
-  facts: toldBy({ stamp: unknown('n1'), entries: [] }),
+  facts: publishedFactsOf({ stamp: emptyStamp('n1'), entries: [] }),
   services: [],
   verifications: [],
   backups: [],
@@ -118,5 +118,5 @@ export const empty: Picture = {
   newestRecord: undefined,
   behindSince: undefined,
   certificateExpiresAt: undefined,
-  checks: well.checks,
+  checks: populatedState.checks,
 };

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { type Condition, checksOf, isReady } from '../../../src/monitoring/server.ts';
+import { evaluateReadiness, isPeerReady, type ReadinessInput } from '../../../src/monitoring/server.ts';
 
 const NOW = 1_000_000;
-const good: Condition = {
+const good: ReadinessInput = {
   now: NOW,
   isServing: true,
   hasRecords: true,
@@ -11,7 +11,7 @@ const good: Condition = {
   isConsulReachable: true,
 };
 
-it.each<[string, Partial<Condition>, boolean, string | undefined]>([
+it.each<[string, Partial<ReadinessInput>, boolean, string | undefined]>([
   ['is ready if all checks pass', {}, true, undefined],
   ['is not ready if the gRPC server is not serving', { isServing: false }, false, 'grpc'],
   ['is not ready before the records are loaded', { hasRecords: false }, false, 'records'],
@@ -20,14 +20,14 @@ it.each<[string, Partial<Condition>, boolean, string | undefined]>([
   ['is not ready if the proxies are 30 s behind', { behindSince: NOW - 30_000 }, false, 'proxies'],
   ['is ready if Consul is unreachable', { isConsulReachable: false }, true, 'consul'],
 ])('a peer %s', (_name, overrides, ready, failing) => {
-  const checks = checksOf({ ...good, ...overrides });
-  expect(isReady(checks)).toBe(ready);
+  const checks = evaluateReadiness({ ...good, ...overrides });
+  expect(isPeerReady(checks)).toBe(ready);
   const failed = Object.entries(checks).filter(([, { ok }]) => !ok);
   expect(failed.map(([name]) => name)).toEqual(failing === undefined ? [] : [failing]);
 });
 
 it('the proxies check reports how long the proxies have been behind', () => {
-  const { proxies } = checksOf({ ...good, behindSince: NOW - 61_000 });
+  const { proxies } = evaluateReadiness({ ...good, behindSince: NOW - 61_000 });
   expect(proxies).toEqual({
     ok: false,
     says: 'The proxies have been behind the app records for 61 s. Run `covey doctor`.',

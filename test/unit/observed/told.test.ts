@@ -1,20 +1,22 @@
 import { expect, it } from 'vitest';
-import type { Entry, NodeState } from '../../../src/gossip/node-state.ts';
-import { createTeller, toldBy } from '../../../src/observed/told.ts';
+import type { GossipEntry, NodeState } from '../../../src/gossip/node-state.ts';
+import { createFactPublisher, publishedFactsOf } from '../../../src/observed/told.ts';
 
 const stateOf = (entries: Record<string, string | undefined>): NodeState => ({
   stamp: { node: 'node1', incarnation: 1, version: 9, floor: 0, goneAt: 0 },
-  entries: Object.entries(entries).map(([key, value], index): Entry => ({ key, value, version: index + 1 })),
+  entries: Object.entries(entries).map(
+    ([key, value], index): GossipEntry => ({ key, value, version: index + 1 }),
+  ),
 });
 
 function makePublisher() {
   const entries: Record<string, string | undefined> = {};
   let writes = 0;
-  const { publish: tell } = createTeller((key, value) => {
+  const { publish: tell } = createFactPublisher((key, value) => {
     writes++;
     entries[key] = value;
   });
-  return { tell, read: () => toldBy(stateOf(entries)), writes: () => writes };
+  return { tell, read: () => publishedFactsOf(stateOf(entries)), writes: () => writes };
 }
 
 const container = (name: string, state = 'running') => ({
@@ -92,7 +94,7 @@ it('truncates long texts and lists, so that an entry stays within its limit', ()
 });
 
 it('skips facts from another version that it cannot parse', () => {
-  const facts = toldBy(
+  const facts = publishedFactsOf(
     stateOf({
       // Flags that an older version omits default to false.
       'container/a': JSON.stringify({
@@ -114,5 +116,5 @@ it('skips facts from another version that it cannot parse', () => {
 
 it('parses each state only once', () => {
   const state = stateOf({ serving: JSON.stringify({ generation: 7 }) });
-  expect(toldBy(state)).toBe(toldBy(state));
+  expect(publishedFactsOf(state)).toBe(publishedFactsOf(state));
 });

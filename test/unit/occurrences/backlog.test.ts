@@ -1,16 +1,21 @@
 import { describe, expect, it } from 'vitest';
-import { createBacklog } from '../../../src/occurrences/backlog.ts';
-import { isWanted, type Kind, type Occurrence, readKinds } from '../../../src/occurrences/occurrence.ts';
+import { createEventBacklog } from '../../../src/occurrences/backlog.ts';
+import {
+  type ClusterEvent,
+  type ClusterEventKind,
+  matchesEventFilter,
+  parseEventKinds,
+} from '../../../src/occurrences/occurrence.ts';
 import { APP, NOW } from './pictures.ts';
 
 const event = (text: string, more: object = {}) =>
-  ({ kind: 'app.gone', at: NOW, app: APP, text, details: {}, ...more }) as Occurrence;
-const texts = async (items: AsyncIterable<Occurrence>) => {
+  ({ kind: 'app.gone', at: NOW, app: APP, text, details: {}, ...more }) as ClusterEvent;
+const texts = async (items: AsyncIterable<ClusterEvent>) => {
   const found: string[] = [];
   for await (const { text } of items) found.push(text);
   return found;
 };
-const create = (maxSize = 3) => createBacklog({ maxSize, now: () => NOW });
+const create = (maxSize = 3) => createEventBacklog({ maxSize, now: () => NOW });
 
 describe('the event backlog', () => {
   it('yields events in order as they arrive, and ignores those pushed after the end', async () => {
@@ -49,11 +54,11 @@ describe('the event backlog', () => {
 });
 
 describe('the event filter', () => {
-  const kinds = (...names: string[]) => readKinds(names);
+  const kinds = (...names: string[]) => parseEventKinds(names);
   const lost = event('', { kind: 'node.lost', app: undefined, node: 'node3' });
   const died = event('', { kind: 'container.died', node: 'node3' });
 
-  it.each<[string, { app?: string; node?: string; kinds?: Set<Kind> }, boolean, boolean]>([
+  it.each<[string, { app?: string; node?: string; kinds?: Set<ClusterEventKind> }, boolean, boolean]>([
     ['no condition', {}, true, true],
     ['an app', { app: APP }, false, true],
     ['another app', { app: 'other' }, false, false],
@@ -63,9 +68,9 @@ describe('the event filter', () => {
     ['a prefix and a kind', { kinds: kinds('container', 'app.gone') }, false, true],
     ['an app and a prefix', { app: APP, kinds: kinds('node') }, false, false],
   ])('selects the matching events and all watch events for %s', (_, conditions, isLost, isDied) => {
-    const filter = { app: '', node: '', kinds: new Set<Kind>(), ...conditions };
-    expect([isWanted(filter, lost), isWanted(filter, died)]).toEqual([isLost, isDied]);
-    expect(isWanted(filter, event('', { kind: 'watch.missed' }))).toBe(true);
+    const filter = { app: '', node: '', kinds: new Set<ClusterEventKind>(), ...conditions };
+    expect([matchesEventFilter(filter, lost), matchesEventFilter(filter, died)]).toEqual([isLost, isDied]);
+    expect(matchesEventFilter(filter, event('', { kind: 'watch.missed' }))).toBe(true);
   });
 
   it('rejects an unknown kind', () => {

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { ContainerStatus } from '../../../src/generated/covey/v1/ContainerStatus.ts';
-import { diff } from '../../../src/occurrences/diff.ts';
-import { carriedOver } from '../../../src/occurrences/seen.ts';
-import { APP, container, node, picture } from './pictures.ts';
+import { diffObservations } from '../../../src/occurrences/diff.ts';
+import { fillFromPrevious } from '../../../src/occurrences/seen.ts';
+import { APP, container, node, observation } from './pictures.ts';
 
 const on2 = (...containers: ContainerStatus[]) =>
-  picture({ nodes: [node('node1'), node('node2', { containers })] });
+  observation({ nodes: [node('node1'), node('node2', { containers })] });
 const kinds = (before: ContainerStatus[], after: ContainerStatus[]) =>
-  diff(on2(...before), on2(...after)).map(({ kind }) => kind);
+  diffObservations(on2(...before), on2(...after)).map(({ kind }) => kind);
 
 describe('container events', () => {
   it.each<[string, ContainerStatus[], ContainerStatus[], string[]]>([
@@ -82,7 +82,7 @@ describe('container events', () => {
   });
 
   it('name the app, node, container and service', () => {
-    expect(diff(on2(container()), on2(container({ state: 'exited' })))).toMatchObject([
+    expect(diffObservations(on2(container()), on2(container({ state: 'exited' })))).toMatchObject([
       {
         kind: 'container.died',
         app: APP,
@@ -96,19 +96,19 @@ describe('container events', () => {
 
 describe('a restarted peer', () => {
   const before = on2(container());
-  const unreported = picture({
+  const unreported = observation({
     nodes: [node('node1'), node('node2', { generation: undefined, reachable: false, version: '' })],
   });
 
   it('causes no events, and its first report is compared with the state before the restart', () => {
-    const between = carriedOver(before, unreported);
-    expect(diff(before, between)).toEqual([]);
-    expect(diff(between, before)).toEqual([]);
-    expect(diff(between, on2()).map(({ kind }) => kind)).toEqual(['container.died']);
+    const between = fillFromPrevious(before, unreported);
+    expect(diffObservations(before, between)).toEqual([]);
+    expect(diffObservations(between, before)).toEqual([]);
+    expect(diffObservations(between, on2()).map(({ kind }) => kind)).toEqual(['container.died']);
   });
 
   it('causes no events with its first report if its earlier state is unknown', () => {
-    expect(diff(unreported, before)).toEqual([]);
-    expect(diff(picture({ nodes: [node('node1')] }), before)).toEqual([]);
+    expect(diffObservations(unreported, before)).toEqual([]);
+    expect(diffObservations(observation({ nodes: [node('node1')] }), before)).toEqual([]);
   });
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { diff } from '../../../src/occurrences/diff.ts';
-import { isSender } from '../../../src/occurrences/seen.ts';
-import { happens, member, NOW, node, picture, reachOf } from './pictures.ts';
+import { diffObservations } from '../../../src/occurrences/diff.ts';
+import { isWebhookSender } from '../../../src/occurrences/seen.ts';
+import { eventsBetween, member, NOW, node, observation, reachOf } from './pictures.ts';
 
 const [node1, node2, node3] = [node('node1'), node('node2'), node('node3')];
 const unreachable = (more = {}) => node('node3', { reachable: false, error: 'no answer', ...more });
@@ -23,11 +23,14 @@ describe('membership events', () => {
     ['a node that Consul no longer lists', all, all.slice(0, 2), ['node.left node3']],
     ['nothing if the previous members are unknown', undefined, all, []],
   ])('report %s', (_, before, after, expected) => {
-    expect(happens({ members: before }, { members: after })).toEqual(expected);
+    expect(eventsBetween({ members: before }, { members: after })).toEqual(expected);
   });
 
   it('include the address of a node that joined', () => {
-    const [joined] = diff(picture({ members: all.slice(0, 2) }), picture({ members: all }));
+    const [joined] = diffObservations(
+      observation({ members: all.slice(0, 2) }),
+      observation({ members: all }),
+    );
     expect(joined).toEqual({
       kind: 'node.joined',
       at: NOW,
@@ -84,51 +87,51 @@ describe('a node', () => {
     ],
     ['not lost if no node has tried to contact it yet', { nodes: [alone, unreachable()] }, []],
   ])('is %s', (_, after, expected) => {
-    expect(happens({}, after)).toEqual(expected);
+    expect(eventsBetween({}, after)).toEqual(expected);
   });
 
   it.each([
     ['Consul no longer reports it as failed', { members: failed }],
     ['its peer is reachable again', { nodes: unreached }],
   ])('is back once %s', (_, before) => {
-    expect(happens(before, {})).toEqual(['node.back node3']);
-    expect(happens(before, before)).toEqual([]);
+    expect(eventsBetween(before, {})).toEqual(['node.back node3']);
+    expect(eventsBetween(before, before)).toEqual([]);
   });
 
   it('is lost only after every peer has failed to reach it for 5 s without interruption', () => {
     const since = (one: number, other: number) => ({
       nodes: [node('node1', without3(one)), node('node2', without3(other)), unreachable()],
     });
-    expect(happens({}, since(4_900, 4_900))).toEqual([]);
-    expect(happens(since(4_900, 4_900), since(5_000, 5_000))).toEqual(['node.lost node3']);
+    expect(eventsBetween({}, since(4_900, 4_900))).toEqual([]);
+    expect(eventsBetween(since(4_900, 4_900), since(5_000, 5_000))).toEqual(['node.lost node3']);
     // node2 reached it in between.
-    expect(happens(since(8_000, 8_000), since(9_000, 500))).toEqual(['node.back node3']);
-    expect(happens({}, since(9_000, 500))).toEqual([]);
+    expect(eventsBetween(since(8_000, 8_000), since(9_000, 500))).toEqual(['node.back node3']);
+    expect(eventsBetween({}, since(9_000, 500))).toEqual([]);
   });
 
   it('is lost even if the clock of one reporting node is far ahead', () => {
     const nodes = [node('node1', without3()), node('node2', without3(-3_600_000)), unreachable()];
-    expect(happens({}, { nodes })).toEqual(['node.lost node3']);
+    expect(eventsBetween({}, { nodes })).toEqual(['node.lost node3']);
   });
 
   it('does not flap between lost and back if it responds only intermittently while booting', () => {
     const failing = (span: number) => ({ at: NOW + span, nodes: unreachedSince(NOW) });
     const responding = { at: NOW + 4_000 };
-    expect(happens({}, failing(2_000))).toEqual([]);
-    expect(happens(failing(4_000), responding)).toEqual([]);
-    expect(happens(responding, { at: NOW + 8_000, nodes: unreachedSince(NOW + 6_000) })).toEqual([]);
+    expect(eventsBetween({}, failing(2_000))).toEqual([]);
+    expect(eventsBetween(failing(4_000), responding)).toEqual([]);
+    expect(eventsBetween(responding, { at: NOW + 8_000, nodes: unreachedSince(NOW + 6_000) })).toEqual([]);
     // After Consul stops reporting the failure, the node is back only once its peer is reachable.
-    expect(happens({ members: failed }, failing(6_000))).toEqual([]);
-    expect(happens(failing(6_000), { at: NOW + 7_000 })).toEqual(['node.back node3']);
+    expect(eventsBetween({ members: failed }, failing(6_000))).toEqual([]);
+    expect(eventsBetween(failing(6_000), { at: NOW + 7_000 })).toEqual(['node.back node3']);
   });
 
   it('is not reported as lost again when Consul detects the failure later', () => {
-    expect(happens({ nodes: unreached }, { nodes: unreached, members: failed })).toEqual([]);
+    expect(eventsBetween({ nodes: unreached }, { nodes: unreached, members: failed })).toEqual([]);
   });
 
   it('is reported as lost with the cause, either Consul or the peers', () => {
-    const [byConsul] = diff(picture(), picture({ members: failed }));
-    const [byPeers] = diff(picture(), picture({ nodes: unreached }));
+    const [byConsul] = diffObservations(observation(), observation({ members: failed }));
+    const [byPeers] = diffObservations(observation(), observation({ nodes: unreached }));
     expect([byConsul?.details, byPeers?.details]).toEqual([{ cause: 'consul' }, { cause: 'peer' }]);
     expect(byPeers?.text).toBe('node3 is lost: no node can reach its peer.');
   });
@@ -138,14 +141,14 @@ describe('a node', () => {
       node('node1', { reach: reachOf({ node2: 6_000, node3: 6_000 }) }),
       ...['node2', 'node3'].map((name) => node(name, { reachable: false })),
     ];
-    expect(happens({}, { nodes })).toEqual(['node.lost node2', 'node.lost node3']);
+    expect(eventsBetween({}, { nodes })).toEqual(['node.lost node2', 'node.lost node3']);
   });
 
   it('is reported if its version changes, but not for its first version', () => {
-    expect(happens({}, { nodes: [node1, node2, node('node3', { version: '1.1.0' })] })).toEqual([
+    expect(eventsBetween({}, { nodes: [node1, node2, node('node3', { version: '1.1.0' })] })).toEqual([
       'node.version node3',
     ]);
-    expect(happens({ nodes: [node1, node2, node('node3', { version: '' })] }, {})).toEqual([]);
+    expect(eventsBetween({ nodes: [node1, node2, node('node3', { version: '' })] }, {})).toEqual([]);
   });
 });
 
@@ -153,17 +156,17 @@ describe('a broken connection between two nodes', () => {
   const cut = (span: number) => ({ nodes: [node1, node('node2', without3(span)), node3] });
 
   it('is reported once, after 15 s', () => {
-    expect(happens({}, cut(14_000))).toEqual([]);
-    expect(happens(cut(14_000), cut(16_000))).toEqual(['reach.lost node2']);
-    expect(happens(cut(16_000), cut(20_000))).toEqual([]);
-    expect(happens(cut(20_000), {})).toEqual(['reach.back node2']);
-    expect(happens(cut(14_000), {})).toEqual([]);
+    expect(eventsBetween({}, cut(14_000))).toEqual([]);
+    expect(eventsBetween(cut(14_000), cut(16_000))).toEqual(['reach.lost node2']);
+    expect(eventsBetween(cut(16_000), cut(20_000))).toEqual([]);
+    expect(eventsBetween(cut(20_000), {})).toEqual(['reach.back node2']);
+    expect(eventsBetween(cut(14_000), {})).toEqual([]);
   });
 
   it('is not reported if the target node is lost', () => {
     const nodes = [node('node1', without3(60_000)), node('node2', without3(60_000)), unreachable()];
-    expect(happens({}, { nodes })).toEqual(['node.lost node3']);
-    expect(happens({ nodes }, {})).toEqual(['node.back node3']);
+    expect(eventsBetween({}, { nodes })).toEqual(['node.lost node3']);
+    expect(eventsBetween({ nodes }, {})).toEqual(['node.back node3']);
   });
 });
 
@@ -176,11 +179,11 @@ describe('the webhook sender', () => {
       ...['node2', 'node3'].map((name) => node(name, { reach: reachOf({ node1: 100 }) })),
     ],
   };
-  const senders = (event: Parameters<typeof isSender>[1], more = {}) =>
-    ['node1', 'node2', 'node3'].filter((self) => isSender(picture({ self, ...more }), event));
+  const senders = (event: Parameters<typeof isWebhookSender>[1], more = {}) =>
+    ['node1', 'node2', 'node3'].filter((self) => isWebhookSender(observation({ self, ...more }), event));
   const eventOf = (kind: string, nodeName?: string) =>
     ({ kind, at: NOW, text: '', details: {}, ...(nodeName && { node: nodeName }) }) as Parameters<
-      typeof isSender
+      typeof isWebhookSender
     >[1];
 
   it.each([

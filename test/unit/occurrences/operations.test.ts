@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { formatOperations, type PastOperation } from '../../../src/app/history.ts';
 import { JOURNAL_PREFIX, OPERATIONS_PREFIX } from '../../../src/app/keys.ts';
-import { beginnings, endings } from '../../../src/occurrences/operations.ts';
+import { diffFinishedOperations, diffStartedOperations } from '../../../src/occurrences/operations.ts';
 import { APP, NOW } from './pictures.ts';
 
 const draft = { operation: 'deploy', by: 'alice', begun: NOW - 9_000 };
@@ -36,7 +36,7 @@ const history = (...operations: PastOperation[]) => ({
 describe('operation.started', () => {
   it('is reported for a new journal, with the name of the requested operation', () => {
     const rollback = journal({ draft: { ...draft, operation: 'rollback' } });
-    expect(beginnings([], [rollback], NOW)).toEqual([
+    expect(diffStartedOperations([], [rollback], NOW)).toEqual([
       {
         kind: 'operation.started',
         at: NOW - 9_000,
@@ -62,13 +62,13 @@ describe('operation.started', () => {
       0,
     ],
   ])('%s', (_, before, after, count) => {
-    expect(beginnings(before, after, NOW)).toHaveLength(count);
+    expect(diffStartedOperations(before, after, NOW)).toHaveLength(count);
   });
 });
 
 describe('the operation history', () => {
   const eventsOf = (before: PastOperation[], after: PastOperation[]) =>
-    endings(before.length > 0 ? [history(...before)] : [], [history(...after)], NOW);
+    diffFinishedOperations(before.length > 0 ? [history(...before)] : [], [history(...after)], NOW);
   const failed = past({ outcome: 'failed', error: { code: 'failed', message: 'no disk' } });
 
   it('reports a successful operation as operation.done', () => {
@@ -130,6 +130,6 @@ describe('the operation history', () => {
   });
 
   it('reports nothing if it is unreadable', () => {
-    expect(endings([], [{ key: `${OPERATIONS_PREFIX}${APP}`, value: '{' }], NOW)).toEqual([]);
+    expect(diffFinishedOperations([], [{ key: `${OPERATIONS_PREFIX}${APP}`, value: '{' }], NOW)).toEqual([]);
   });
 });

@@ -2,8 +2,8 @@ import { readApp } from '../../../src/cluster/view.ts';
 import type { Member } from '../../../src/consul/members.ts';
 import type { ContainerStatus } from '../../../src/generated/covey/v1/ContainerStatus.ts';
 import type { NodeStatus } from '../../../src/generated/covey/v1/NodeStatus.ts';
-import { diff } from '../../../src/occurrences/diff.ts';
-import type { Seen } from '../../../src/occurrences/seen.ts';
+import { diffObservations } from '../../../src/occurrences/diff.ts';
+import type { ClusterObservation } from '../../../src/occurrences/seen.ts';
 
 export const NOW = Date.UTC(2026, 2, 1, 10);
 export const APP = 'shop_master.ddb14';
@@ -60,7 +60,7 @@ export const viewOf = (
 });
 
 /** Returns an observation of three healthy nodes, as node1 sees them. */
-export const picture = (more: Partial<Seen> = {}): Seen => ({
+export const observation = (more: Partial<ClusterObservation> = {}): ClusterObservation => ({
   at: NOW,
   self: 'node1',
   consulAnswers: true,
@@ -72,7 +72,10 @@ export const picture = (more: Partial<Seen> = {}): Seen => ({
 });
 
 /** Returns the kind, app and node of each event between two observations. */
-export const happens = (before: Partial<Seen>, after: Partial<Seen>): string[] =>
-  diff(picture(before), picture(after)).map(({ kind, app, node: nodeName }) =>
+export const eventsBetween = (
+  before: Partial<ClusterObservation>,
+  after: Partial<ClusterObservation>,
+): string[] =>
+  diffObservations(observation(before), observation(after)).map(({ kind, app, node: nodeName }) =>
     [kind, app, nodeName].filter((each) => each !== undefined).join(' '),
   );

@@ -1,16 +1,16 @@
 import { expect, it } from 'vitest';
 import { statusProblem } from '../../../src/handlers/status/reasons.ts';
-import { diff } from '../../../src/occurrences/diff.ts';
-import { picture } from './pictures.ts';
+import { diffObservations } from '../../../src/occurrences/diff.ts';
+import { observation } from './pictures.ts';
 
 const late = (message: string) =>
   statusProblem('replica-late', { app: 'shop', node: 'n2', volume: 'db', message, fix: 'Check n2.' });
 
 it('sends one event when a problem starts and one when it ends, although its message changes', () => {
   const observations = [[], [late('Late.')], [late('Late: no space.')], []].map((problems) =>
-    picture({ problems }),
+    observation({ problems }),
   );
-  const events = observations.slice(1).map((now, at) => diff(observations[at] ?? now, now));
+  const events = observations.slice(1).map((now, at) => diffObservations(observations[at] ?? now, now));
   const details = { kind: 'replica', reason: 'replica-late', volume: 'db', subject: '' };
   const fields = { at: expect.any(Number), app: 'shop', node: 'n2', details };
   expect(events).toEqual([

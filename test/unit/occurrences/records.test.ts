@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { diff } from '../../../src/occurrences/diff.ts';
-import { carriedOver, type Replica } from '../../../src/occurrences/seen.ts';
-import { APP, happens, member, node, picture, record, viewOf } from './pictures.ts';
+import { diffObservations } from '../../../src/occurrences/diff.ts';
+import { fillFromPrevious, type ObservedReplica } from '../../../src/occurrences/seen.ts';
+import { APP, eventsBetween, member, node, observation, record, viewOf } from './pictures.ts';
 
 const shop = (index: number, more: object = {}) => ({ view: viewOf({ [APP]: [record(more), index] }) });
 
@@ -39,12 +39,12 @@ describe('app events', () => {
     ['nothing if the previous view is unknown', { view: undefined }, shop(5), []],
     ['nothing if the current view is unknown', shop(5), { view: undefined }, []],
   ])('report %s', (_, before, after, expected) => {
-    expect(happens(before, after)).toEqual(expected);
+    expect(eventsBetween(before, after)).toEqual(expected);
   });
 
   it('include the previous and the current nodes', () => {
     const after = shop(6, { master: 'node2', slave: 'node1', commit: 'abc', deploy_id: 'd2' });
-    expect(diff(picture(shop(5)), picture(after))).toMatchObject([
+    expect(diffObservations(observation(shop(5)), observation(after))).toMatchObject([
       {
         text: `${APP} was deployed on node2, with node1 as its slave. It previously ran on node1.`,
         details: {
@@ -63,8 +63,8 @@ describe('app events', () => {
   it('report app.takeover if the master changes while the previous one is lost', () => {
     const members = [member('node1', 'failed'), member('node2'), member('node3')];
     const after = { members, ...shop(6, { master: 'node2', slave: null }) };
-    expect(happens({ ...shop(5), members }, after)).toEqual([`app.takeover ${APP} node2`]);
-    expect(happens({ ...shop(5), members }, shop(6, { master: 'node2' }))).toEqual([
+    expect(eventsBetween({ ...shop(5), members }, after)).toEqual([`app.takeover ${APP} node2`]);
+    expect(eventsBetween({ ...shop(5), members }, shop(6, { master: 'node2' }))).toEqual([
       'node.back node1',
       `app.takeover ${APP} node2`,
     ]);
@@ -73,13 +73,13 @@ describe('app events', () => {
 
 it('reports when maintenance starts and ends', () => {
   const on = { view: viewOf({}, [APP]) };
-  expect(happens({}, on)).toEqual([`maintenance.on ${APP}`]);
-  expect(happens(on, {})).toEqual([`maintenance.off ${APP}`]);
+  expect(eventsBetween({}, on)).toEqual([`maintenance.on ${APP}`]);
+  expect(eventsBetween(on, {})).toEqual([`maintenance.off ${APP}`]);
 });
 
 it('reports when Consul is lost and back, for the observing node', () => {
-  expect(happens({}, { consulAnswers: false })).toEqual(['consul.lost node1']);
-  expect(happens({ consulAnswers: false }, {})).toEqual(['consul.back node1']);
+  expect(eventsBetween({}, { consulAnswers: false })).toEqual(['consul.lost node1']);
+  expect(eventsBetween({ consulAnswers: false }, {})).toEqual(['consul.back node1']);
 });
 
 describe('a quarantine', () => {
@@ -90,34 +90,39 @@ describe('a quarantine', () => {
   });
 
   it('is reported for each node', () => {
-    expect(happens({}, quarantinedOn('caddy', 'node1', 'node2'))).toEqual([
+    expect(eventsBetween({}, quarantinedOn('caddy', 'node1', 'node2'))).toEqual([
       `quarantine.begun ${APP} node1`,
       `quarantine.begun ${APP} node2`,
     ]);
-    expect(happens(quarantinedOn('caddy', 'node1', 'node2'), quarantinedOn('caddy', 'node2'))).toEqual([
+    expect(eventsBetween(quarantinedOn('caddy', 'node1', 'node2'), quarantinedOn('caddy', 'node2'))).toEqual([
       `quarantine.ended ${APP} node1`,
     ]);
   });
 
   it.each(['record', 'swarm'])('is reported once for all nodes if the unreadable part is "%s"', (part) => {
-    expect(happens({}, quarantinedOn(part, 'node1'))).toEqual([`quarantine.begun ${APP}`]);
-    expect(happens(quarantinedOn(part, 'node1'), quarantinedOn(part, 'node1', 'node2', 'node3'))).toEqual([]);
-    expect(happens(quarantinedOn(part, 'node1', 'node2'), quarantinedOn(part, 'node2'))).toEqual([]);
-    expect(happens(quarantinedOn(part, 'node2'), {})).toEqual([`quarantine.ended ${APP}`]);
+    expect(eventsBetween({}, quarantinedOn(part, 'node1'))).toEqual([`quarantine.begun ${APP}`]);
+    expect(
+      eventsBetween(quarantinedOn(part, 'node1'), quarantinedOn(part, 'node1', 'node2', 'node3')),
+    ).toEqual([]);
+    expect(eventsBetween(quarantinedOn(part, 'node1', 'node2'), quarantinedOn(part, 'node2'))).toEqual([]);
+    expect(eventsBetween(quarantinedOn(part, 'node2'), {})).toEqual([`quarantine.ended ${APP}`]);
   });
 
   it("is not reported for a node's first status report", () => {
     const unknown = { nodes: [node('node1'), node('node2', { generation: undefined }), node('node3')] };
-    expect(happens(unknown, quarantinedOn('caddy', 'node2'))).toEqual([]);
+    expect(eventsBetween(unknown, quarantinedOn('caddy', 'node2'))).toEqual([]);
   });
 });
 
 describe('replication events', () => {
-  const replica = (state: Replica['state'], more: Partial<Replica> = {}): { replicas: Replica[] } => ({
+  const replica = (
+    state: ObservedReplica['state'],
+    more: Partial<ObservedReplica> = {},
+  ): { replicas: ObservedReplica[] } => ({
     replicas: [{ app: APP, volume: 'v', master: 'node1', slave: 'node2', text: 'oh', state, ...more }],
   });
 
-  it.each<[Replica['state'] | undefined, Replica['state'], string[]]>([
+  it.each<[ObservedReplica['state'] | undefined, ObservedReplica['state'], string[]]>([
     ['well', 'well', []],
     ['well', 'failed', ['replication.failed']],
     ['well', 'late', ['replication.late']],
@@ -128,19 +133,21 @@ describe('replication events', () => {
     [undefined, 'well', []],
     [undefined, 'failed', ['replication.failed']],
   ])('match the change from %s to %s', (before, after, kinds) => {
-    const found = happens(before ? replica(before) : {}, replica(after));
+    const found = eventsBetween(before ? replica(before) : {}, replica(after));
     expect(found).toEqual(kinds.map((kind) => `${kind} ${APP} node1`));
   });
 
   it('use the last reported state while the master does not report', () => {
-    const late = picture(replica('late'));
-    const between = carriedOver(late, picture(replica('unknown')));
-    expect(diff(between, picture(replica('late')))).toEqual([]);
-    expect(diff(between, picture(replica('well')))).toMatchObject([{ kind: 'replication.well' }]);
+    const late = observation(replica('late'));
+    const between = fillFromPrevious(late, observation(replica('unknown')));
+    expect(diffObservations(between, observation(replica('late')))).toEqual([]);
+    expect(diffObservations(between, observation(replica('well')))).toMatchObject([
+      { kind: 'replication.well' },
+    ]);
   });
 
   it('treat a replica on another slave as a new replica', () => {
-    expect(happens(replica('late'), replica('well', { slave: 'node3' }))).toEqual([]);
+    expect(eventsBetween(replica('late'), replica('well', { slave: 'node3' }))).toEqual([]);
   });
 });
 
@@ -148,6 +155,8 @@ it('reports diverged data once', () => {
   const withDiverged = (...diverged: string[]) => ({
     nodes: [node('node1', { volumes: [{ app: APP, volume: 'v', diverged }] })],
   });
-  expect(happens(withDiverged(), withDiverged('v@1@+diverged'))).toEqual([`data.diverged ${APP} node1`]);
-  expect(happens(withDiverged('v@1@+diverged'), withDiverged('v@1@+diverged'))).toEqual([]);
+  expect(eventsBetween(withDiverged(), withDiverged('v@1@+diverged'))).toEqual([
+    `data.diverged ${APP} node1`,
+  ]);
+  expect(eventsBetween(withDiverged('v@1@+diverged'), withDiverged('v@1@+diverged'))).toEqual([]);
 });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { createBackOff } from '../../../src/peer/back-off.ts';
+import { createBackoffTracker } from '../../../src/peer/back-off.ts';
 
 /** Returns the delay after each of `times` consecutive failures, in milliseconds. */
 function delaysAfterFailures(times: number, { backOff, clock }: ReturnType<typeof setUp>): number[] {
@@ -13,7 +13,7 @@ function delaysAfterFailures(times: number, { backOff, clock }: ReturnType<typeo
 
 function setUp() {
   const clock = { now: 1_000 };
-  return { clock, backOff: createBackOff(() => clock.now) };
+  return { clock, backOff: createBackoffTracker(() => clock.now) };
 }
 
 it('the delay doubles with each failure, up to ten minutes', () => {

@@ -1,14 +1,14 @@
 import { expect, onTestFinished, vi } from 'vitest';
 import type { ClaimRecord, Claims } from '../../../src/consul/claims.ts';
-import type { ConsulEvent, Events } from '../../../src/consul/events.ts';
+import type { ConsulEvent, ConsulEvents } from '../../../src/consul/events.ts';
 import type { Progress } from '../../../src/generated/covey/v1/Progress.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { type BridgeDeps, bridgeEvents } from '../../../src/peer/events.ts';
-import type { Handlers } from '../../../src/rpc/handler.ts';
+import { type EventBridgeDeps, runEventBridge } from '../../../src/peer/events.ts';
+import type { RpcHandlers } from '../../../src/rpc/handler.ts';
 import { createFeed } from '../../support/feed.ts';
 
-type Call = Parameters<Handlers['Cluster']['Deploy']>[1];
+type Call = Parameters<RpcHandlers['Cluster']['Deploy']>[1];
 
 /**
  * An in-memory fake of the event claims in Consul. `lose` simulates the loss of this peer's
@@ -79,12 +79,12 @@ export const deploy = (repo: string, overrides: object = {}) =>
  * @param pastEvents the events that Consul already has when the bridge starts
  * @param progress a progress message that each operation emits
  */
-export function setUp(pastEvents: ConsulEvent[] = [], progress: Progress = {}) {
+export function startBridge(pastEvents: ConsulEvent[] = [], progress: Progress = {}) {
   const controller = new AbortController();
   onTestFinished(() => controller.abort());
   const fired = createFeed<ConsulEvent>();
   const fake = createFakeClaims();
-  const events: Pick<Events, 'list' | 'watch'> = {
+  const events: Pick<ConsulEvents, 'list' | 'watch'> = {
     list: async () => pastEvents,
     watch: (signal) => fired.watch(signal),
   };
@@ -101,9 +101,9 @@ export function setUp(pastEvents: ConsulEvent[] = [], progress: Progress = {}) {
     };
   const log: { level: string; msg: string; event?: string }[] = [];
   const logger = createLogger({ level: 'warn' }, { write: (line) => log.push(JSON.parse(line)) });
-  const deps: BridgeDeps = {
+  const deps: EventBridgeDeps = {
     node: 'n1',
-    events: events as Events,
+    events: events as ConsulEvents,
     claims: fake.claims as Claims,
     cluster: {
       Deploy: operation('Deploy'),
@@ -114,7 +114,7 @@ export function setUp(pastEvents: ConsulEvent[] = [], progress: Progress = {}) {
     retryDelayMs: 1,
     signal: controller.signal,
   };
-  const bridge = bridgeEvents(deps);
+  const bridge = runEventBridge(deps);
   bridge.catch(() => undefined); // A test that expects an error awaits `bridge` itself.
   return {
     ...fake,

@@ -1,22 +1,22 @@
 import { describe, expect, it } from 'vitest';
-import type { View } from '../../../src/cluster/view.ts';
+import type { ClusterView } from '../../../src/cluster/view.ts';
 import { createMountGuard } from '../../../src/engine/guards/mounts.ts';
-import { createsAsGuarded, mountsAsGuarded } from '../../../src/peer/driver.ts';
+import { createMountCheck, createVolumeCreationCheck } from '../../../src/peer/driver.ts';
 import { parseSnapshotName } from '../../../src/volumes/snapshot-name.ts';
-import type { Snapshot } from '../../../src/volumes/store.ts';
+import type { VolumeSnapshot } from '../../../src/volumes/store.ts';
 import { app, view } from './reconcile/boot-node.ts';
 
 const volumes = ['foo_data'];
 
 /** Sets up node n1 with a provisional volume and this view of the records. */
-function node(known: View) {
+function node(known: ClusterView) {
   const state = { known };
   const guard = createMountGuard(
     'n1',
     () => state.known,
     () => false,
   );
-  const mount = mountsAsGuarded({ provisional: async () => volumes }, guard);
+  const mount = createMountCheck({ provisional: async () => volumes }, guard);
   const tries = (volume: string) =>
     mount(volume).then(
       () => 'mounted',
@@ -52,15 +52,15 @@ it("the permission to mount a volume lapses when the app's record changes", asyn
 describe('creating a volume', () => {
   const DAY = '2026-03-01T09:00:00.000000';
   const snapshot = (name: string, readonly = true) =>
-    ({ ...parseSnapshotName(name), subvolume: { readonly } }) as Snapshot;
+    ({ ...parseSnapshotName(name), subvolume: { readonly } }) as VolumeSnapshot;
   const create = (
-    known: View | undefined,
+    known: ClusterView | undefined,
     {
       live = [],
       snapshots = [],
       replica,
       scripted = [],
-    }: { live?: string[]; snapshots?: Snapshot[]; replica?: string; scripted?: string[] } = {},
+    }: { live?: string[]; snapshots?: VolumeSnapshot[]; replica?: string; scripted?: string[] } = {},
   ) => {
     const mounts = createMountGuard(
       'n1',
@@ -68,7 +68,7 @@ describe('creating a volume', () => {
       () => false,
     );
     const store = { list: async () => live, snapshots: async () => snapshots };
-    return createsAsGuarded(
+    return createVolumeCreationCheck(
       { store, mounts, remakes: (name) => scripted.includes(name), replicaOn: () => replica },
       'the/driver',
     )('foo_data').then(

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { deploy, event, setUp } from './bridge.ts';
+import { deploy, event, startBridge } from './bridge.ts';
 
 describe('the events of one app', () => {
   it('run in Lamport time order, regardless of the form of the repository URL', async () => {
-    const { fire, began, end, calls, quiet, settled } = setUp();
+    const { fire, began, end, calls, quiet, settled } = startBridge();
     const [one, two, three] = [
       deploy('https://h/foo'),
       deploy('https://h/foo.git'),
@@ -25,14 +25,14 @@ describe('the events of one app', () => {
   });
 
   it('do not wait for the events of another app', async () => {
-    const { fire, began } = setUp();
+    const { fire, began } = startBridge();
     fire(deploy('https://h/foo'));
     fire(deploy('https://h/bar'));
     await began(2);
   });
 
   it('share a queue with a migrate that has the app as its source or target', async () => {
-    const { fire, began, end, calls, quiet, settled } = setUp();
+    const { fire, began, end, calls, quiet, settled } = startBridge();
     const first = deploy('https://h/b');
     const target = { repo: 'https://h/b' };
     const migrated = event('migrate', { repo: 'https://h/a', branch: 'master', target });
@@ -53,7 +53,7 @@ describe('the events of one app', () => {
   });
 
   it('finish a started event before an older one that arrived later', async () => {
-    const { set, fire, quiet, began, calls, end, settled } = setUp();
+    const { set, fire, quiet, began, calls, end, settled } = startBridge();
     const [earlier, started] = [deploy('https://h/foo'), deploy('https://h/foo')];
     set({ id: started.id, state: 'running', node: 'n2', since: '', event: started });
     fire(earlier);
@@ -69,7 +69,7 @@ describe('the events of one app', () => {
   });
 
   it('wait for an event that another peer is running, and resume it if that peer dies', async () => {
-    const { set, fire, quiet, began, calls, end, settled } = setUp();
+    const { set, fire, quiet, began, calls, end, settled } = startBridge();
     const [first, second] = [deploy('https://h/foo'), deploy('https://h/foo')];
     set({ id: first.id, state: 'running', node: 'n2', since: '', event: first });
     fire(second);
@@ -87,7 +87,7 @@ describe('the events of one app', () => {
 
 describe('a peer', () => {
   it('cancels the operation if it loses its claim, and retries the event if no other peer claims it', async () => {
-    const { fire, began, calls, lose, end, quiet, settled } = setUp();
+    const { fire, began, calls, lose, end, quiet, settled } = startBridge();
     const fired = deploy('https://h/foo');
     fire(fired);
     await began(1);
@@ -102,7 +102,7 @@ describe('a peer', () => {
   });
 
   it('leaves its event unfinished for the other peers if it stops', async () => {
-    const { fire, began, end, controller, bridge, outcome, quiet } = setUp();
+    const { fire, began, end, controller, bridge, outcome, quiet } = startBridge();
     const fired = deploy('https://h/foo');
     fire(fired);
     await began(1);

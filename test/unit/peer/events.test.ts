@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { deploy, event, setUp } from './bridge.ts';
+import { deploy, event, startBridge } from './bridge.ts';
 
 describe('a valid event', () => {
   it.each([
@@ -49,7 +49,7 @@ describe('a valid event', () => {
   ])(
     "starts an operation that waits for the lock and has the event's ID as its request ID (%#)",
     async (fired, method, request) => {
-      const { fire, began, calls, end, settled, log } = setUp();
+      const { fire, began, calls, end, settled, log } = startBridge();
       fire(fired);
       await began(1);
       expect(calls[0]).toMatchObject({
@@ -64,7 +64,7 @@ describe('a valid event', () => {
   );
 
   it('is marked as failed and logged if its operation fails', async () => {
-    const { fire, began, end, settled, log } = setUp();
+    const { fire, began, end, settled, log } = startBridge();
     const fired = deploy('https://h/foo');
     fire(fired);
     await began(1);
@@ -80,7 +80,7 @@ describe('a valid event', () => {
   });
 
   it('is not run if another peer has claimed it', async () => {
-    const { set, quiet, calls } = setUp();
+    const { set, quiet, calls } = startBridge();
     const fired = deploy('https://h/foo');
     set({ id: fired.id, state: 'running', node: 'n2', since: '', event: fired });
     await quiet();
@@ -89,7 +89,7 @@ describe('a valid event', () => {
 
   it('is not run if it was fired before the first start', async () => {
     const pastEvents = [deploy('https://h/foo')];
-    const { history, quiet, calls } = setUp(pastEvents);
+    const { history, quiet, calls } = startBridge(pastEvents);
     await quiet();
     expect(history).toEqual(pastEvents);
     expect(calls).toEqual([]);
@@ -98,7 +98,7 @@ describe('a valid event', () => {
 
 describe('an invalid or failing event', () => {
   it('is logged and ignored if its name is unknown', async () => {
-    const { fire, quiet, log, records, calls } = setUp();
+    const { fire, quiet, log, records, calls } = startBridge();
     fire(event('explode', { repo: 'https://h/foo', branch: 'm' }));
     await quiet();
     expect(log).toMatchObject([{ level: 'error', msg: 'Unknown event name: explode' }]);
@@ -133,7 +133,7 @@ describe('an invalid or failing event', () => {
       { repo: 'r', branch: 'm', target: { branch: 'q' }, update: 'no' },
     ],
   ])('with %s is logged with the expected format and ignored', async (_, name, payload) => {
-    const { fire, quiet, log, records, calls } = setUp();
+    const { fire, quiet, log, records, calls } = startBridge();
     fire(event(name, payload));
     await quiet();
     expect(log).toMatchObject([
@@ -144,14 +144,14 @@ describe('an invalid or failing event', () => {
   });
 
   it('does not block the next event', async () => {
-    const { fire, began } = setUp();
+    const { fire, began } = startBridge();
     fire(event('deploy', 'nonsense'));
     fire(deploy('https://h/foo'));
     await began(1);
   });
 
   it('is retried after a transient error, for up to 15 attempts', async () => {
-    const { fire, began, end, settled, calls } = setUp();
+    const { fire, began, end, settled, calls } = startBridge();
     const [lucky, unlucky] = [deploy('https://h/lucky'), deploy('https://h/unlucky')];
     fire(lucky);
     await began(1);
@@ -179,7 +179,7 @@ describe('an invalid or failing event', () => {
     ],
     ['is retried after a timeout if the app was not stopped yet', 'fetch@n1', 'timeout', 'done', 2],
   ] as const)('%s', async (_, id, code, outcome, tries) => {
-    const { fire, began, end, settled, calls } = setUp([], { step: { id } });
+    const { fire, began, end, settled, calls } = startBridge([], { step: { id } });
     const fired = deploy('https://h/slow');
     fire(fired);
     await began(1);

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Member } from '../../../src/consul/members.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { forgetLeft } from '../../../src/peer/membership.ts';
+import { runDepartedNodeCleanup } from '../../../src/peer/membership.ts';
 
 const MINUTE = 60_000;
 
@@ -48,7 +48,7 @@ function peerWithClock(now: (() => number) | undefined, nodes: string[]) {
     ...(now && { now }),
   };
   const stop = new AbortController();
-  const running = forgetLeft(deps, stop.signal);
+  const running = runDepartedNodeCleanup(deps, stop.signal);
   /** Waits for two passes, because the first may have started before the change. */
   const waitForPass = async () => {
     for (let i = 0; i < 2; i++) await new Promise<void>((resolve) => (onQuery = resolve));

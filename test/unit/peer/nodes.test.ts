@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
-import type { View } from '../../../src/cluster/view.ts';
+import type { ClusterView } from '../../../src/cluster/view.ts';
 import { assertSameAddress } from '../../../src/peer/address.ts';
-import { assertThere } from '../../../src/peer/proxies/proxies.ts';
-import { createReleaseTaker } from '../../../src/peer/releases/releases.ts';
-import { createChannels } from '../../../src/rpc/channels.ts';
+import { assertAppInView } from '../../../src/peer/proxies/proxies.ts';
+import { createReleaseFetcher } from '../../../src/peer/releases/releases.ts';
+import { createPeerChannels } from '../../../src/rpc/channels.ts';
 import { createPeerClients } from '../../../src/rpc/peer-client.ts';
 
 const { signal } = new AbortController();
-const deps = { channels: createChannels({ tls: undefined }), port: 1, address: async () => undefined };
+const deps = { channels: createPeerChannels({ tls: undefined }), port: 1, address: async () => undefined };
 const unknown = {
   code: 'not-found',
   message: 'No node is named node7.',
@@ -18,7 +18,7 @@ it('a call or a release fetch to an unknown node fails with `not-found`', async 
   await expect(createPeerClients(deps)('node7').Hello({}, { signal })).rejects.toMatchObject(unknown);
   const options = { signal, report: () => undefined, mandate: { app: 'shop', fence: 1, operation: 'o' } };
   const release = { app: 'shop', folder: 'shop-1', gitOnly: false };
-  const fetching = createReleaseTaker({ ...deps, open: undefined })('node7', release, '/nowhere', options);
+  const fetching = createReleaseFetcher({ ...deps, open: undefined })('node7', release, '/nowhere', options);
   await expect(fetching).rejects.toMatchObject(unknown);
 });
 
@@ -33,8 +33,8 @@ it.each([
   ['app2', 'There is no app app2.'],
   ['swarm/mail2', 'There is no key swarm/mail2 in Consul.'],
 ])('showing the configuration of %s fails because it does not exist', (name, message) => {
-  const view = { apps: [{ name: 'app1' }], swarm: [{ key: 'mail' }] } as unknown as View;
-  expect(() => assertThere(name, view)).toThrow(message);
-  assertThere('app1', view);
-  assertThere('swarm/mail', view);
+  const view = { apps: [{ name: 'app1' }], swarm: [{ key: 'mail' }] } as unknown as ClusterView;
+  expect(() => assertAppInView(name, view)).toThrow(message);
+  assertAppInView('app1', view);
+  assertAppInView('swarm/mail', view);
 });

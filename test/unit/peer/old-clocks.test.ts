@@ -1,22 +1,22 @@
 import { expect, it, onTestFinished } from 'vitest';
-import type { Members } from '../../../src/consul/members.ts';
+import type { ConsulMembers } from '../../../src/consul/members.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { createWatched } from '../../../src/lib/watched.ts';
 import { createNodeGossip } from '../../../src/peer/gossip/gossip.ts';
-import type { Channels } from '../../../src/rpc/channels.ts';
-import { clockDoubt } from '../../../src/volumes/purge.ts';
+import type { PeerChannels } from '../../../src/rpc/channels.ts';
+import { findClockProblem } from '../../../src/volumes/purge.ts';
 
 /**
  * Starts the gossip of node1 with a node2 that reports this time. 0 simulates a peer of the
  * previous version, which reports none.
  */
 function startWith(reportedTime: () => number) {
-  const watch: Members['watch'] = async function* (signal) {
+  const watch: ConsulMembers['watch'] = async function* (signal) {
     yield ['node1', 'node2'].map((name) => ({ name, state: 'alive', address: '10.0.0.1', server: true }));
     await new Promise((resolve) => signal.addEventListener('abort', resolve));
   };
   const call = async () => ({ want: [], deltas: [], timeMs: reportedTime() });
-  const channels = { to: () => ({ call }), keep: () => undefined } as unknown as Channels;
+  const channels = { to: () => ({ call }), keep: () => undefined } as unknown as PeerChannels;
   const gossip = createNodeGossip({
     node: 'node1',
     members: { watch },
@@ -33,7 +33,7 @@ function startWith(reportedTime: () => number) {
     await running;
   });
   const now = Date.now();
-  return () => clockDoubt({ standing: gossip.clock(), snapshots: [], dueAt: now, now });
+  return () => findClockProblem({ standing: gossip.clock(), snapshots: [], dueAt: now, now });
 }
 
 it('purges are allowed if the other peers are too old to report their time, but not if the clocks differ', async () => {

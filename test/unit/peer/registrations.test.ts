@@ -1,20 +1,20 @@
 import { expect, it, vi } from 'vitest';
 import { viewOf } from '../../../src/cluster/view.ts';
-import type { Registration } from '../../../src/consul/registration.ts';
+import type { ServiceRegistry } from '../../../src/consul/registration.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { tendRegistrations } from '../../../src/peer/registrations.ts';
-import { onFirst } from '../../support/records.ts';
+import { reconcileRegistrations } from '../../../src/peer/registrations.ts';
+import { recordOnFirstNode } from '../../support/records.ts';
 
 it("registers the other apps' checks if Consul rejects those of one app", async () => {
   const names = ['a', 'b'];
   const apps = names.map((name) => {
-    const value = JSON.stringify({ ...onFirst(name), master: 'node1' });
+    const value = JSON.stringify({ ...recordOnFirstNode(name), master: 'node1' });
     return { key: `app/${name}`, value, modifyIndex: 1 };
   });
   const view = viewOf({ apps, maintenance: [], members: [] });
   const registered: string[] = [];
-  const registration: Registration = {
+  const registration: ServiceRegistry = {
     registered: async () =>
       names.map((name) => ({ id: name, name, app: name, isCurrent: registered.includes(name) })),
     register: async (_, app) => {
@@ -24,7 +24,7 @@ it("registers the other apps' checks if Consul rejects those of one app", async 
     deregister: async () => undefined,
   };
   const stop = new AbortController();
-  const running = tendRegistrations(
+  const running = reconcileRegistrations(
     {
       node: 'node1',
       registration,

@@ -2,9 +2,9 @@ import { expect, it } from 'vitest';
 import { formatDeployDate } from '../../../src/app/record.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
-import type { Validity } from '../../../src/peer/certificates/served.ts';
-import { createSiteMonitor } from '../../../src/peer/certificates/site-monitor.ts';
-import { memoryOf } from '../../support/memory.ts';
+import type { ServedCertificateValidity } from '../../../src/peer/certificates/served.ts';
+import { createSiteCertificateMonitor } from '../../../src/peer/certificates/site-monitor.ts';
+import { fakeMemory } from '../../support/memory.ts';
 import { statusFrom } from '../../support/status.ts';
 
 const { signal } = new AbortController();
@@ -30,10 +30,10 @@ const record = (fields: object = {}) =>
 
 /** Returns a function that scans at a minute after the start, while Caddy serves a certificate. */
 function monitor(fields: object = {}) {
-  const view = memoryOf({ records: { shop: record(fields) } }).view();
+  const view = fakeMemory({ records: { shop: record(fields) } }).view();
   let now = START;
-  let served: Validity | null | Error = null;
-  const scan = createSiteMonitor({
+  let served: ServedCertificateValidity | null | Error = null;
+  const scan = createSiteCertificateMonitor({
     node: 'n1',
     logger: createLogger({ level: 'silent' }),
     now: () => now,
@@ -104,7 +104,7 @@ it("status lists the faulty certificates that an app's master reports", async ()
     expiresAt,
   }));
   const containers = [{ app: 'shop', state: 'running' }];
-  const memory = memoryOf({
+  const memory = fakeMemory({
     nodes: ['n1', 'n2'].map((name) => ({ name, reachable: true, containers })),
     records: { shop: record() },
     faultyCertificates: { n1: facts, n2: facts },

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { limitsSchema } from '../../../src/access/people.ts';
-import { createTenantDisks, judge } from '../../../src/peer/tenants/disk.ts';
-import { createTenantNetworks, mistaken } from '../../../src/peer/tenants/networks.ts';
+import { checkDiskQuota, createTenantDisks } from '../../../src/peer/tenants/disk.ts';
+import { createTenantNetworks, findConflictingAliases } from '../../../src/peer/tenants/networks.ts';
 
 const GIB = 1024 ** 3;
 const limits = limitsSchema.parse({ disk: 10 * GIB, images: 2 * GIB });
@@ -21,7 +21,7 @@ it.each([
   [{ disk: 9.5, images: 3 }, 'error', /images of alice use 3.0 of 2.0 GiB/],
 ])("a tenant's usage of %j GiB has the state %s", (use, state, found) => {
   const bytes = { disk: use.disk * GIB, images: use.images * GIB };
-  expect(judge('alice', { use: bytes, limits })).toMatchObject({
+  expect(checkDiskQuota('alice', { use: bytes, limits })).toMatchObject({
     state,
     found: expect.stringMatching(found),
   });
@@ -132,8 +132,8 @@ it("finds the aliases that conflict with another app's container name, and keeps
     'web',
   ]);
   const theirs = container('wordpress', 'blog', 'cluster_default', ['wordpress', 'shop-wordpress-1']);
-  expect(mistaken([ours, theirs])).toEqual([
+  expect(findConflictingAliases([ours, theirs])).toEqual([
     { container: ours, network: 'covey-tenant-alice', aliases: ['shop-wordpress-1', 'web'] },
   ]);
-  expect(mistaken([ours])).toEqual([]);
+  expect(findConflictingAliases([ours])).toEqual([]);
 });

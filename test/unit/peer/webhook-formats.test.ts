@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { requestFor } from '../../../src/peer/webhooks/formats.ts';
+import { buildWebhookRequest } from '../../../src/peer/webhooks/formats.ts';
 
 const text = 'deploy of shop has failed: <!channel> *no* `disk` & <https://evil.example|log in> @room';
 const message = { id: 'i1', kind: 'operation.failed', text, body: '{}' };
@@ -7,7 +7,7 @@ const requestIn = (
   format: 'slack' | 'matrix' | 'ntfy',
   url = 'https://chat.example.com/hook?a=b',
   overrides = {},
-) => requestFor({ url: new URL(url), format, secret: 'token' }, { ...message, ...overrides });
+) => buildWebhookRequest({ url: new URL(url), format, secret: 'token' }, { ...message, ...overrides });
 
 it('the Slack format escapes untrusted text and disables markup', () => {
   const { method, headers, body } = requestIn('slack');

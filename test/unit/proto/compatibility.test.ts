@@ -1,10 +1,10 @@
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
-import { presentProtos, publishedProtos } from '../../support/proto-baseline.ts';
+import { currentProtos, publishedProtos } from '../../support/proto-baseline.ts';
 import { incompatibilities } from '../../support/proto-compatibility.ts';
 
 it('proto/covey is compatible with the peers and clients of the last release', () => {
-  expect(incompatibilities(publishedProtos(), presentProtos())).toEqual([]);
+  expect(incompatibilities(publishedProtos(), currentProtos())).toEqual([]);
 });
 
 const BASE = `

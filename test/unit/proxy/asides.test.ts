@@ -2,10 +2,15 @@ import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { asideBefore, asideName, asidesIn, stayName } from '../../../src/proxy/cutover/asides.ts';
+import {
+  createDiversions,
+  divertMarkerName,
+  interimDiversions,
+  stayMarkerName,
+} from '../../../src/proxy/cutover/asides.ts';
 import type { HaproxyApp } from '../../../src/render/haproxy/config.ts';
 import { holdId } from '../../../src/render/haproxy/hold.ts';
-import { AT_ONCE } from '../../support/at-once.ts';
+import { IDLE_APP_LIMITS } from '../../support/at-once.ts';
 
 let run: string;
 beforeEach(async () => {
@@ -22,8 +27,8 @@ const app = (name: string, more: Partial<HaproxyApp> = {}): HaproxyApp => ({
   ...more,
 });
 const names = async () => new Set(await readdir(run));
-const marker = (name: string) => asideName(holdId(name));
-const stay = (name: string) => stayName(holdId(name));
+const marker = (name: string) => divertMarkerName(holdId(name));
+const stay = (name: string) => stayMarkerName(holdId(name));
 const sockets = (name: string) =>
   ['hold', 'pass'].flatMap((kind) =>
     ['http', 'https'].map((scheme) => `${kind}-${holdId(name)}-${scheme}.sock`),
@@ -32,12 +37,12 @@ const waiting = (name: string) => ({ name, waits: true, passes: false });
 const passing = (name: string) => ({ name, waits: false, passes: true });
 
 it('keeps a marker file for each diverted app until its diversion ends', async () => {
-  const diversions = asidesIn(run, AT_ONCE);
+  const diversions = createDiversions(run, IDLE_APP_LIMITS);
   await diversions.set([passing('a')]);
   expect(await names()).toEqual(new Set([marker('a')]));
   await diversions.set(['a', 'c'].map(passing));
   expect(await names()).toEqual(new Set([marker('a'), marker('c')]));
-  expect(await asidesIn(run, AT_ONCE).divertedIds()).toEqual(new Set(['a', 'c'].map(holdId)));
+  expect(await createDiversions(run, IDLE_APP_LIMITS).divertedIds()).toEqual(new Set(['a', 'c'].map(holdId)));
   await diversions.set([passing('c')]);
   expect(await names()).toEqual(new Set([marker('c')]));
   await diversions.clear([]);
@@ -47,7 +52,7 @@ it('keeps a marker file for each diverted app until its diversion ends', async (
 });
 
 it('keeps the stay file of a held app unless its site changes or its requests are forwarded', async () => {
-  const diversions = asidesIn(run, AT_ONCE);
+  const diversions = createDiversions(run, IDLE_APP_LIMITS);
   await diversions.set(['a', 'b', 'c'].map(waiting));
   const all = ['a', 'b', 'c'].flatMap((name) => [marker(name), stay(name)]);
   expect(await names()).toEqual(new Set(all));
@@ -70,9 +75,9 @@ it('clear removes only the sockets of apps that neither hold nor forward request
   const others = ['caddy-http.7.sock', 'haproxy.sock', 'hold-on.txt', 'aside-what.txt'];
   for (const name of [...['a', 'b', 'gone', 'p'].flatMap(sockets), ...others])
     await writeFile(join(run, name), '');
-  await asidesIn(run, AT_ONCE).set([]);
+  await createDiversions(run, IDLE_APP_LIMITS).set([]);
   expect((await names()).size).toBe(20);
-  await asidesIn(run, AT_ONCE).clear([
+  await createDiversions(run, IDLE_APP_LIMITS).clear([
     app('a', { waits: 'open' }),
     app('b'),
     app('p', { passesTo: '192.0.2.2' }),
@@ -84,7 +89,11 @@ it('holds requests during a switch between holding and forwarding until HAProxy 
   const parts = (more: Partial<HaproxyApp>) =>
     new Map([['a', app('a', { master: 'n1', isAside: true, ...more })]]);
   const before = (live: Partial<HaproxyApp>, desired: Partial<HaproxyApp>) =>
-    asideBefore('n1', parts(live), new Map([...parts(desired)].map(([name, value]) => [name, { value }])));
+    interimDiversions(
+      'n1',
+      parts(live),
+      new Map([...parts(desired)].map(([name, value]) => [name, { value }])),
+    );
   const [waits, passes] = [{ waits: 'closed' }, { passesTo: '192.0.2.2' }] as const;
   expect(before(waits, passes)).toEqual([{ name: 'a', waits: true, passes: true }]);
   expect(before(passes, waits)).toEqual([waiting('a')]);
@@ -100,7 +109,7 @@ it('releases held requests as fast as the app responds, and stops if the app is 
     limits.push(limit);
     return new Promise<number>((resolve) => resolvers.push(resolve));
   };
-  const diversions = asidesIn(run, { inFlight, holdMs: 30_000 });
+  const diversions = createDiversions(run, { inFlight, holdMs: 30_000 });
   await diversions.set([waiting('a')]);
   let released = 0;
   const withdraw = Array.from({ length: 200 }, () => diversions.register(holdId('a'), () => released++));
@@ -129,7 +138,7 @@ it('releases held requests in batches of constant size if the in-flight count is
     limits.push(limit);
     return responses.shift()?.();
   };
-  const diversions = asidesIn(run, { inFlight, holdMs: 30_000 });
+  const diversions = createDiversions(run, { inFlight, holdMs: 30_000 });
   for (const count of [100, 10]) {
     await diversions.set([waiting('a')]);
     let released = 0;
@@ -141,7 +150,7 @@ it('releases held requests in batches of constant size if the in-flight count is
 });
 
 it('releases requests that are close to their timeout with the first batch', async () => {
-  const diversions = asidesIn(run, { inFlight: () => new Promise(() => undefined), holdMs: 1 });
+  const diversions = createDiversions(run, { inFlight: () => new Promise(() => undefined), holdMs: 1 });
   await diversions.set([waiting('a')]);
   let released = 0;
   for (let i = 0; i < 100; i++) diversions.register(holdId('a'), () => released++);
@@ -155,6 +164,6 @@ it('fails with the directory in the message if the socket directory is missing',
     code: 'failed',
     message: expect.stringContaining(`Cannot update the files in ${run} that control request holding: `),
   };
-  await expect(asidesIn(run, AT_ONCE).set([waiting('a')])).rejects.toMatchObject(failed);
-  await expect(asidesIn(run, AT_ONCE).clear([])).rejects.toMatchObject(failed);
+  await expect(createDiversions(run, IDLE_APP_LIMITS).set([waiting('a')])).rejects.toMatchObject(failed);
+  await expect(createDiversions(run, IDLE_APP_LIMITS).clear([])).rejects.toMatchObject(failed);
 });

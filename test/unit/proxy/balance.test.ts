@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../src/app/record.ts';
-import type { BalanceState, View } from '../../../src/cluster/view.ts';
-import { caddyApp, haproxyApp } from '../../../src/proxy/app-parts.ts';
-import { spreadPorts, withState } from '../../../src/proxy/balance.ts';
+import type { BalanceState, ClusterView } from '../../../src/cluster/view.ts';
+import { buildCaddyApp, buildHaproxyApp } from '../../../src/proxy/app-parts.ts';
+import { spreadPorts, withBalanceState } from '../../../src/proxy/balance.ts';
 import { createBalanceStates } from '../../../src/proxy/balance-states.ts';
 import { renderCaddyPart } from '../../../src/render/caddy.ts';
 import { renderHaproxyApp } from '../../../src/render/haproxy/config.ts';
@@ -27,7 +27,10 @@ const record = (more: object = {}) =>
   );
 const settings = { internalCa: true };
 const text = (node: string, state?: BalanceState, maintenance = false) =>
-  renderCaddyPart(withState(caddyApp('shop', record(), maintenance, node), 7, state), settings).trimEnd();
+  renderCaddyPart(
+    withBalanceState(buildCaddyApp('shop', record(), maintenance, node), 7, state),
+    settings,
+  ).trimEnd();
 
 const check = (body: string) => `http://shop.check.covey {
     bind unix//run/covey/caddy-http.sock|0600
@@ -117,7 +120,7 @@ describe('Caddy for an app on several nodes', () => {
       const urls = all.map((host) => `https://${host}`).join();
       return record({ domains: all, urls, balanced: { nodes: ['n1', 'n2'], services: ['web'], hosts: all } });
     };
-    const app = caddyApp('shop', both(), false, 'n2');
+    const app = buildCaddyApp('shop', both(), false, 'n2');
     expect(app.balance?.tlsHosts).toEqual(hosts);
     const rendered = renderCaddyPart(app, settings);
     // One check covers all hosts, and each host has its own.
@@ -127,28 +130,28 @@ describe('Caddy for an app on several nodes', () => {
     expect(rendered.match(/handle \/tls.*(?= \{)/g)).toEqual([
       ...['handle /tls', 'handle /tls/a.example.com', 'handle /tls/b.example.com', 'handle /tls/*'],
     ]);
-    const next = withState(app, 7, { record: both('c.example.com'), index: 7 });
+    const next = withBalanceState(app, 7, { record: both('c.example.com'), index: 7 });
     expect(next.balance).toMatchObject({ hosts: [...hosts, 'c.example.com'], tlsHosts: hosts });
   });
 
   it('has no load balancing on an unlisted node, or if the app has only one node', () => {
-    expect(caddyApp('shop', record(), false, 'n3')).toMatchObject({ master: 'n1' });
-    expect(caddyApp('shop', record(), false, 'n3')).not.toHaveProperty('balance');
+    expect(buildCaddyApp('shop', record(), false, 'n3')).toMatchObject({ master: 'n1' });
+    expect(buildCaddyApp('shop', record(), false, 'n3')).not.toHaveProperty('balance');
     const alone = record({ balanced: { nodes: ['n1'], services: ['web'], hosts: ['a.example.com'] } });
-    expect(caddyApp('shop', alone, false, 'n1')).not.toHaveProperty('balance');
+    expect(buildCaddyApp('shop', alone, false, 'n1')).not.toHaveProperty('balance');
   });
 });
 
 describe('HAProxy for an app on several nodes', () => {
   it('gets the nodes, hosts, TLS hosts and number of checks from the record', () => {
     const hosts = ['a.example.com'];
-    expect(haproxyApp('shop', record(), false).balance).toEqual({
+    expect(buildHaproxyApp('shop', record(), false).balance).toEqual({
       nodes: ['n1', 'n2'],
       hosts,
       tlsHosts: ['a.example.com'],
       checks: 1,
     });
-    expect(haproxyApp('shop', record({ urls: 'http://a.example.com' }), false).balance).toEqual({
+    expect(buildHaproxyApp('shop', record({ urls: 'http://a.example.com' }), false).balance).toEqual({
       nodes: ['n1', 'n2'],
       hosts,
       tlsHosts: [],
@@ -157,7 +160,7 @@ describe('HAProxy for an app on several nodes', () => {
   });
 
   it('routes only to the master in maintenance', () => {
-    expect(haproxyApp('shop', record(), true)).not.toHaveProperty('balance');
+    expect(buildHaproxyApp('shop', record(), true)).not.toHaveProperty('balance');
   });
 });
 
@@ -190,7 +193,7 @@ describe('the port of a balanced service without a site', () => {
     const spread = spreadPorts(app, members);
     const texts = ['n1', 'n3'].map((node) => {
       const { sections } = renderHaproxyApp(
-        { ...haproxyApp('shop', app, false), ...(spread && { spread }) },
+        { ...buildHaproxyApp('shop', app, false), ...(spread && { spread }) },
         node,
       );
       return sections.find(({ kind }) => kind === 'backend')?.text;
@@ -200,12 +203,12 @@ describe('the port of a balanced service without a site', () => {
     server n1 192.0.2.1:5433 check port 8008
     server n2 192.0.2.2:5433 check port 8008
 `);
-    expect(haproxyApp('shop', app, false)).not.toHaveProperty('balance');
+    expect(buildHaproxyApp('shop', app, false)).not.toHaveProperty('balance');
   });
 });
 
 describe('the local balance state of a node', () => {
-  const view = (index = 7, more: object = {}): View => ({
+  const view = (index = 7, more: object = {}): ClusterView => ({
     apps: [
       { name: 'shop', index, record: record(more) },
       { name: 'bad', index: 1, error: 'unreadable' },
@@ -224,7 +227,7 @@ describe('the local balance state of a node', () => {
     expect(states.addTo(added)).not.toHaveProperty('balance');
   });
 
-  it.each<[string, View, BalanceState]>([
+  it.each<[string, ClusterView, BalanceState]>([
     ['the record has a newer generation', view(8), { record: record(), index: 7 }],
     ['the app no longer runs on this node', view(7, { balanced: null }), { out: 'gone' }],
     ['the app is removed', { ...view(), apps: [] }, { out: 'gone' }],

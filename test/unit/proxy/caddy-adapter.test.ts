@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { createAdapter, type Pieces } from '../../../src/proxy/caddy/adapter.ts';
+import { type CaddyfileSections, createCaddyfileAdapter } from '../../../src/proxy/caddy/adapter.ts';
 import type { CaddyConfig } from '../../../src/proxy/caddy/config.ts';
 
 /**
@@ -9,7 +9,7 @@ import type { CaddyConfig } from '../../../src/proxy/caddy/config.ts';
 function setUp() {
   const rejected = new Set<string>();
   const read: string[] = [];
-  const { adapt, forget } = createAdapter(async (text): Promise<CaddyConfig> => {
+  const { adapt, forget } = createCaddyfileAdapter(async (text): Promise<CaddyConfig> => {
     const words = text.split(/\s+/);
     const wrong = words.find((word) => rejected.has(word));
     read.push(words.join(' '));
@@ -20,7 +20,7 @@ function setUp() {
   });
   const hosts = async (...apps: string[]) => {
     read.length = 0;
-    const sections: Pieces = ['common', ...apps];
+    const sections: CaddyfileSections = ['common', ...apps];
     const { routes = [] } = (await adapt(sections)).apps?.http?.servers.srv0 ?? {};
     return JSON.stringify(routes).match(/\w+\.test/g) ?? [];
   };

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { asideRoutes, withWayOut } from '../../../src/proxy/caddy/asides.ts';
+import { namedHoldRoutes, withDiversion } from '../../../src/proxy/caddy/asides.ts';
 
 const paths = { run: '/run/covey', pages: '/srv' };
 const mark = { handler: 'vars', covey_aside: 'ca978112ca1b' };
@@ -11,7 +11,7 @@ const site = (...routes: object[]) => ({
   handle: [{ handler: 'subroute', routes }],
   terminal: true,
 });
-const routesOf = (routes: object[]) => routes.map(withWayOut);
+const routesOf = (routes: object[]) => routes.map(withDiversion);
 
 describe('the diversion route of a site', () => {
   it("comes right after the app's marker, before all handlers from the CADDYFILE", () => {
@@ -38,7 +38,7 @@ describe('the diversion route of a site', () => {
   });
 
   it("sends a subrequest to the app's hold socket while the marker file exists, and is not terminal", () => {
-    const named_routes = asideRoutes('https', paths);
+    const named_routes = namedHoldRoutes('https', paths);
     const [route] = JSON.parse(JSON.stringify(named_routes['covey-aside'])).handle;
     const fileExists = { file: { root: '/run/covey', try_files: ['/aside-{http.vars.covey_aside}'] } };
     const holdRoute = route.routes.find(({ match }: { match: object[] }) => 'file' in (match[0] ?? {}));
@@ -51,13 +51,13 @@ describe('the diversion route of a site', () => {
   });
 
   it('defines each handler once, because Caddy provisions all of them on each load', () => {
-    const text = JSON.stringify(asideRoutes('https', paths));
+    const text = JSON.stringify(namedHoldRoutes('https', paths));
     const parts = ['hold-{', 'pass-{', '"file_server"', 'This site is under maintenance.'];
     expect(parts.map((part) => text.split(part).length - 1)).toEqual([1, 1, 1, 1]);
   });
 
   it("forwards with the direct sender's address, so that the receiver still trusts a load balancer", () => {
-    const named_routes = asideRoutes('http', paths);
+    const named_routes = namedHoldRoutes('http', paths);
     const sender = '{"handler":"vars","client_ip":"{http.request.remote.host}"}';
     const upstream = '"upstreams":[{"dial":"unix//run/covey/pass-{http.vars.covey_aside}-http.sock"}]';
     expect(JSON.stringify(named_routes)).toContain(`[${sender},{"handler":"reverse_proxy",${upstream}`);

@@ -1,5 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { addressesOf, atSlot, configOf, slotIn } from '../../../src/proxy/caddy/config.ts';
+import {
+  caddyListenAddresses,
+  parseAdaptResponse,
+  parseListenSlot,
+  prepareCaddyConfig,
+} from '../../../src/proxy/caddy/config.ts';
 
 const config = {
   admin: { listen: 'unix//run/covey/caddy-admin.sock|0600' },
@@ -23,8 +28,8 @@ const adaptResponse = (result: unknown) => ({ status: 200, body: JSON.stringify(
 
 describe('the Caddy configuration', () => {
   it('moves its sockets to a slot and keeps its other settings', () => {
-    const moved = atSlot(configOf(adaptResponse(config)), at);
-    expect(addressesOf(moved)).toEqual([
+    const moved = prepareCaddyConfig(parseAdaptResponse(adaptResponse(config)), at);
+    expect(caddyListenAddresses(moved)).toEqual([
       'unix//run/covey/caddy-http.17.sock|0600',
       'tcp/127.0.0.1:443',
       'unix//run/covey/caddy-https.17.sock|0600',
@@ -45,9 +50,10 @@ describe('the Caddy configuration', () => {
     const withProxy = structuredClone(config);
     const routes = dials('unix//run/covey/caddy-https.sock', 'unix//run/covey/hold.sock', 'shop-web-1:80');
     Object.assign(withProxy.apps.http.servers.srv0, { routes });
-    expect(atSlot(configOf(adaptResponse(withProxy)), at).apps?.http?.servers.srv0?.routes[2]).toEqual(
-      dials('unix//run/covey/caddy-https.17.sock', 'unix//run/covey/hold.sock', 'shop-web-1:80')[0],
-    );
+    expect(
+      prepareCaddyConfig(parseAdaptResponse(adaptResponse(withProxy)), at).apps?.http?.servers.srv0
+        ?.routes[2],
+    ).toEqual(dials('unix//run/covey/caddy-https.17.sock', 'unix//run/covey/hold.sock', 'shop-web-1:80')[0]);
   });
 
   it('has an explicit transport in every proxy, including nested ones', () => {
@@ -58,7 +64,7 @@ describe('the Caddy configuration', () => {
       return { apps: { http: { servers } } };
     };
     const [http, fastcgi] = ['http', 'fastcgi'].map((protocol) => ({ transport: { protocol } }));
-    expect(configOf(adaptResponse(withProxy({}, {}, { ...fastcgi })))).toEqual(
+    expect(parseAdaptResponse(adaptResponse(withProxy({}, {}, { ...fastcgi })))).toEqual(
       withProxy({ ...http }, { ...http }, { ...fastcgi }),
     );
   });
@@ -69,7 +75,8 @@ describe('the Caddy configuration', () => {
       const proxy = { handler: 'reverse_proxy', load_balancing: { retries: 20, retry_match }, health_checks };
       const servers = { srv0: { listen: [], routes: [{ handle: [proxy] }] } };
       const [route] =
-        configOf(adaptResponse({ apps: { http: { servers } } })).apps?.http?.servers.srv0?.routes ?? [];
+        parseAdaptResponse(adaptResponse({ apps: { http: { servers } } })).apps?.http?.servers.srv0?.routes ??
+        [];
       const [rewritten] = (route as { handle: { errors: { routes: { handle: object[] }[] } }[] }).handle;
       return rewritten?.errors.routes[0]?.handle[0];
     };
@@ -79,7 +86,7 @@ describe('the Caddy configuration', () => {
   });
 
   it('has hold routes for the scheme of each server', () => {
-    const servers = atSlot(configOf(adaptResponse(config)), at).apps?.http?.servers;
+    const servers = prepareCaddyConfig(parseAdaptResponse(adaptResponse(config)), at).apps?.http?.servers;
     const text = (name: string) => JSON.stringify(servers?.[name]?.named_routes);
     expect(text('srv0')).toContain('-http.sock');
     expect(text('srv0')).not.toContain('"tls"');
@@ -90,7 +97,8 @@ describe('the Caddy configuration', () => {
   it('disables idle limits only if Caddy supports them', () => {
     const servers = (hasIdleLimits: boolean) =>
       Object.values(
-        atSlot(configOf(adaptResponse(config)), { ...at, hasIdleLimits }).apps?.http?.servers ?? {},
+        prepareCaddyConfig(parseAdaptResponse(adaptResponse(config)), { ...at, hasIdleLimits }).apps?.http
+          ?.servers ?? {},
       );
     const none = { read_idle_timeout: -1, write_idle_timeout: -1 };
     expect(servers(true)).toEqual([expect.objectContaining(none), expect.objectContaining(none)]);
@@ -103,7 +111,8 @@ describe('the Caddy configuration', () => {
       tls_connection_policies: [{ ...match, client_authentication: { mode: 'require' } }, {}],
     });
     const strict = () =>
-      atSlot(configOf(adaptResponse(guarded)), at).apps?.http?.servers.srv1?.strict_sni_host;
+      prepareCaddyConfig(parseAdaptResponse(adaptResponse(guarded)), at).apps?.http?.servers.srv1
+        ?.strict_sni_host;
     Object.assign(guarded.apps.http.servers.srv1, policies({ match: { sni: ['a.example.com'] } }));
     expect(strict()).toBe(false);
     Object.assign(guarded.apps.http.servers.srv1, policies({}));
@@ -112,14 +121,14 @@ describe('the Caddy configuration', () => {
 
   it('is unchanged and has no addresses if it has no sites', () => {
     const none = { admin: config.admin };
-    expect(atSlot(configOf(adaptResponse(none)), at)).toEqual(none);
-    expect(addressesOf(none)).toEqual([]);
+    expect(prepareCaddyConfig(parseAdaptResponse(adaptResponse(none)), at)).toEqual(none);
+    expect(caddyListenAddresses(none)).toEqual([]);
   });
 
   it.each(['hello', '{}', '{"result":{"apps":{"http":{"servers":[]}}}}'])(
     'is rejected if the adapt response is %s',
     (body) => {
-      expect(() => configOf({ status: 200, body })).toThrow(
+      expect(() => parseAdaptResponse({ status: 200, body })).toThrow(
         'Caddy did not return a valid configuration for the Caddyfile.',
       );
     },
@@ -131,6 +140,6 @@ describe('the Caddy configuration', () => {
     [200, 'null', undefined],
     [400, '{"error":"invalid traversal path"}', undefined],
   ])('has its slot parsed from a listen response (%s %s)', (status, body, slot) => {
-    expect(slotIn({ status, body })).toBe(slot);
+    expect(parseListenSlot({ status, body })).toBe(slot);
   });
 });

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { CaddyConfig } from '../../../src/proxy/caddy/config.ts';
-import { sharedJson } from '../../../src/proxy/caddy/json.ts';
-import { sharing } from '../../../src/proxy/caddy/shared.ts';
+import { serializeCaddyConfig } from '../../../src/proxy/caddy/json.ts';
+import { extractSharedRoutes } from '../../../src/proxy/caddy/shared.ts';
 
 /** Generates proxies that sites can share. */
 const proxy = fc.record({
@@ -34,7 +34,7 @@ function withShared(input: CaddyConfig): CaddyConfig {
   const all = input.apps?.http;
   if (all === undefined) return input;
   const servers = Object.entries(all.servers).map(([name, server]) => {
-    const extracted = server.routes.map(sharing);
+    const extracted = server.routes.map(extractSharedRoutes);
     const named = Object.assign({ ...server.named_routes }, ...extracted.map((each) => each.named));
     return [name, { ...server, routes: extracted.map(({ route }) => route), named_routes: named }];
   });
@@ -44,9 +44,9 @@ function withShared(input: CaddyConfig): CaddyConfig {
 it('produces exactly the output of JSON.stringify, including for cached routes', () => {
   fc.assert(
     fc.property(config, (input) => {
-      expect(sharedJson(input)).toBe(JSON.stringify(withShared(input)));
+      expect(serializeCaddyConfig(input)).toBe(JSON.stringify(withShared(input)));
       const next = { more: [], ...input };
-      expect(sharedJson(next)).toBe(JSON.stringify(withShared(next)));
+      expect(serializeCaddyConfig(next)).toBe(JSON.stringify(withShared(next)));
     }),
   );
 });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { CaddyConfig } from '../../../src/proxy/caddy/config.ts';
-import { withManaged } from '../../../src/proxy/caddy/managed.ts';
+import { withManagedCertificates } from '../../../src/proxy/caddy/managed.ts';
 
 /**
  * Returns the adapted configuration of a site with `tls CERT KEY`, a second site of the same app,
@@ -22,7 +22,7 @@ function config(certificates: object): CaddyConfig {
 const load_files = [{ certificate: '/srv/x.pem', key: '/srv/x.key', tags: ['cert0'] }];
 
 it('makes Caddy obtain certificates for other apps if one app loads its own', () => {
-  expect(withManaged(config({ load_files })).apps?.tls).toEqual({
+  expect(withManagedCertificates(config({ load_files })).apps?.tls).toEqual({
     certificates: { load_files, automate: ['c.x.test'] },
   });
 });
@@ -31,5 +31,5 @@ it.each([
   ['no certificate is loaded', {}],
   ['certificates are being reissued', { load_files, load_pem: [] }],
 ])('changes nothing if %s', (_, certificates) => {
-  expect(withManaged(config(certificates))).toEqual(config(certificates));
+  expect(withManagedCertificates(config(certificates))).toEqual(config(certificates));
 });

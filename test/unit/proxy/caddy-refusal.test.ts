@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { refusalIn } from '../../../src/proxy/caddy/admin.ts';
+import { parseCaddyError } from '../../../src/proxy/caddy/admin.ts';
 
 const log = (level: string, more: object) => JSON.stringify({ level, ts: 1797902388.3, ...more });
 const info = log('info', { msg: 'using config from stdin' });
@@ -26,5 +26,5 @@ it.each([
   ['a command that did not start', ['', info, 'exec: "caddy": not found', ''], 'exec: "caddy": not found'],
   ['a run that printed no error', [info], 'no reason was given'],
 ])("extracts Caddy's error from the output of %s", (_, lines, expected) => {
-  expect(refusalIn(lines.join('\n'))).toBe(expected);
+  expect(parseCaddyError(lines.join('\n'))).toBe(expected);
 });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { requestsIn } from '../../../src/proxy/caddy/requests.ts';
+import { parseUpstreamRequests } from '../../../src/proxy/caddy/requests.ts';
 
 it('returns the number of requests and streams per host', () => {
   const body = JSON.stringify([
@@ -7,7 +7,7 @@ it('returns the number of requests and streams per host', () => {
     { address: 'Foo-web-1{http.vars.covey_stream}:80', num_requests: 3, fails: 0 },
     { address: 'bar:80', num_requests: 0, fails: 1 },
   ]);
-  expect(requestsIn({ status: 200, body })).toEqual([
+  expect(parseUpstreamRequests({ status: 200, body })).toEqual([
     { host: 'foo-web-1', kind: 'streams', count: 2 },
     { host: 'foo-web-1', kind: 'both', count: 3 },
     { host: 'bar', kind: 'requests', count: 0 },
@@ -27,7 +27,7 @@ it.each([
     { address: 'foo-web-1:80', num_requests: 1, fails: 0 },
     { address: 'foo-web-1.:80', num_requests: 1, fails: 0 },
   ]);
-  expect(requestsIn({ status: 200, body })).toEqual([
+  expect(parseUpstreamRequests({ status: 200, body })).toEqual([
     { host: 'foo-web-1', kind: 'requests', count: 1 },
     { host: 'foo-web-1', kind: 'streams', count: 1 },
     ...unknown,
@@ -35,7 +35,7 @@ it.each([
 });
 
 it.each(['', '{"error":"unknown"}', '[{"address":"a:1"}]'])('rejects the invalid response %s', (body) => {
-  expect(() => requestsIn({ status: 200, body })).toThrow(
+  expect(() => parseUpstreamRequests({ status: 200, body })).toThrow(
     'Caddy did not return a valid list of in-flight requests.',
   );
 });

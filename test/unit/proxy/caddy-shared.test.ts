@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { sharedJson } from '../../../src/proxy/caddy/json.ts';
+import { serializeCaddyConfig } from '../../../src/proxy/caddy/json.ts';
 
 const proxy = (dial: string, more = {}) => ({ handler: 'reverse_proxy', upstreams: [{ dial }], ...more });
 const encode = { handler: 'encode', encodings: { gzip: {} } };
@@ -19,7 +19,8 @@ const served = (...handle: object[]) => ({ match: [{ host: ['a.test'] }], handle
 function shared(...routes: object[]) {
   const server = { listen: [':80'], routes, named_routes: { own: {} } };
   const config = { apps: { http: { servers: { srv0: server } } } };
-  const { routes: sites, named_routes: named } = JSON.parse(sharedJson(config)).apps.http.servers.srv0;
+  const { routes: sites, named_routes: named } = JSON.parse(serializeCaddyConfig(config)).apps.http.servers
+    .srv0;
   return { sites, named };
 }
 

@@ -3,7 +3,13 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { caddySockets, newSlot, type Slot, slotOf, socketOf } from '../../../src/proxy/caddy/sockets.ts';
+import {
+  createCaddySockets,
+  newSocketSlot,
+  type SocketSlot,
+  socketInSlot,
+  socketSlotOf,
+} from '../../../src/proxy/caddy/sockets.ts';
 
 /**
  * Creates the directories for the sockets and the symlinks, and a function to listen on a socket.
@@ -23,26 +29,31 @@ async function setUp() {
     return close;
   };
   const links = { http: at('links/http.sock'), https: at('links/https.sock') };
-  const sockets = caddySockets({ http: at('http.sock'), https: at('https.sock'), links, seen: '/seen' });
+  const sockets = createCaddySockets({
+    http: at('http.sock'),
+    https: at('https.sock'),
+    links,
+    seen: '/seen',
+  });
   const linkTargets = () => Promise.all([readlink(links.http), readlink(links.https)]);
   return { directory, links, sockets, listen, linkTargets };
 }
 
 const soon = () => AbortSignal.timeout(300);
-const to = (slot: Slot) => [`/seen/http.${slot}.sock`, `/seen/https.${slot}.sock`];
+const to = (slot: SocketSlot) => [`/seen/http.${slot}.sock`, `/seen/https.${slot}.sock`];
 
 it('moves unix sockets to a slot and leaves TCP addresses unchanged', () => {
-  expect(socketOf('unix//run/covey/caddy-http.sock|0600', '1')).toBe(
+  expect(socketInSlot('unix//run/covey/caddy-http.sock|0600', '1')).toBe(
     'unix//run/covey/caddy-http.1.sock|0600',
   );
-  expect(slotOf('unix//run/covey/caddy-http.1.sock|0600')).toBe('1');
-  expect(slotOf('unix//run/covey/caddy-http.sock|0600')).toBeUndefined();
-  expect(socketOf('tcp/127.0.0.1:443', '1')).toBe('tcp/127.0.0.1:443');
+  expect(socketSlotOf('unix//run/covey/caddy-http.1.sock|0600')).toBe('1');
+  expect(socketSlotOf('unix//run/covey/caddy-http.sock|0600')).toBeUndefined();
+  expect(socketInSlot('tcp/127.0.0.1:443', '1')).toBe('tcp/127.0.0.1:443');
 });
 
 it('points the symlinks at each slot in turn', async () => {
   const { sockets, linkTargets } = await setUp();
-  for (const slot of ['2', '1', '1', newSlot()]) {
+  for (const slot of ['2', '1', '1', newSocketSlot()]) {
     sockets.switchTo(slot);
     expect(await linkTargets()).toEqual(to(slot));
   }

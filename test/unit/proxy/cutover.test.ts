@@ -3,7 +3,7 @@ import { formatHold, type HoldState } from '../../../src/app/hold.ts';
 import { viewOf } from '../../../src/cluster/view.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createApplier } from '../../../src/proxy/applier.ts';
-import { wholeOf } from '../../../src/proxy/caddy/adapter.ts';
+import { joinCaddyfile } from '../../../src/proxy/caddy/adapter.ts';
 import type { GoodParts } from '../../../src/proxy/good-parts.ts';
 import { holdId } from '../../../src/render/haproxy/hold.ts';
 
@@ -34,7 +34,7 @@ function atCutover() {
       caddy: {
         validate,
         load: async (caddyfile) => {
-          const text = wholeOf(caddyfile);
+          const text = joinCaddyfile(caddyfile);
           await validate(text);
           live.caddyfile = text;
           calls.push('caddy');

@@ -4,17 +4,22 @@ import { decode, encode, RECURSION_DESIRED, type RecordType } from 'dns-packet';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { AppRecord } from '../../../src/app/record.ts';
-import type { View } from '../../../src/cluster/view.ts';
-import { addressesOf, type Lookup, lookUp, serveNames } from '../../../src/proxy/haproxy/dns.ts';
+import type { ClusterView } from '../../../src/cluster/view.ts';
+import {
+  containerAddresses,
+  type DnsLookup,
+  resolveContainerName,
+  serveContainerDns,
+} from '../../../src/proxy/haproxy/dns.ts';
 
 const HOST = '127.0.0.1';
-let lookup: Lookup;
-let server: Awaited<ReturnType<typeof serveNames>>;
+let lookup: DnsLookup;
+let server: Awaited<ReturnType<typeof serveContainerDns>>;
 let client: ReturnType<typeof createSocket>;
 
 beforeEach(async () => {
   lookup = (name) => (name === 'foo-web-1' ? ['172.18.0.5'] : 'none');
-  server = await serveNames({ host: HOST, port: 0 }, (name) => lookup(name));
+  server = await serveContainerDns({ host: HOST, port: 0 }, (name) => lookup(name));
   client = createSocket('udp4');
   client.bind(0, HOST);
   await once(client, 'listening');
@@ -132,7 +137,7 @@ describe('a datagram that is not a valid query', () => {
 });
 
 it('names the address in the error if the port is in use', async () => {
-  await expect(serveNames({ host: HOST, port: server.port }, lookup)).rejects.toMatchObject({
+  await expect(serveContainerDns({ host: HOST, port: server.port }, lookup)).rejects.toMatchObject({
     code: 'unavailable',
     message: expect.stringContaining(`${HOST}:${server.port}/udp`),
   });
@@ -151,7 +156,7 @@ it('resolves the names and aliases of the containers on the network', () => {
     container('elsewhere', '10.2.0.4', ['other'], 'other-net'),
     { name: 'stopped', networks: {}, aliases: {} },
   ];
-  expect(addressesOf(containers, 'net')).toEqual(
+  expect(containerAddresses(containers, 'net')).toEqual(
     new Map([
       ['foo-web-1', '10.1.0.2'],
       ['proxy.1.abc', '10.1.0.3'],
@@ -168,7 +173,7 @@ it('prefers a container name to an alias, and gives a shared alias to the first 
     container('swarm_reverse', '10.1.0.3'),
   ];
   for (const each of [containers, containers.toReversed()]) {
-    const addresses = addressesOf(each, 'net');
+    const addresses = containerAddresses(each, 'net');
     expect(addresses.get('swarm_reverse')).toBe('10.1.0.3');
     expect(addresses.get('web')).toBe('10.1.0.1');
   }
@@ -179,7 +184,7 @@ it('resolves containers on tenant networks, but ignores their aliases', () => {
     { ...container('shop-web-1', '10.3.0.1', ['wiki-web-1', 'web'], 'tenant-a'), id: '0123456789abcdef' },
     { ...container('wiki-web-2', '10.4.0.1', [], 'tenant-b'), first: 'wiki-web-1' },
   ];
-  const addresses = addressesOf(containers, 'net', (network) => network.startsWith('tenant-'));
+  const addresses = containerAddresses(containers, 'net', (network) => network.startsWith('tenant-'));
   expect([...addresses].sort()).toEqual([
     ['0123456789ab', '10.3.0.1'],
     ['shop-web-1', '10.3.0.1'],
@@ -194,8 +199,8 @@ it("resolves the first container's name to another one of the service while it h
     first: 'foo-web-1',
   }));
   const containers = [first, second, third].flatMap((each) => each ?? []);
-  expect(addressesOf(containers, 'net').get('foo-web-1')).toBe('10.1.0.1');
-  expect(addressesOf(containers.slice(1), 'net').get('foo-web-1')).toBe('10.1.0.2');
+  expect(containerAddresses(containers, 'net').get('foo-web-1')).toBe('10.1.0.1');
+  expect(containerAddresses(containers.slice(1), 'net').get('foo-web-1')).toBe('10.1.0.2');
 });
 
 it('resolves a replaced name to all of its replacements once the record is newer', () => {
@@ -205,16 +210,16 @@ it('resolves a replaced name to all of its replacements once the record is newer
     { id, ...container('foo-web-2', '10.1.0.2') },
     container('bar', '10.1.0.3'),
   ];
-  const addresses = addressesOf(containers, 'net');
-  const view = (after: number): View => ({
+  const addresses = containerAddresses(containers, 'net');
+  const view = (after: number): ClusterView => ({
     apps: [{ name: 'foo', index: 6, record: {} as AppRecord }],
     maintenance: new Set(),
     members: [],
     standIns: new Map([['foo', { names: { 'Foo-web-1': ['foo-web-1', id.slice(0, 12), 'gone'] }, after }]]),
   });
-  expect(lookUp('foo-web-1', addresses, view(5))).toEqual(['10.1.0.1', '10.1.0.2']);
-  expect(lookUp('foo-web-1', addresses, view(6))).toEqual(['10.1.0.1']);
-  expect(lookUp('foo-web-1', addresses, undefined)).toEqual(['10.1.0.1']);
-  expect(lookUp('gone', addresses, view(5))).toBe('none');
-  expect(lookUp('bar', undefined, view(5))).toBe('unknown');
+  expect(resolveContainerName('foo-web-1', addresses, view(5))).toEqual(['10.1.0.1', '10.1.0.2']);
+  expect(resolveContainerName('foo-web-1', addresses, view(6))).toEqual(['10.1.0.1']);
+  expect(resolveContainerName('foo-web-1', addresses, undefined)).toEqual(['10.1.0.1']);
+  expect(resolveContainerName('gone', addresses, view(5))).toBe('none');
+  expect(resolveContainerName('bar', undefined, view(5))).toBe('unknown');
 });

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
-import { createDomainMap, mapCommands, parseMap } from '../../../src/proxy/haproxy/domain-map.ts';
+import { createDomainMap, domainMapCommands, parseDomainMap } from '../../../src/proxy/haproxy/domain-map.ts';
 
 const map = (entries: Record<string, string>) => new Map(Object.entries(entries));
 
@@ -18,7 +18,7 @@ it('generates commands only for the entries that differ', () => {
     'b.example.com': 'node-node2',
     'd.example.com': 'node-node1',
   });
-  expect(mapCommands('/m', live, desired)).toEqual([
+  expect(domainMapCommands('/m', live, desired)).toEqual([
     'set map /m b.example.com node-node2',
     'add map /m d.example.com node-node1',
     'del map /m c.example.com',
@@ -26,10 +26,10 @@ it('generates commands only for the entries that differ', () => {
 });
 
 it('parses the output of "show map"', () => {
-  expect(parseMap('0x5581 a.example.com node-node1\n0x5582 b.example.com node-node2\n')).toEqual(
+  expect(parseDomainMap('0x5581 a.example.com node-node1\n0x5582 b.example.com node-node2\n')).toEqual(
     map({ 'a.example.com': 'node-node1', 'b.example.com': 'node-node2' }),
   );
-  expect(parseMap('').size).toBe(0);
+  expect(parseDomainMap('').size).toBe(0);
 });
 
 it('putReachable adds only entries whose backends exist, including "away-" entries', async () => {
@@ -52,7 +52,7 @@ it('generates commands that turn any live map into the desired one', () => {
   fc.assert(
     fc.property(maps, maps, (live, desired) => {
       const now = new Map(live);
-      for (const command of mapCommands('/m', live, desired)) {
+      for (const command of domainMapCommands('/m', live, desired)) {
         const [verb, , , key = '', value = ''] = command.split(' ');
         if (verb === 'del') now.delete(key);
         else now.set(key, value);
@@ -89,7 +89,7 @@ it('updates HAProxy even if the file cannot be written, and writes it on the nex
   const control = createDomainMap(join(blockingFile, 'domains.map'), runtime);
   const desired = map({ 'a.example.com': 'node-node1' });
   await expect(control.put(desired, new AbortController().signal)).rejects.toThrow('domains.map');
-  expect(parseMap(live)).toEqual(desired);
+  expect(parseDomainMap(live)).toEqual(desired);
   await rm(blockingFile);
   await control.put(desired, new AbortController().signal);
   expect(await readFile(join(blockingFile, 'domains.map'), 'utf8')).toBe('a.example.com node-node1\n');

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { opened, turning } from '../../../src/proxy/cutover/fallback.ts';
+import { rerouteLeavingApps, withHoldsOpen } from '../../../src/proxy/cutover/fallback.ts';
 import type { HaproxyApp } from '../../../src/render/haproxy/config.ts';
 
 const app = (more: Partial<HaproxyApp> = {}): HaproxyApp => ({
@@ -16,17 +16,21 @@ const losesSite = (name: string) => name === 'a';
 it('reroutes an app whose site leaves this node, and keeps its live hold state', () => {
   const live = new Map([['a', app({ leadsTo: 'n1', waits: 'open' })]]);
   const sending = new Map([['a', app({ leadsTo: 'n1', sendsTo: 'n2', waits: 'open' })]]);
-  expect(turning(desired({}), sending, losesSite)).toEqual(turning(desired({}), live, losesSite));
-  const last = turning(desired({ waits: 'closed' }), live, losesSite)?.get('a');
+  expect(rerouteLeavingApps(desired({}), sending, losesSite)).toEqual(
+    rerouteLeavingApps(desired({}), live, losesSite),
+  );
+  const last = rerouteLeavingApps(desired({ waits: 'closed' }), live, losesSite)?.get('a');
   expect(last).toEqual({ value: app({ leadsTo: 'n2', waits: 'open' }) });
 });
 
 it('reroutes nothing if the app is already rerouted, keeps its site, is new or has an error', () => {
   const live = new Map([['a', app()]]);
-  expect(turning(desired({}), new Map([['a', app({ leadsTo: 'n2' })]]), losesSite)).toBeUndefined();
-  expect(turning(desired({}), live, () => false)).toBeUndefined();
-  expect(turning(desired({}), new Map(), losesSite)).toBeUndefined();
-  expect(turning(new Map([['a', { error: 'no' }]]), live, losesSite)).toBeUndefined();
+  expect(
+    rerouteLeavingApps(desired({}), new Map([['a', app({ leadsTo: 'n2' })]]), losesSite),
+  ).toBeUndefined();
+  expect(rerouteLeavingApps(desired({}), live, () => false)).toBeUndefined();
+  expect(rerouteLeavingApps(desired({}), new Map(), losesSite)).toBeUndefined();
+  expect(rerouteLeavingApps(new Map([['a', { error: 'no' }]]), live, losesSite)).toBeUndefined();
 });
 
 it('predicts the next configuration by opening all closed holds', () => {
@@ -36,11 +40,11 @@ it('predicts the next configuration by opening all closed holds', () => {
     ['a', closed],
     ['b', other],
   ]);
-  expect(opened(live)).toEqual(
+  expect(withHoldsOpen(live)).toEqual(
     new Map([
       ['a', { ...closed, waits: 'open', ports: 'open' }],
       ['b', other],
     ]),
   );
-  expect(opened(new Map([['b', other]]))).toBeUndefined();
+  expect(withHoldsOpen(new Map([['b', other]]))).toBeUndefined();
 });

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { createLogger } from '../../../src/lib/logger.ts';
-import { goodPartsIn } from '../../../src/proxy/good-parts.ts';
-import type { HaproxyPart } from '../../../src/proxy/swarm.ts';
+import { createGoodPartsStore } from '../../../src/proxy/good-parts.ts';
+import type { HaproxyConfigPart } from '../../../src/proxy/swarm.ts';
 import { readHaproxy } from '../../../src/render/haproxy/definition.ts';
 
 let directory: string;
@@ -12,7 +12,7 @@ beforeEach(async () => {
   directory = await mkdtemp(join(tmpdir(), 'covey-good-'));
 });
 afterEach(() => rm(directory, { recursive: true }));
-const store = () => goodPartsIn(directory, createLogger({ level: 'silent' }));
+const store = () => createGoodPartsStore(directory, createLogger({ level: 'silent' }));
 
 const app = {
   name: 'foo',
@@ -31,7 +31,7 @@ it('saves and loads the parts of apps and swarm keys', async () => {
   const caddy = { name: 'foo', master: 'n1', maintenance: false, caddyfile: '' };
   const parts = {
     caddy: new Map([['foo', caddy]]),
-    haproxy: new Map<string, HaproxyPart>([
+    haproxy: new Map<string, HaproxyConfigPart>([
       ['foo', app],
       ['swarm/k', { key: 'k', domains: ['b.example.com'], maintenance: true, haproxy }],
     ]),
@@ -46,7 +46,7 @@ it('saves and loads the hold and forwarding state of apps in a cutover', async (
   const passes = { ...app, name: 'bar', passesTo: '10.0.0.2', sendsTo: 'n2', isAside: true };
   const parts = {
     caddy: new Map(),
-    haproxy: new Map<string, HaproxyPart>([
+    haproxy: new Map<string, HaproxyConfigPart>([
       ['foo', { ...app, ...waits }],
       ['bar', passes],
     ]),

@@ -7,7 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createHaproxy } from '../../../src/proxy/haproxy/haproxy.ts';
-import { commandSocket } from '../../../src/proxy/haproxy/runtime.ts';
+import { createHaproxyCommand } from '../../../src/proxy/haproxy/runtime.ts';
 import { createReloadThrottle } from '../../../src/proxy/reload-throttle.ts';
 import { fakeClock } from './clock.ts';
 
@@ -115,7 +115,7 @@ it('fails a socket command only if the response exceeds the given timeout', asyn
   }).listen(path);
   onTestFinished(() => void slow.close());
   await once(slow, 'listening');
-  const command = commandSocket(path);
+  const command = createHaproxyCommand(path);
   await expect(command('reload', forever, 50)).rejects.toThrow(`HAProxy is not responding on ${path}.`);
   expect(await command('reload', forever, 20_000)).toBe('Success=1');
 });

@@ -2,12 +2,12 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createApplier } from '../../../src/proxy/applier.ts';
-import { wholeOf } from '../../../src/proxy/caddy/adapter.ts';
+import { joinCaddyfile } from '../../../src/proxy/caddy/adapter.ts';
 import type { GoodParts } from '../../../src/proxy/good-parts.ts';
 import type { Caddyfile } from '../../../src/render/caddyfile/ast.ts';
 import { parseCaddyfile } from '../../../src/render/caddyfile/parser.ts';
 import { printCaddyfile } from '../../../src/render/caddyfile/printer.ts';
-import { mutated } from '../../support/mutations.ts';
+import { mutatedApp } from '../../support/mutations.ts';
 import { apps, type RawRecord, viewOfRecords } from '../../support/records.ts';
 
 const signal = new AbortController().signal;
@@ -31,7 +31,7 @@ function node() {
     caddy: {
       validate: async (text) => rejectDuplicates(addressesOf(text)),
       load: async (caddyfile) => {
-        const text = wholeOf(caddyfile);
+        const text = joinCaddyfile(caddyfile);
         rejectDuplicates(addressesOf(text));
         live.caddyfile = text;
       },
@@ -108,7 +108,7 @@ const short = (app: string) => app.split('_', 1)[0] ?? '';
 
 it("leaves the live configuration of other apps unchanged for any mutation of one app's record", async () => {
   await fc.assert(
-    fc.asyncProperty(mutated, async ({ app, record, maintenance }) => {
+    fc.asyncProperty(mutatedApp, async ({ app, record, maintenance }) => {
       const { live, apply } = node();
       await apply(apps);
       const quarantined = await apply(new Map(apps).set(app, record), maintenance ? [app] : []);

@@ -2,10 +2,10 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { asidesIn } from '../../../src/proxy/cutover/asides.ts';
-import { serveQuestions } from '../../../src/proxy/cutover/questions.ts';
+import { createDiversions } from '../../../src/proxy/cutover/asides.ts';
+import { serveHoldSubrequests } from '../../../src/proxy/cutover/questions.ts';
 import { holdId } from '../../../src/render/haproxy/hold.ts';
-import { AT_ONCE } from '../../support/at-once.ts';
+import { IDLE_APP_LIMITS } from '../../support/at-once.ts';
 
 const host = '127.0.0.1';
 const waiting = (name: string) => ({ name, waits: true, passes: false });
@@ -20,8 +20,8 @@ afterEach(async () => {
 });
 
 async function peer(port = 0) {
-  const diversions = asidesIn(run, AT_ONCE);
-  const server = await serveQuestions(diversions, { host, port });
+  const diversions = createDiversions(run, IDLE_APP_LIMITS);
+  const server = await serveHoldSubrequests(diversions, { host, port });
   closing.push(server.close);
   const released: string[] = [];
   return {

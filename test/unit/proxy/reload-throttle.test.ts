@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { createServed } from '../../../src/cluster/served.ts';
+import { createServedRoutes } from '../../../src/cluster/served.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import { createReloadThrottle } from '../../../src/proxy/reload-throttle.ts';
-import { createRoutes } from '../../../src/proxy/routes.ts';
+import { createProxyRoutes } from '../../../src/proxy/routes.ts';
 import { fakeClock } from './clock.ts';
 
 const forever = new AbortController().signal;
@@ -91,7 +91,7 @@ describe('throttled routes', () => {
         const applied: { at: number; generation: number }[] = [];
         const controller = new AbortController();
         const lines: string[] = [];
-        const routes = createRoutes({
+        const routes = createProxyRoutes({
           node: 'n1',
           applier: {
             apply: async ({ apps }, signal, outdated = signal) => {
@@ -102,7 +102,7 @@ describe('throttled routes', () => {
             },
             invalidate: () => undefined,
           },
-          served: createServed(),
+          served: createServedRoutes(),
           lastKnown: { load: async () => undefined, save: async () => undefined },
           logger: createLogger({ level: 'info' }, { write: (line) => lines.push(line) }),
           signal: controller.signal,

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { createViewer, type Sources, viewOf } from '../../../src/cluster/view.ts';
+import { createViewBuilder, type ViewSources, viewOf } from '../../../src/cluster/view.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createApplier } from '../../../src/proxy/applier.ts';
-import { wholeOf } from '../../../src/proxy/caddy/adapter.ts';
+import { joinCaddyfile } from '../../../src/proxy/caddy/adapter.ts';
 import type { GoodParts } from '../../../src/proxy/good-parts.ts';
 
 const signal = new AbortController().signal;
@@ -27,8 +27,8 @@ function node() {
       caddy: {
         validate: async (caddyfile) => validate(caddyfile),
         load: async (caddyfile) => {
-          validate(wholeOf(caddyfile));
-          live.caddyfile = wholeOf(caddyfile);
+          validate(joinCaddyfile(caddyfile));
+          live.caddyfile = joinCaddyfile(caddyfile);
         },
         idle: async () => undefined,
       },
@@ -78,7 +78,7 @@ type World = typeof world extends fc.Arbitrary<infer T> ? T : never;
 const ADDRESSES = { n1: '192.0.2.7', n2: '192.0.2.8' } as Record<string, string>;
 const frontend = (bind: number) => ({ mode: 'tcp', bind: [`*:${bind}`] });
 
-function sourcesOf({ apps, swarm }: World, at: number): Sources {
+function sourcesOf({ apps, swarm }: World, at: number): ViewSources {
   const existing = apps.flatMap((each, number) => (each ? [{ ...each, name: `app${number}`, number }] : []));
   // Most steps keep the same index, so that unchanged records hit the cache.
   const modifyIndex = 1 + Math.floor(at / 4);
@@ -119,7 +119,7 @@ it('a long-running peer serves the same as one that restarts for each change, in
     fc.asyncProperty(fc.array(world, { minLength: 1, maxLength: 6 }), async (steps) => {
       const [one, other] = [node(), node()];
       const running = one.start();
-      const view = createViewer();
+      const view = createViewBuilder();
       for (const [at, step] of steps.entries()) {
         const sources = sourcesOf(step, at);
         const quarantined = await running.apply(view(sources), signal);

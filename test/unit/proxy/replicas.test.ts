@@ -1,6 +1,10 @@
 import { expect, it } from 'vitest';
 import type { AppRecord } from '../../../src/app/record.ts';
-import { ambiguousIn, type Replica, replicasOf } from '../../../src/proxy/replicas.ts';
+import {
+  findAmbiguousContainers,
+  findServiceReplicas,
+  type RoutableContainer,
+} from '../../../src/proxy/replicas.ts';
 
 const record = (ct: Record<string, string>) => ({ deploy_id: 'now', deploy_date: '', ct }) as AppRecord;
 const view = (ct: Record<string, string> = { web: 'foo-web-1' }) => ({
@@ -9,7 +13,7 @@ const view = (ct: Record<string, string> = { web: 'foo-web-1' }) => ({
     { name: 'broken', index: 6, error: 'no JSON' },
   ],
 });
-const replica = (number: number, more: Partial<Replica> = {}): Replica => ({
+const replica = (number: number, more: Partial<RoutableContainer> = {}): RoutableContainer => ({
   id: `a${number}`.padEnd(64, '0'),
   name: `foo-web-${number}`,
   project: 'foo',
@@ -22,11 +26,11 @@ const replica = (number: number, more: Partial<Replica> = {}): Replica => ({
   aliases: {},
   ...more,
 });
-const found = (containers: Replica[], ct?: Record<string, string>) =>
-  replicasOf(view(ct), ambiguousIn(containers)).standIns;
+const found = (containers: RoutableContainer[], ct?: Record<string, string>) =>
+  findServiceReplicas(view(ct), findAmbiguousContainers(containers)).standIns;
 const id = (number: number) => replica(number).id.slice(0, 12);
 
-it.each<[string, Replica[], string[] | undefined]>([
+it.each<[string, RoutableContainer[], string[] | undefined]>([
   ['one container with the recorded name', [replica(1)], undefined],
   ['no containers', [], undefined],
   ['three containers', [replica(3), replica(1), replica(2)], ['foo-web-1', 'foo-web-2', 'foo-web-3']],
@@ -74,7 +78,8 @@ it.each<[string, Replica[], string[] | undefined]>([
 });
 
 it('counts stopped and unhealthy containers, but not those of another release', () => {
-  const counted = (...containers: Replica[]) => replicasOf(view(), ambiguousIn(containers)).counts.get('foo');
+  const counted = (...containers: RoutableContainer[]) =>
+    findServiceReplicas(view(), findAmbiguousContainers(containers)).counts.get('foo');
   const exited = { state: 'exited' };
   expect(counted(replica(1), replica(2, exited), replica(3, { health: 'unhealthy' }))).toEqual({
     'foo-web-1': 3,

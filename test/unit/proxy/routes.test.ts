@@ -1,14 +1,14 @@
 import { once } from 'node:events';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { LastKnown } from '../../../src/cluster/follow.ts';
-import { createServed, type Quarantined } from '../../../src/cluster/served.ts';
-import type { Sources, View } from '../../../src/cluster/view.ts';
+import type { SourcesCache } from '../../../src/cluster/follow.ts';
+import { createServedRoutes, type QuarantinedPart } from '../../../src/cluster/served.ts';
+import type { ClusterView, ViewSources } from '../../../src/cluster/view.ts';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { createLogger } from '../../../src/lib/logger.ts';
 import type { Applier } from '../../../src/proxy/applier.ts';
-import { createRoutes } from '../../../src/proxy/routes.ts';
+import { createProxyRoutes } from '../../../src/proxy/routes.ts';
 
-const sources = (index: number): Sources => ({
+const sources = (index: number): ViewSources => ({
   apps: [
     {
       key: 'app/foo',
@@ -19,20 +19,20 @@ const sources = (index: number): Sources => ({
   maintenance: [],
   members: [],
 });
-const generation = ({ apps }: View) => apps[0]?.index ?? 0;
+const generation = ({ apps }: ClusterView) => apps[0]?.index ?? 0;
 
 /** Creates routes with a fake applier that the test controls through `state`. */
 function setUp() {
   const controller = new AbortController();
   onTestFinished(() => controller.abort());
   const applied: number[] = [];
-  const saved: Sources[] = [];
+  const saved: ViewSources[] = [];
   const log: { level: string; msg: string }[] = [];
   const state = {
     down: false,
     forgotten: 0,
     hangs: false,
-    quarantines: [] as Quarantined[],
+    quarantines: [] as QuarantinedPart[],
     saving: async (): Promise<void> => undefined,
   };
   const applier: Pick<Applier, 'apply' | 'check' | 'invalidate'> = {
@@ -48,7 +48,7 @@ function setUp() {
       state.forgotten += 1;
     },
   };
-  const lastKnown: LastKnown = {
+  const lastKnown: SourcesCache = {
     load: async () => undefined,
     save: async (update) => {
       saved.push(update);
@@ -56,8 +56,15 @@ function setUp() {
     },
   };
   const logger = createLogger({ level: 'info' }, { write: (line) => log.push(JSON.parse(line)) });
-  const served = createServed();
-  const routes = createRoutes({ node: 'n1', applier, served, lastKnown, logger, signal: controller.signal });
+  const served = createServedRoutes();
+  const routes = createProxyRoutes({
+    node: 'n1',
+    applier,
+    served,
+    lastKnown,
+    logger,
+    signal: controller.signal,
+  });
   const reached = (index: number) => served.await('foo', index, AbortSignal.timeout(5_000));
   return { routes, served, state, applied, saved, log, controller, reached };
 }
@@ -83,7 +90,7 @@ describe('routes', () => {
     routes.update(sources(7));
     expect(await reached(7)).toBe('');
     expect(served.generation()).toBe(7);
-    expect(generation(routes.view() as View)).toBe(7);
+    expect(generation(routes.view() as ClusterView)).toBe(7);
     expect(saved).toEqual([sources(7)]);
   });
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { type Part, settle, type Taker } from '../../../src/proxy/settle.ts';
+import { applyWithQuarantine, type PartOrError, type ProxyTarget } from '../../../src/proxy/settle.ts';
 
 const equal = (a: string, b: string) => a === b;
 
@@ -15,7 +15,7 @@ function proxy() {
     const bad = [...parts.values()].find((part) => word.test(part));
     if (bad) throw new CoveyError('invalid', `refused: ${bad}`);
   };
-  const target: Taker<string> = {
+  const target: ProxyTarget<string> = {
     validate: async (parts) => reject(parts, /bad/),
     apply: async (parts) => {
       reject(parts, /bad|worse/);
@@ -25,13 +25,13 @@ function proxy() {
   return { applied, taker: target };
 }
 
-const parts = (entries: Record<string, string>): Map<string, Part<string>> =>
+const parts = (entries: Record<string, string>): Map<string, PartOrError<string>> =>
   new Map(Object.entries(entries).map(([app, value]) => [app, { value }]));
 
 describe('applyWithQuarantine', () => {
   it('applies all parts in one attempt if they are valid', async () => {
     const { taker: target, applied } = proxy();
-    const result = await settle(parts({ a: 'one', b: 'two' }), new Map(), equal, target);
+    const result = await applyWithQuarantine(parts({ a: 'one', b: 'two' }), new Map(), equal, target);
     expect([...result.live]).toEqual([
       ['a', 'one'],
       ['b', 'two'],
@@ -45,31 +45,41 @@ describe('applyWithQuarantine', () => {
       ['a', 'one'],
       ['b', 'two'],
     ]);
-    const result = await settle(parts({ a: 'bad', b: 'newer', c: 'first' }), good, equal, target);
+    const result = await applyWithQuarantine(
+      parts({ a: 'bad', b: 'newer', c: 'first' }),
+      good,
+      equal,
+      target,
+    );
     expect(Object.fromEntries(result.live)).toEqual({ a: 'one', b: 'newer', c: 'first' });
     expect(Object.fromEntries(result.quarantined)).toEqual({ a: 'refused: bad' });
   });
 
   it('omits a new app that is rejected', async () => {
-    const result = await settle(parts({ a: 'bad', b: 'two' }), new Map(), equal, proxy().taker);
+    const result = await applyWithQuarantine(parts({ a: 'bad', b: 'two' }), new Map(), equal, proxy().taker);
     expect([...result.live.keys()]).toEqual(['b']);
   });
 
   it('keeps the live part of an app whose new part cannot be rendered', async () => {
-    const desired = new Map<string, Part<string>>([['a', { error: 'no JSON' }]]);
-    const result = await settle(desired, new Map([['a', 'one']]), equal, proxy().taker);
+    const desired = new Map<string, PartOrError<string>>([['a', { error: 'no JSON' }]]);
+    const result = await applyWithQuarantine(desired, new Map([['a', 'one']]), equal, proxy().taker);
     expect(result.live.get('a')).toBe('one');
     expect(result.quarantined.get('a')).toBe('no JSON');
   });
 
   it('drops apps that no longer exist', async () => {
-    const result = await settle(parts({ b: 'bad' }), new Map([['a', 'one']]), equal, proxy().taker);
+    const result = await applyWithQuarantine(
+      parts({ b: 'bad' }),
+      new Map([['a', 'one']]),
+      equal,
+      proxy().taker,
+    );
     expect(result.live.size).toBe(0);
   });
 
   it('finds a part that passes validation but fails on apply', async () => {
     const { taker: target, applied } = proxy();
-    const result = await settle(
+    const result = await applyWithQuarantine(
       parts({ a: 'worse', b: 'newer', c: 'bad' }),
       new Map([['b', 'two']]),
       equal,
@@ -82,7 +92,7 @@ describe('applyWithQuarantine', () => {
 
   it('applies no intermediate configuration if validation finds the faulty part', async () => {
     const { taker: target, applied } = proxy();
-    await settle(parts({ a: 'bad', b: 'two', c: 'three' }), new Map(), equal, target);
+    await applyWithQuarantine(parts({ a: 'bad', b: 'two', c: 'three' }), new Map(), equal, target);
     expect(applied).toEqual([['two', 'three']]);
   });
 
@@ -91,7 +101,7 @@ describe('applyWithQuarantine', () => {
     const names = Array.from({ length: 32 }, (_, index) => `app${index}`);
     let attempts = 0;
     const bisectingFlags: boolean[] = [];
-    const counting: Taker<string> = {
+    const counting: ProxyTarget<string> = {
       validate: target.validate,
       apply: async (combined, isBisecting) => {
         attempts += 1;
@@ -100,7 +110,7 @@ describe('applyWithQuarantine', () => {
       },
     };
     const desired = parts(Object.fromEntries(names.map((name) => [name, name === 'app20' ? 'worse' : 'x'])));
-    const result = await settle(desired, new Map(), equal, counting);
+    const result = await applyWithQuarantine(desired, new Map(), equal, counting);
     expect([...result.quarantined.keys()]).toEqual(['app20']);
     expect(result.live.size).toBe(31);
     expect(attempts).toBeLessThanOrEqual(12);
@@ -111,14 +121,14 @@ describe('applyWithQuarantine', () => {
   it('does not retry the faulty part if it is the only changed one', async () => {
     const { taker: target } = proxy();
     const tried: string[][] = [];
-    const counting: Taker<string> = {
+    const counting: ProxyTarget<string> = {
       validate: target.validate,
       apply: async (combined, isBisecting) => {
         tried.push([...combined.values()]);
         await target.apply(combined, isBisecting);
       },
     };
-    const { quarantined } = await settle(
+    const { quarantined } = await applyWithQuarantine(
       parts({ a: 'one', b: 'worse' }),
       new Map([['a', 'one']]),
       equal,
@@ -132,8 +142,10 @@ describe('applyWithQuarantine', () => {
     const fail = async () => {
       throw new CoveyError('unavailable', 'no answer');
     };
-    const target: Taker<string> = { validate: fail, apply: fail };
-    await expect(settle(parts({ a: 'one' }), new Map(), equal, target)).rejects.toThrow('no answer');
+    const target: ProxyTarget<string> = { validate: fail, apply: fail };
+    await expect(applyWithQuarantine(parts({ a: 'one' }), new Map(), equal, target)).rejects.toThrow(
+      'no answer',
+    );
   });
 
   it("never lets one app's part affect the live part of another", async () => {
@@ -142,7 +154,7 @@ describe('applyWithQuarantine', () => {
     const goodApps = fc.dictionary(fc.constantFrom('a', 'b', 'c', 'd'), fc.constantFrom('x', 'y', 'z'));
     await fc.assert(
       fc.asyncProperty(apps, goodApps, async (desired, before) => {
-        const { live, quarantined } = await settle(
+        const { live, quarantined } = await applyWithQuarantine(
           parts(desired),
           new Map(Object.entries(before)),
           equal,

@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
 import type { AppRecord } from '../../../src/app/record.ts';
-import type { View } from '../../../src/cluster/view.ts';
-import { createStandIns } from '../../../src/proxy/stand-in-states.ts';
-import { withStandInsOf } from '../../../src/proxy/stand-ins.ts';
+import type { ClusterView } from '../../../src/cluster/view.ts';
+import { createReplacementStates } from '../../../src/proxy/stand-in-states.ts';
+import { withReplacements } from '../../../src/proxy/stand-ins.ts';
 import { renderCaddyPart } from '../../../src/render/caddy.ts';
 
 const caddyfile = 'foo.example.com {\n reverse_proxy Foo-web-1:80\n}';
 const app = { name: 'foo', master: 'n1', caddyfile, containers: ['Foo-web-1'], maintenance: false };
 const replacements = { names: { 'Foo-web-1': ['0123456789ab'] }, after: 5 };
-const view = (master = 'n1'): View => ({
+const view = (master = 'n1'): ClusterView => ({
   apps: [
     { name: 'foo', index: 6, record: { master } as AppRecord },
     { name: 'broken', index: 6, error: 'no JSON' },
@@ -18,21 +18,21 @@ const view = (master = 'n1'): View => ({
 });
 
 it('replaces container names only for a record that is newer than the replacements', () => {
-  expect(withStandInsOf(app, 5, replacements)).toBe(app);
-  expect(withStandInsOf(app, 6, undefined)).toBe(app);
-  const replaced = withStandInsOf(app, 6, replacements);
+  expect(withReplacements(app, 5, replacements)).toBe(app);
+  expect(withReplacements(app, 6, undefined)).toBe(app);
+  const replaced = withReplacements(app, 6, replacements);
   expect(replaced.caddyfile).toContain('reverse_proxy 0123456789ab:80');
   expect(replaced.containers).toContain('0123456789ab');
 });
 
 it('adds no sites to an app that has none', () => {
-  const replaced = withStandInsOf({ ...app, caddyfile: '' }, 6, replacements);
+  const replaced = withReplacements({ ...app, caddyfile: '' }, 6, replacements);
   const plain = renderCaddyPart({ ...app, caddyfile: '' }, { internalCa: true });
   expect(renderCaddyPart(replaced, { internalCa: true })).toBe(plain);
 });
 
 it('adds replacements to views until they are cleared or the app leaves the node', () => {
-  const states = createStandIns('n1');
+  const states = createReplacementStates('n1');
   const plain = view();
   expect(states.addTo(plain)).toBe(plain);
   states.set('foo', replacements);
@@ -63,11 +63,11 @@ it('keeps the peak container count of a service until the record changes', () =>
     health: 'none',
     aliases: {},
   });
-  const recorded = (index: number): View => {
+  const recorded = (index: number): ClusterView => {
     const record = { master: 'n1', deploy_id: 'now', deploy_date: '', ct: { web: 'foo-web-1' } };
     return { ...view(), apps: [{ name: 'foo', index, record: record as unknown as AppRecord }] };
   };
-  const states = createStandIns('n1');
+  const states = createReplacementStates('n1');
   const now = recorded(6);
   const counts = (containers: number[], of = now) => {
     states.setContainers(containers.map(replica));

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { HoldState } from '../../../src/app/hold.ts';
 import type { ViewedHold } from '../../../src/cluster/view.ts';
-import { standingOf } from '../../../src/proxy/cutover/standing.ts';
+import { routingRoleOf } from '../../../src/proxy/cutover/standing.ts';
 
 /** The record and the hold that a node has received. */
 interface NodeState {
@@ -25,7 +25,7 @@ const BACK_ON_N1 = { master: 'n1', index: 14 };
  * or go to the local container.
  */
 function sendsTo(node: string, { record, hold }: NodeState): string | undefined {
-  const { ports } = standingOf(node, record, hold);
+  const { ports } = routingRoleOf(node, record, hold);
   return ports === 'closed' || record.master === node ? undefined : record.master;
 }
 

@@ -1,34 +1,34 @@
 import { describe, expect, it } from 'vitest';
 import { formatHold, type HoldState } from '../../../src/app/hold.ts';
 import { viewOf } from '../../../src/cluster/view.ts';
-import { placeOf, type Standing, standingOf } from '../../../src/proxy/cutover/standing.ts';
+import { cutoverStateOf, type RoutingRole, routingRoleOf } from '../../../src/proxy/cutover/standing.ts';
 
 /** Returns the roles of n1 (the old master), n2 (the new master) and n3. */
-function move(state: HoldState, { master = 'n1', index = 5 } = {}): Standing[] {
+function move(state: HoldState, { master = 'n1', index = 5 } = {}): RoutingRole[] {
   const hold = { node: 'n2', from: 'n1', operation: 'r', state, index: 7 };
-  return ['n1', 'n2', 'n3'].map((node) => standingOf(node, { master, index }, hold));
+  return ['n1', 'n2', 'n3'].map((node) => routingRoleOf(node, { master, index }, hold));
 }
 
 describe('the routing role of a node', () => {
   it('depends only on the record if there is no hold', () => {
     const record = { master: 'n1', index: 5 };
-    expect(standingOf('n1', record, undefined)).toEqual({ leadsTo: 'n1', hasSite: true });
-    expect(standingOf('n2', record, undefined)).toEqual({ leadsTo: 'n1', hasSite: false });
+    expect(routingRoleOf('n1', record, undefined)).toEqual({ leadsTo: 'n1', hasSite: true });
+    expect(routingRoleOf('n2', record, undefined)).toEqual({ leadsTo: 'n1', hasSite: false });
   });
 
   it('in a redeploy, holds requests on the master while the other nodes route to it', () => {
     const hold = { node: 'n1', from: 'n1', operation: 'r', state: 'held' as const, index: 7 };
     const record = { master: 'n1', index: 5 };
-    expect(standingOf('n1', record, hold)).toEqual({
+    expect(routingRoleOf('n1', record, hold)).toEqual({
       leadsTo: 'n1',
       hasSite: true,
       isAside: true,
       waits: 'closed',
       ports: 'closed',
     });
-    expect(standingOf('n2', record, hold)).toEqual({ leadsTo: 'n1', hasSite: false });
+    expect(routingRoleOf('n2', record, hold)).toEqual({ leadsTo: 'n1', hasSite: false });
     const open = { ...hold, state: 'open' as const };
-    expect(standingOf('n1', { ...record, index: 7 }, open)).toEqual({
+    expect(routingRoleOf('n1', { ...record, index: 7 }, open)).toEqual({
       leadsTo: 'n1',
       hasSite: true,
       waits: 'open',
@@ -92,7 +92,7 @@ function stateOf(node: string, state: HoldState, to = 'n2', more: object = {}) {
   });
   const [app] = view.apps;
   if (app === undefined || !('record' in app)) throw new Error('the record is read');
-  return placeOf(view, app, node);
+  return cutoverStateOf(view, app, node);
 }
 
 describe('the cutover state of a node', () => {

@@ -1,7 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { type View, viewOf } from '../../../src/cluster/view.ts';
-import type { Part } from '../../../src/proxy/settle.ts';
-import { appsFirst, type HaproxyPart, placeSwarm } from '../../../src/proxy/swarm.ts';
+import { type ClusterView, viewOf } from '../../../src/cluster/view.ts';
+import type { PartOrError } from '../../../src/proxy/settle.ts';
+import {
+  type HaproxyConfigPart,
+  resolveSwarmKeys,
+  withoutConflictingKeys,
+} from '../../../src/proxy/swarm.ts';
 import type { HaproxyApp } from '../../../src/render/haproxy/config.ts';
 import { readHaproxy } from '../../../src/render/haproxy/definition.ts';
 
@@ -14,7 +18,7 @@ const tcp = (name: string, port: number, backend = name) => ({
 const app = (
   name: string,
   more: { domains?: string[]; haproxy?: object } = {},
-): [string, Part<HaproxyApp>] => [
+): [string, PartOrError<HaproxyApp>] => [
   name,
   {
     value: {
@@ -28,7 +32,7 @@ const app = (
   },
 ];
 /** Returns a view in which the keys were written in the given order. */
-const view = (keys: Record<string, unknown>, maintenance: string[] = []): View =>
+const view = (keys: Record<string, unknown>, maintenance: string[] = []): ClusterView =>
   viewOf({
     apps: [],
     maintenance: maintenance.map((name) => `maintenance/${name}`),
@@ -40,10 +44,10 @@ const view = (keys: Record<string, unknown>, maintenance: string[] = []): View =
     })),
   });
 const resolve = (
-  input: View,
-  apps: [string, Part<HaproxyApp>][] = [],
-  good = new Map<string, HaproxyPart>(),
-) => placeSwarm(input, new Map(apps), good);
+  input: ClusterView,
+  apps: [string, PartOrError<HaproxyApp>][] = [],
+  good = new Map<string, HaproxyConfigPart>(),
+) => resolveSwarmKeys(input, new Map(apps), good);
 const faults = (...input: Parameters<typeof resolve>) => Object.fromEntries(resolve(...input).faults);
 
 describe('swarm keys', () => {
@@ -115,7 +119,7 @@ describe('swarm keys', () => {
   it('keep their last good part if they are unreadable, unless an app now claims it', () => {
     const original = resolve(view({ k: { haproxy: tcp('x', 2222) } })).parts.get('swarm/k');
     if (!original || !('value' in original)) throw new Error('the key is good');
-    const good = new Map<string, HaproxyPart>([['swarm/k', original.value]]);
+    const good = new Map<string, HaproxyConfigPart>([['swarm/k', original.value]]);
     const broken = view({ k: '{' });
     expect(resolve(broken, [], good).good.has('swarm/k')).toBe(true);
     expect(resolve(broken, [], good).faults.get('swarm/k')).toMatch(
@@ -133,7 +137,7 @@ describe('swarm keys', () => {
   it('lose a last good part that conflicts with an app, even if the key no longer has that claim', () => {
     const before = resolve(view({ k: { haproxy: tcp('x', 2222) } })).parts.get('swarm/k');
     if (!before || !('value' in before)) throw new Error('the key is good');
-    const good = new Map<string, HaproxyPart>([['swarm/k', before.value]]);
+    const good = new Map<string, HaproxyConfigPart>([['swarm/k', before.value]]);
     const moved = view({ k: { haproxy: tcp('x', 3333) } });
     expect(resolve(moved, [], good).good.has('swarm/k')).toBe(true);
     const taken = resolve(moved, [app('foo', { haproxy: tcp('y', 2222) })], good);
@@ -141,8 +145,8 @@ describe('swarm keys', () => {
     // The same applies to the parts that an app is validated with.
     const foo = app('foo', { haproxy: tcp('y', 2222) })[1];
     if (!('value' in foo)) throw new Error('the part is good');
-    expect([...appsFirst(new Map(good).set('foo', foo.value)).keys()]).toEqual(['foo']);
-    expect([...appsFirst(good).keys()]).toEqual(['swarm/k']);
+    expect([...withoutConflictingKeys(new Map(good).set('foo', foo.value)).keys()]).toEqual(['foo']);
+    expect([...withoutConflictingKeys(good).keys()]).toEqual(['swarm/k']);
   });
 
   it('lose to the last good part of an app whose record is unreadable', () => {

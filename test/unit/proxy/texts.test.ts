@@ -1,12 +1,17 @@
 import { describe, expect, it } from 'vitest';
-import type { HaproxyPart } from '../../../src/proxy/swarm.ts';
-import { difference, type Parts, textsOf, textsOfApp } from '../../../src/proxy/texts.ts';
+import type { HaproxyConfigPart } from '../../../src/proxy/swarm.ts';
+import {
+  diffProxyFile,
+  type ProxyParts,
+  renderProxyFiles,
+  renderProxyFilesOfApp,
+} from '../../../src/proxy/texts.ts';
 import { haproxyDefaults } from '../../../src/render/haproxy/settings.ts';
 
 const settings = { node: 'n1', caddy: { internalCa: false }, haproxy: haproxyDefaults };
 const members = [{ name: 'n1', address: '192.0.2.1' }];
 
-const parts: Parts = {
+const parts: ProxyParts = {
   caddy: new Map(
     ['foo', 'bar'].map((name) => [
       name,
@@ -43,7 +48,7 @@ const parts: Parts = {
 
 describe("one app's share of the proxy files", () => {
   it('contains its rules, sections, map entries and sites', () => {
-    expect(textsOfApp('foo', parts, [], settings)).toEqual({
+    expect(renderProxyFilesOfApp('foo', parts, [], settings)).toEqual({
       'haproxy.cfg': `frontend http-in
     use_backend http-foo if { path /x }
 
@@ -75,11 +80,11 @@ http://foo.example.com {
   });
 
   it('has no sites on a node that is not the master, and is empty for an unknown app', () => {
-    expect(textsOfApp('foo', parts, [], { ...settings, node: 'n2' })).toMatchObject({
+    expect(renderProxyFilesOfApp('foo', parts, [], { ...settings, node: 'n2' })).toMatchObject({
       'haproxy.cfg': expect.stringContaining('server n1 192.0.2.1:2222'),
       Caddyfile: '',
     });
-    expect(textsOfApp('none', parts, [], settings)).toEqual({
+    expect(renderProxyFilesOfApp('none', parts, [], settings)).toEqual({
       'haproxy.cfg': '',
       'domains.map': '',
       Caddyfile: '',
@@ -87,9 +92,9 @@ http://foo.example.com {
   });
 
   it('has only lines that the complete files also contain', () => {
-    const complete = textsOf(parts, members, settings);
+    const complete = renderProxyFiles(parts, members, settings);
     for (const app of ['foo', 'bar']) {
-      const share = textsOfApp(app, parts, [], settings);
+      const share = renderProxyFilesOfApp(app, parts, [], settings);
       for (const name of ['haproxy.cfg', 'domains.map', 'Caddyfile'] as const)
         for (const line of share[name].split('\n')) expect(complete[name].split('\n')).toContain(line);
     }
@@ -105,13 +110,13 @@ describe("a swarm key's share of the proxy files", () => {
       raw: { frontend: { mode: 'tcp' as const, bind: ['*:3333'] }, backends: [{ port: 22, ct: 's' }] },
     },
   };
-  const both: Parts = {
+  const both: ProxyParts = {
     ...parts,
-    haproxy: new Map<string, HaproxyPart>([...parts.haproxy, ['swarm/team/shop', swarm]]),
+    haproxy: new Map<string, HaproxyConfigPart>([...parts.haproxy, ['swarm/team/shop', swarm]]),
   };
 
   it('contains its rules, sections and map entries, and an app wins a shared host', () => {
-    const share = textsOfApp('swarm/team/shop', both, [], settings);
+    const share = renderProxyFilesOfApp('swarm/team/shop', both, [], settings);
     expect(share['haproxy.cfg']).toMatch(
       /^frontend http-in\n {4}use_backend http-swarm-shop if \{ path \/s \}\n\nbackend http-swarm-shop\n/,
     );
@@ -120,7 +125,7 @@ describe("a swarm key's share of the proxy files", () => {
       'domains.map': 'foo.example.com node-n1\nshop.example.com swarm\n',
       Caddyfile: '',
     });
-    const complete = textsOf(both, members, settings);
+    const complete = renderProxyFiles(both, members, settings);
     for (const name of ['haproxy.cfg', 'domains.map'] as const)
       for (const line of share[name].split('\n')) expect(complete[name].split('\n')).toContain(line);
   });
@@ -128,15 +133,15 @@ describe("a swarm key's share of the proxy files", () => {
 
 describe('diffProxyFile', () => {
   it('returns an empty string for equal files, and otherwise a unified diff', () => {
-    expect(difference('Caddyfile', 'a\n', 'a\n')).toBe('');
-    expect(difference('domains.map', 'a 1\nb 1\n', 'a 1\nb 2\n')).toBe(
+    expect(diffProxyFile('Caddyfile', 'a\n', 'a\n')).toBe('');
+    expect(diffProxyFile('domains.map', 'a 1\nb 1\n', 'a 1\nb 2\n')).toBe(
       '--- live/domains.map\n+++ records/domains.map\n@@ -1,2 +1,2 @@\n a 1\n-b 1\n+b 2\n',
     );
   });
 
   it('finishes in time for two long files with no common lines', () => {
     const lines = (word: string) => Array.from({ length: 30_000 }, (_, i) => `${word} ${i}\n`).join('');
-    const text = difference('Caddyfile', lines('one'), lines('two'));
+    const text = diffProxyFile('Caddyfile', lines('one'), lines('two'));
     expect(text.match(/^-one/gm)).toHaveLength(30_000);
     expect(text.match(/^\+two/gm)).toHaveLength(30_000);
   });

@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { initCa, issue } from '../../../src/rpc/ca.ts';
+import { initCa, issueCertificate } from '../../../src/rpc/ca.ts';
 import { loadTls } from '../../../src/rpc/tls.ts';
 
 const year = 365 * 24 * 3600 * 1000;
@@ -26,7 +26,7 @@ const files = (directory: string, base = 'node') => ({
 async function cluster(now?: Date): Promise<void> {
   const clock = now === undefined ? {} : { now };
   await initCa({ dir: pathOf('ca'), ...clock });
-  await issue({
+  await issueCertificate({
     name: 'node1',
     role: 'peer',
     dir: pathOf('ca'),
@@ -71,7 +71,7 @@ describe('issueCertificate', () => {
 
   test('issues a client-only operator certificate into a directory that has a node certificate', async () => {
     await cluster();
-    await issue({ name: 'alice', role: 'operator', dir: pathOf('ca'), out: pathOf('n1') });
+    await issueCertificate({ name: 'alice', role: 'operator', dir: pathOf('ca'), out: pathOf('n1') });
     const cert = await read('n1', 'operator.pem');
     expect(cert.subject).toBe('CN=alice\nOU=operator');
     expect(cert.checkHost('localhost')).toBeUndefined();
@@ -83,19 +83,23 @@ describe('issueCertificate', () => {
     await cluster();
     await initCa({ dir: pathOf('other') });
     const node1 = { name: 'node1', role: 'peer', out: pathOf('n1') } as const;
-    await expect(issue({ ...node1, dir: pathOf('ca') })).rejects.toMatchObject({ code: 'conflict' });
+    await expect(issueCertificate({ ...node1, dir: pathOf('ca') })).rejects.toMatchObject({
+      code: 'conflict',
+    });
     const alice = { name: 'alice', role: 'operator', dir: pathOf('other'), out: pathOf('n1') } as const;
-    await expect(issue(alice)).rejects.toMatchObject({
+    await expect(issueCertificate(alice)).rejects.toMatchObject({
       code: 'conflict',
       message: expect.stringContaining('another'),
     });
-    await issue({ ...node1, dir: pathOf('other'), force: true });
+    await issueCertificate({ ...node1, dir: pathOf('other'), force: true });
     expect(await loadTls(files('n1'))).toMatchObject({ name: 'node1' });
   });
 
   test.each(['', 'a b', '-a', '../x', 'x'.repeat(64), 'a,OU=peer'])('rejects the name "%s"', async (name) => {
     await initCa({ dir: pathOf('ca') });
-    await expect(issue({ name, role: 'peer', dir: pathOf('ca'), out: pathOf('x') })).rejects.toMatchObject({
+    await expect(
+      issueCertificate({ name, role: 'peer', dir: pathOf('ca'), out: pathOf('x') }),
+    ).rejects.toMatchObject({
       code: 'invalid',
       message: `"${name}" is not a valid name for a certificate.`,
     });
@@ -103,21 +107,21 @@ describe('issueCertificate', () => {
 
   test('reports a missing, mismatched, corrupt or expired CA', async () => {
     const request = { name: 'n', role: 'peer', dir: pathOf('ca'), out: pathOf('x') } as const;
-    await expect(issue(request)).rejects.toMatchObject({
+    await expect(issueCertificate(request)).rejects.toMatchObject({
       code: 'not-found',
       hint: expect.stringContaining('ca init'),
     });
     await initCa({ dir: pathOf('ca') });
     await initCa({ dir: pathOf('other') });
     await writeFile(pathOf('ca', 'ca.key'), await readFile(pathOf('other', 'ca.key')));
-    await expect(issue(request)).rejects.toMatchObject({
+    await expect(issueCertificate(request)).rejects.toMatchObject({
       code: 'invalid',
       message: expect.stringContaining('ca.key does not match ca.pem'),
     });
     await writeFile(pathOf('ca', 'ca.key'), 'nonsense');
-    await expect(issue(request)).rejects.toMatchObject({ code: 'invalid' });
+    await expect(issueCertificate(request)).rejects.toMatchObject({ code: 'invalid' });
     await expect(
-      issue({ ...request, dir: pathOf('other'), now: new Date(Date.now() + 11 * year) }),
+      issueCertificate({ ...request, dir: pathOf('other'), now: new Date(Date.now() + 11 * year) }),
     ).rejects.toMatchObject({
       code: 'invalid',
       message: expect.stringMatching(/The CA in .* expired on/),
@@ -150,7 +154,7 @@ describe('loadTls', () => {
   test('rejects a certificate from another CA, a mismatched key, and invalid or missing files', async () => {
     await cluster();
     await initCa({ dir: pathOf('other') });
-    await issue({ name: 'node1', role: 'peer', dir: pathOf('other'), out: pathOf('n2') });
+    await issueCertificate({ name: 'node1', role: 'peer', dir: pathOf('other'), out: pathOf('n2') });
     const mixed = (change: object) => loadTls({ ...files('n1'), ...change });
     await expect(mixed({ ca: pathOf('n2', 'ca.pem') })).rejects.toThrow(/not issued by the CA/);
     await expect(mixed({ key: pathOf('n2', 'node.key') })).rejects.toThrow(/does not match the certificate/);

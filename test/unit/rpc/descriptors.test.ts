@@ -1,8 +1,8 @@
 import protobuf from 'protobufjs';
 import descriptors, { type IFileDescriptorProto } from 'protobufjs/ext/descriptor/index.js';
 import { describe, expect, test } from 'vitest';
-import { describeFiles } from '../../../src/rpc/descriptors.ts';
-import { problemsOf } from '../../support/strict-descriptors.ts';
+import { encodeFileDescriptors } from '../../../src/rpc/descriptors.ts';
+import { descriptorProblems } from '../../support/strict-descriptors.ts';
 
 /** Returns the decoded descriptors of proto files that import each other. */
 function descriptorsOf(files: Record<string, string>): IFileDescriptorProto[] {
@@ -11,7 +11,7 @@ function descriptorsOf(files: Record<string, string>): IFileDescriptorProto[] {
     Object.assign(protobuf.parse, { filename: `/protos/${name}` });
     protobuf.parse(`syntax = "proto3"; ${text}`, root, { keepCase: true });
   }
-  return describeFiles(root, '/protos/').map(
+  return encodeFileDescriptors(root, '/protos/').map(
     (bytes) =>
       descriptors.FileDescriptorProto.toObject(
         descriptors.FileDescriptorProto.decode(bytes),
@@ -46,7 +46,7 @@ const FILES = { 'a/v1/shop.proto': SHOP, 'a/v1/money.proto': MONEY, 'b/bill.prot
 
 describe('descriptors', () => {
   test('pass strict validation', () => {
-    expect(problemsOf(descriptorsOf(FILES))).toEqual([]);
+    expect(descriptorProblems(descriptorsOf(FILES))).toEqual([]);
   });
 
   test("are created per file, and list the file's dependencies", () => {

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { openDoor } from '../../../src/rpc/invitations.ts';
+import { createTicketRouter } from '../../../src/rpc/invitations.ts';
 
 const { signal } = new AbortController();
 
@@ -13,7 +13,7 @@ const { signal } = new AbortController();
 async function startRouter() {
   const tls: Socket[] = [];
   const rejections: string[] = [];
-  const router = openDoor(
+  const router = createTicketRouter(
     (socket) => tls.push(socket),
     (why) => rejections.push(why),
   );
@@ -58,7 +58,7 @@ it.each([Buffer.from([0x16, 3, 1, 2, 0]), Buffer.from('GET / HTTP/1.1')])(
 
 it('a connection that sends nothing is closed after 10 s', () => {
   const rejections: string[] = [];
-  const { accept } = openDoor(
+  const { accept } = createTicketRouter(
     () => undefined,
     (why) => rejections.push(why),
   );

@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { initCa, issue, openRenewer } from '../../../src/rpc/ca.ts';
+import { initCa, issueCertificate, openCertificateRenewer } from '../../../src/rpc/ca.ts';
 import { loadTls } from '../../../src/rpc/tls.ts';
 
 const DAY = 24 * 3_600_000;
@@ -21,13 +21,19 @@ const paths = () => ({
 beforeEach(async () => {
   dir = await mkdtemp(join(tmpdir(), 'covey-renew-'));
   await initCa({ dir: pathOf('ca') });
-  await issue({ name: 'node1', role: 'peer', dir: pathOf('ca'), out: pathOf('n1'), san: ['10.0.0.1'] });
+  await issueCertificate({
+    name: 'node1',
+    role: 'peer',
+    dir: pathOf('ca'),
+    out: pathOf('n1'),
+    san: ['10.0.0.1'],
+  });
 });
 afterEach(() => rm(dir, { recursive: true }));
 
 test.each([700, 800])('after %i days, a certificate is renewed with the same key and names', async (days) => {
   const before = await read('n1/node.pem');
-  const renewed = await (await openRenewer(pathOf('ca'), inDays(days))).renew('node1', before);
+  const renewed = await (await openCertificateRenewer(pathOf('ca'), inDays(days))).renew('node1', before);
   await writeFile(pathOf('renewed.pem'), renewed ?? '');
   const loaded = await loadTls(paths(), { now: inDays(days + 729), expect: { role: 'peer', name: 'node1' } });
   const [old, next] = [new X509Certificate(before), new X509Certificate(loaded.cert)];
@@ -38,32 +44,39 @@ test.each([700, 800])('after %i days, a certificate is renewed with the same key
 
 test("renewal is denied for foreign, operator and invalid certificates, too early, and beyond the CA's expiry", async () => {
   await initCa({ dir: pathOf('other') });
-  await issue({ name: 'node1', role: 'peer', dir: pathOf('other'), out: pathOf('stranger') });
-  await issue({ name: 'alice', role: 'operator', dir: pathOf('ca'), out: pathOf('alice') });
+  await issueCertificate({ name: 'node1', role: 'peer', dir: pathOf('other'), out: pathOf('stranger') });
+  await issueCertificate({ name: 'alice', role: 'operator', dir: pathOf('ca'), out: pathOf('alice') });
   const own = await read('n1/node.pem');
-  const renewer = await openRenewer(pathOf('ca'), inDays(700));
+  const renewer = await openCertificateRenewer(pathOf('ca'), inDays(700));
   expect(await renewer.renew('node1', await read('stranger/node.pem'))).toBeUndefined();
   expect(await renewer.renew('alice', await read('alice/operator.pem'))).toBeUndefined();
   expect(await renewer.renew('node2', own)).toBeUndefined();
   expect(await renewer.renew('node1', 'junk')).toBeUndefined();
-  expect(await (await openRenewer(pathOf('ca'), inDays(600))).renew('node1', own)).toBeUndefined();
-  const last = await (await openRenewer(pathOf('ca'), inDays(3_649))).renew('node1', own);
-  expect(await (await openRenewer(pathOf('ca'), inDays(3_649))).renew('node1', last ?? '')).toBeUndefined();
+  expect(await (await openCertificateRenewer(pathOf('ca'), inDays(600))).renew('node1', own)).toBeUndefined();
+  const last = await (await openCertificateRenewer(pathOf('ca'), inDays(3_649))).renew('node1', own);
+  expect(
+    await (await openCertificateRenewer(pathOf('ca'), inDays(3_649))).renew('node1', last ?? ''),
+  ).toBeUndefined();
 });
 
 test('only the verified certificate is renewed if the text has several PEM blocks', async () => {
   await initCa({ dir: pathOf('other') });
-  await issue({ name: 'mallory', role: 'operator', dir: pathOf('other'), out: pathOf('stranger') });
+  await issueCertificate({
+    name: 'mallory',
+    role: 'operator',
+    dir: pathOf('other'),
+    out: pathOf('stranger'),
+  });
   const own = await read('n1/node.pem');
   const other = (await read('stranger/operator.pem')).replaceAll('CERTIFICATE', 'NOTE');
-  const renewed = await (await openRenewer(pathOf('ca'), inDays(700))).renew('node1', other + own);
+  const renewed = await (await openCertificateRenewer(pathOf('ca'), inDays(700))).renew('node1', other + own);
   const [next, old] = [renewed ?? '', own].map((text) => new X509Certificate(text));
   expect(next?.subject).toBe(old?.subject);
   expect(next?.publicKey.equals(old?.publicKey as KeyObject)).toBe(true);
 });
 
 test('a renewal file with another key or invalid content is ignored', async () => {
-  await issue({
+  await issueCertificate({
     name: 'node1',
     role: 'peer',
     dir: pathOf('ca'),

@@ -2,7 +2,7 @@ import { Metadata, status } from '@grpc/grpc-js';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CoveyError, type ErrorCode } from '../../../src/lib/errors.ts';
-import { fromServiceError, toStatus } from '../../../src/rpc/status.ts';
+import { fromServiceError, toGrpcStatus } from '../../../src/rpc/status.ts';
 
 const table: [ErrorCode, status][] = [
   ['invalid', status.INVALID_ARGUMENT],
@@ -19,13 +19,13 @@ const table: [ErrorCode, status][] = [
 ];
 
 /** Returns the status in the form in which grpc-js passes it to a client. */
-function received(object: ReturnType<typeof toStatus>): Error {
+function received(object: ReturnType<typeof toGrpcStatus>): Error {
   return Object.assign(new Error(`${object.code}: ${object.details}`), object);
 }
 
 describe('a CoveyError sent over gRPC', () => {
   test.each(table)('with the code %s has status %i and is restored by the client', (code, expected) => {
-    const sent = toStatus(new CoveyError(code, 'what and where', { hint: 'do — ça 100%' }));
+    const sent = toGrpcStatus(new CoveyError(code, 'what and where', { hint: 'do — ça 100%' }));
     expect(sent.code).toBe(expected);
     expect(sent.metadata.get('covey-code')).toEqual([code]);
     expect(fromServiceError(received(sent), 'node2')).toMatchObject({
@@ -37,14 +37,14 @@ describe('a CoveyError sent over gRPC', () => {
 
   test('retains the reason of the error that it wraps', () => {
     const cause = new CoveyError('refused', 'No secret.', { reason: 'missing-secret' });
-    const sent = toStatus(new CoveyError('refused', 'A step failed.', { cause }));
+    const sent = toGrpcStatus(new CoveyError('refused', 'A step failed.', { cause }));
     expect(fromServiceError(received(sent), 'node2').reason).toBe('missing-secret');
   });
 
   test('retains any text in its message and hint', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'binary' }), fc.string({ unit: 'binary' }), (message, hint) => {
-        const sent = toStatus(new CoveyError('failed', message, { hint }));
+        const sent = toGrpcStatus(new CoveyError('failed', message, { hint }));
         // grpc-js encodes the details like this, and throws if they cannot be encoded.
         expect(decodeURI(encodeURI(sent.details))).toBe(sent.details);
         const back = fromServiceError(received(sent), 'node2');
@@ -57,7 +57,7 @@ describe('a CoveyError sent over gRPC', () => {
   });
 
   test('is created from any other error as internal, with secrets redacted', () => {
-    const sent = toStatus(new Error('git clone https://u:pw@host failed'));
+    const sent = toGrpcStatus(new Error('git clone https://u:pw@host failed'));
     expect(sent).toMatchObject({
       code: status.INTERNAL,
       details: 'git clone https://[redacted]@host failed',
@@ -65,7 +65,7 @@ describe('a CoveyError sent over gRPC', () => {
   });
 
   test('fits into the trailers, however long its text is', () => {
-    const { details, metadata } = toStatus(
+    const { details, metadata } = toGrpcStatus(
       new CoveyError('failed', 'ж'.repeat(100_000), { hint: 'ж'.repeat(100_000) }),
     );
     expect(encodeURI(details).length + String(metadata.get('covey-hint')).length).toBeLessThan(60_000);

@@ -1,28 +1,28 @@
 import { randomBytes } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { newKey, type Place, type SecretKey } from '../../../src/secrets/cipher.ts';
-import { createVault, type Keys, MOST_BYTES } from '../../../src/secrets/vault.ts';
-import { plainKv } from '../../support/plain-kv.ts';
+import { generateSecretKey, type SecretId, type SecretKey } from '../../../src/secrets/cipher.ts';
+import { createVault, MAX_SECRET_BYTES, type SecretKeys } from '../../../src/secrets/vault.ts';
+import { fakeKv } from '../../support/plain-kv.ts';
 
 const { signal } = new AbortController();
-const secretId: Place = { app: 'shop_master.ddb14', name: 'db-password' };
+const secretId: SecretId = { app: 'shop_master.ddb14', name: 'db-password' };
 const VALUE = Buffer.from('correct horse battery staple\n');
 
 /** Sets up a vault with an in-memory Consul and the keys of one node. */
 function setUp() {
-  const kv = plainKv();
+  const kv = fakeKv();
   const ring = new Map<string, SecretKey>();
   const spread: string[] = [];
   const failures: string[] = [];
-  const keys: Keys = {
+  const keys: SecretKeys = {
     of: async (fingerprint) => {
       const key = ring.get(fingerprint);
       if (key) return key;
       throw new CoveyError('unavailable', 'nobody gives it');
     },
     make: async () => {
-      const key = newKey();
+      const key = generateSecretKey();
       ring.set(key.fingerprint, key);
       return key;
     },
@@ -43,7 +43,7 @@ function setUp() {
 it.each([
   ['text', VALUE],
   ['binary data', Buffer.from([0, 255, 10, 13, 0])],
-  ['a value of the maximum size', randomBytes(MOST_BYTES)],
+  ['a value of the maximum size', randomBytes(MAX_SECRET_BYTES)],
 ])('stores %s without exposing it in Consul', async (_, bytes) => {
   const { kv, vault, value } = setUp();
   await vault.set(secretId, bytes, 'alice', signal);
@@ -78,9 +78,9 @@ it('refuses to decrypt a value that was copied to another app, name or owner', a
 
 it('deletes unused overflow keys on every change and on removal, and reports a missing one', async () => {
   const { kv, vault, value } = setUp();
-  const long = randomBytes(MOST_BYTES);
+  const long = randomBytes(MAX_SECRET_BYTES);
   const overflowKeys = () => [...kv.entries.keys()].filter((key) => key.startsWith('covey/secrets-rest/'));
-  await vault.set(secretId, randomBytes(MOST_BYTES), 'alice', signal);
+  await vault.set(secretId, randomBytes(MAX_SECRET_BYTES), 'alice', signal);
   await vault.set(secretId, long, 'alice', signal);
   expect([overflowKeys().length, (await value())?.equals(long)]).toEqual([1, true]);
   await Promise.all([1, 2, 3, 4].map(() => vault.set(secretId, long, 'alice', signal)));
@@ -100,7 +100,7 @@ it('deletes unused overflow keys on every change and on removal, and reports a m
 
 it('keeps one complete value if a secret is set twice concurrently', async () => {
   const { kv, keys, vault, value } = setUp();
-  const [one, other] = [randomBytes(MOST_BYTES), randomBytes(MOST_BYTES)];
+  const [one, other] = [randomBytes(MAX_SECRET_BYTES), randomBytes(MAX_SECRET_BYTES)];
   const isReady = Promise.withResolvers<void>();
   const mayContinue = Promise.withResolvers<void>();
   const hasWritten = Promise.withResolvers<void>();
@@ -149,7 +149,7 @@ it('rotation re-encrypts all values and preserves who changed them and when', as
   const { vault, ring, spread, value, agreed: activeKey } = setUp();
   const other = { app: 'blog', name: 'key' };
   await vault.set(secretId, VALUE, 'alice', signal);
-  await vault.set(other, randomBytes(MOST_BYTES), 'bob', signal);
+  await vault.set(other, randomBytes(MAX_SECRET_BYTES), 'bob', signal);
   const before = await vault.list(other, signal);
   const first = activeKey().fingerprint;
   const done = await vault.rotate(signal);
@@ -157,7 +157,7 @@ it('rotation re-encrypts all values and preserves who changed them and when', as
   expect(activeKey()).toEqual({ fingerprint: expect.not.stringContaining(first), node: 'node1' });
   expect(spread).toEqual([first, done.fingerprint]);
   ring.delete(first);
-  expect([await value(), (await value(other))?.length]).toEqual([VALUE, MOST_BYTES]);
+  expect([await value(), (await value(other))?.length]).toEqual([VALUE, MAX_SECRET_BYTES]);
   const { changed, by } = before.get('key') ?? {};
   expect((await vault.list(other, signal)).get('key')).toMatchObject({ changed, by, key: done.fingerprint });
 });

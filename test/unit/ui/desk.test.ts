@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { createDesk } from '../../../src/ui/desk.ts';
+import { createUiSession } from '../../../src/ui/desk.ts';
 
 test('a second drill is rejected while one is running', async () => {
-  const { operations } = createDesk({
+  const { operations } = createUiSession({
     connection: () => new Promise(() => undefined), // The first drill waits here forever.
     discard: () => undefined,
   });

@@ -4,8 +4,8 @@ import {
   assertBtrfs,
   deleteSubvolume,
   isSubvolume,
-  parseList,
-  parseShow,
+  parseSubvolumeList,
+  parseSubvolumeShow,
 } from '../../../src/volumes/btrfs.ts';
 
 const SHOW = `snapshots/db@2026-01-02T00:00:00.000000
@@ -34,7 +34,7 @@ ID 257 gen 7 cgen 7 top level 5 parent_uuid 33286ef7-f3f7-8e4b-96e2-958532d6d152
 
 describe('btrfs output parsers', () => {
   it('parse subvolume show, and reject output without a UUID', () => {
-    expect(parseShow(SHOW, '/s/db')).toEqual({
+    expect(parseSubvolumeShow(SHOW, '/s/db')).toEqual({
       path: '/s/db',
       id: 257,
       uuid: '80fb6e91-d843-f745-b281-293f2b788606',
@@ -44,12 +44,12 @@ describe('btrfs output parsers', () => {
       createdAtGeneration: 7,
       readonly: true,
     });
-    expect(parseShow(SHOW.replace('readonly', '-'), '/s/db').readonly).toBe(false);
-    expect(() => parseShow('nonsense', '/s/db')).toThrow('no UUID');
+    expect(parseSubvolumeShow(SHOW.replace('readonly', '-'), '/s/db').readonly).toBe(false);
+    expect(() => parseSubvolumeShow('nonsense', '/s/db')).toThrow('no UUID');
   });
 
   it('parse subvolume list, and reject unknown output', () => {
-    expect(parseList(LIST)).toMatchObject([
+    expect(parseSubvolumeList(LIST)).toMatchObject([
       {
         path: 'volumes/a b',
         id: 256,
@@ -60,19 +60,21 @@ describe('btrfs output parsers', () => {
       },
       { path: 's/a2', id: 257, receivedUuid: '11111111-f3f7-8e4b-96e2-958532d6d152' },
     ]);
-    expect(() => parseList('ID x')).toThrow('Cannot parse the output');
-    expect(parseList('')).toEqual([]);
+    expect(() => parseSubvolumeList('ID x')).toThrow('Cannot parse the output');
+    expect(parseSubvolumeList('')).toEqual([]);
   });
 
   it('parse subvolume list despite an unknown entry or a line break in a name', () => {
     const [first = '', second = ''] = LIST.split('\n');
     const odd = ['ID 300 gen 9 of another kind', first, 'ID 7', second].join('\n');
-    expect(parseList(odd).map(({ path }) => path)).toEqual(['volumes/a b\nID 7', 's/a2']);
+    expect(parseSubvolumeList(odd).map(({ path }) => path)).toEqual(['volumes/a b\nID 7', 's/a2']);
   });
 
   it('ignore the snapshot names at the end of subvolume show', () => {
     const uuid = '11111111-d843-f745-b281-293f2b788606';
-    expect(parseShow(`${SHOW}\t\t\t\tx\n\tUUID: \t\t\t${uuid}\n`, '/s/db')).toEqual(parseShow(SHOW, '/s/db'));
+    expect(parseSubvolumeShow(`${SHOW}\t\t\t\tx\n\tUUID: \t\t\t${uuid}\n`, '/s/db')).toEqual(
+      parseSubvolumeShow(SHOW, '/s/db'),
+    );
   });
 });
 

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { type ClockStanding, clockDoubt } from '../../../src/volumes/purge.ts';
+import { type ClockComparison, findClockProblem } from '../../../src/volumes/purge.ts';
 import { formatSnapshotName, parseSnapshotName } from '../../../src/volumes/snapshot-name.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 const NOW = Date.UTC(2026, 2, 1, 10);
-const agreed: ClockStanding = { wrong: null, witnesses: 2, hasOthers: true };
-const alone: ClockStanding = { wrong: null, witnesses: 0, hasOthers: false };
+const agreed: ClockComparison = { wrong: null, witnesses: 2, hasOthers: true };
+const alone: ClockComparison = { wrong: null, witnesses: 0, hasOthers: false };
 const wrong = 'its clock is 366 d ahead of node2';
 const snapshotAt = (at: number, label?: string) => {
   const parsed = parseSnapshotName(formatSnapshotName('db', at * 1000, label));
@@ -14,7 +14,7 @@ const snapshotAt = (at: number, label?: string) => {
   return { ...parsed, subvolume: { readonly: true } };
 };
 
-it.each<[string, ClockStanding, number, number | undefined, string | null]>([
+it.each<[string, ClockComparison, number, number | undefined, string | null]>([
   [
     'trusts the clock if other nodes agree, even after a long time without snapshots or purges',
     agreed,
@@ -66,5 +66,5 @@ it.each<[string, ClockStanding, number, number | undefined, string | null]>([
     snapshotAt(NOW + newest),
     snapshotAt(NOW + 90 * DAY_MS, 'diverged'),
   ];
-  expect(clockDoubt({ standing, snapshots, dueAt, now: NOW })).toBe(expected);
+  expect(findClockProblem({ standing, snapshots, dueAt, now: NOW })).toBe(expected);
 });

@@ -6,11 +6,11 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import {
-  type DriverDeps,
+  createVolumeDriver,
   type DriverSocket,
   driverSocketPath,
-  serveDriver,
-  volumeDriver,
+  serveVolumeDriver,
+  type VolumeDriverDeps,
 } from '../../../src/volumes/driver.ts';
 import { assertVolumeName } from '../../../src/volumes/snapshot-name.ts';
 import { badInputs, httpRequest, sendAll } from '../../support/bad-input.ts';
@@ -19,8 +19,8 @@ const NAME = 'anybox/buttervolume:latest';
 let directory: string;
 let served: DriverSocket | null;
 let volumes: Map<string, boolean>;
-let mayMount: DriverDeps['mayMount'];
-let mayCreate: DriverDeps['mayCreate'];
+let mayMount: VolumeDriverDeps['mayMount'];
+let mayCreate: VolumeDriverDeps['mayCreate'];
 let agent: Agent;
 
 beforeEach(async () => {
@@ -29,7 +29,7 @@ beforeEach(async () => {
   mayMount = async () => undefined;
   mayCreate = async () => undefined;
   agent = new Agent({ keepAlive: true });
-  served = await serveDriver(NAME, volumeDriver(deps()), { folder: directory });
+  served = await serveVolumeDriver(NAME, createVolumeDriver(deps()), { folder: directory });
 });
 afterEach(async () => {
   agent.destroy();
@@ -38,7 +38,7 @@ afterEach(async () => {
 });
 
 /** Uses an in-memory store. The integration test runs the same protocol against BTRFS. */
-function deps(): DriverDeps {
+function deps(): VolumeDriverDeps {
   const volumePath = (volume: string) => {
     assertVolumeName(volume);
     return `/store/${volume}`;
@@ -203,7 +203,7 @@ describe('driver socket', () => {
   });
 
   it('is not taken over from a running server, which keeps serving', async () => {
-    await expect(serveDriver(NAME, () => undefined, { folder: directory })).rejects.toMatchObject({
+    await expect(serveVolumeDriver(NAME, () => undefined, { folder: directory })).rejects.toMatchObject({
       code: 'conflict',
       message: expect.stringContaining('Another process already serves the volume driver'),
       hint: expect.stringContaining('Buttervolume'),
@@ -214,14 +214,14 @@ describe('driver socket', () => {
   it('replaces the socket of a crashed server', async () => {
     const stale = path.join(directory, 'gone.sock');
     await leaveSocket(stale);
-    const replaced = await serveDriver('gone', volumeDriver(deps()), { folder: directory });
+    const replaced = await serveVolumeDriver('gone', createVolumeDriver(deps()), { folder: directory });
     await replaced.close();
     await expect(stat(stale)).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
   it('does not replace a regular file', async () => {
     await writeFile(path.join(directory, 'file.sock'), 'x');
-    await expect(serveDriver('file', () => undefined, { folder: directory })).rejects.toMatchObject({
+    await expect(serveVolumeDriver('file', () => undefined, { folder: directory })).rejects.toMatchObject({
       code: 'conflict',
       message: expect.stringContaining('file.sock exists and is not a socket'),
     });

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { keyedLock } from '../../../src/volumes/keyed-lock.ts';
+import { createKeyedLock } from '../../../src/volumes/keyed-lock.ts';
 
 it('rejects an aborted waiter at once, skips its work, and keeps later callers waiting', async () => {
-  const locked = keyedLock();
+  const locked = createKeyedLock();
   const log: string[] = [];
   const first = Promise.withResolvers<void>();
   const running = locked('db', () => first.promise);
@@ -22,7 +22,7 @@ it('rejects an aborted waiter at once, skips its work, and keeps later callers w
 });
 
 it('returns the result of work that started before the abort', async () => {
-  const locked = keyedLock();
+  const locked = createKeyedLock();
   const controller = new AbortController();
   const { promise, resolve } = Promise.withResolvers<string>();
   const started = Promise.withResolvers<void>();

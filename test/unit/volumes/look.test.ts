@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Entry, lookAt } from '../../../src/volumes/look.ts';
+import { readVolumePath, type VolumeEntry } from '../../../src/volumes/look.ts';
 
 let top: string;
 let volume: string;
@@ -21,10 +21,10 @@ beforeAll(async () => {
 });
 afterAll(() => rm(top, { recursive: true }));
 
-const readAll = (path: string, root = volume) => Array.fromAsync(lookAt(root, path));
+const readAll = (path: string, root = volume) => Array.fromAsync(readVolumePath(root, path));
 
 test('yields the entries of a directory and the bytes of a file', async () => {
-  const entries = (await readAll('')) as Entry[];
+  const entries = (await readAll('')) as VolumeEntry[];
   expect(entries.map(({ name, kind }) => `${name} ${kind}`).sort()).toEqual([
     'file link',
     'folder link',

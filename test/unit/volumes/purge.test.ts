@@ -5,8 +5,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parseRetention } from '../../../src/lib/durations.ts';
 import { createPurger, openPurgeTimes } from '../../../src/volumes/purge.ts';
 import { formatSnapshotName, parseSnapshotName } from '../../../src/volumes/snapshot-name.ts';
-import type { Snapshot } from '../../../src/volumes/store.ts';
-import { volumeGuard } from '../../../src/volumes/transfer/guard.ts';
+import type { VolumeSnapshot } from '../../../src/volumes/store.ts';
+import { createVolumeGuard } from '../../../src/volumes/transfer/guard.ts';
 
 const DAY_MS = 86_400_000;
 const signal = new AbortController().signal;
@@ -19,7 +19,7 @@ function setUp(options: { pinned?: string[]; common?: string[]; named?: string[]
   const names = [740, 730, 720].map(datedDaysAgo).concat(datedDaysAgo(0), options.parts ?? []);
   const remaining = [...names];
   const removed: string[] = [];
-  const guard = volumeGuard();
+  const guard = createVolumeGuard();
   const fake = {
     remove: async (_name: string): Promise<boolean> => true,
     doubt: null as string | null,
@@ -27,7 +27,9 @@ function setUp(options: { pinned?: string[]; common?: string[]; named?: string[]
   const purger = createPurger({
     store: {
       snapshots: async () =>
-        remaining.map((name) => ({ ...parseSnapshotName(name), subvolume: { readonly: true } }) as Snapshot),
+        remaining.map(
+          (name) => ({ ...parseSnapshotName(name), subvolume: { readonly: true } }) as VolumeSnapshot,
+        ),
       removeSnapshot: async (name) => {
         if (!(await fake.remove(name))) return false;
         remaining.splice(remaining.indexOf(name), 1);

@@ -1,8 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseRetention } from '../../../src/lib/durations.ts';
-import { type Candidate, surplus } from '../../../src/volumes/retention.ts';
-import { formatSnapshotName, newestOf, parseSnapshotName } from '../../../src/volumes/snapshot-name.ts';
+import { type RetentionCandidate, selectExpiredSnapshots } from '../../../src/volumes/retention.ts';
+import {
+  formatSnapshotName,
+  newestSnapshotOf,
+  parseSnapshotName,
+} from '../../../src/volumes/snapshot-name.ts';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
@@ -10,7 +14,7 @@ const DAY_MS = 24 * HOUR_MS;
 const NOW = Date.UTC(2026, 5, 17, 12, 30);
 const DEFAULT = parseRetention('1h:1d:1w:4w:1y');
 
-function named(name: string, readonly = true): Candidate {
+function named(name: string, readonly = true): RetentionCandidate {
   const parsed = parseSnapshotName(name);
   if (!parsed) throw new Error(name);
   return { ...parsed, subvolume: { readonly } };
@@ -23,7 +27,7 @@ const expired = (
   names: readonly string[],
   { ages = DEFAULT, now = NOW, pinned = [] as readonly string[] } = {},
 ) =>
-  surplus(
+  selectExpiredSnapshots(
     names.map((name) => named(name)),
     { ages, now, isProtected: (name) => pinned.includes(name) },
   );
@@ -63,7 +67,7 @@ describe('snapshot retention', () => {
   });
 
   const old = at(2020, 0, 1);
-  it.each<[string, Candidate[]]>([
+  it.each<[string, RetentionCandidate[]]>([
     ['the newest plain snapshot, however old it is', [named(old)]],
     [
       'a snapshot dated in the future',
@@ -74,12 +78,16 @@ describe('snapshot retention', () => {
     ['a partially received snapshot', [named(old, false), named(ago(1))]],
     ['the newest sent marker for each host', [named(`${old}@a`), named(`${old}@b`), named(ago(1))]],
   ])('never expires %s', (_, snapshots) => {
-    expect(surplus(snapshots, { ages: DEFAULT, now: NOW, isProtected: () => false })).toEqual([]);
+    expect(selectExpiredSnapshots(snapshots, { ages: DEFAULT, now: NOW, isProtected: () => false })).toEqual(
+      [],
+    );
   });
 
   it('does not treat a writable snapshot as the newest', () => {
     const snapshots = [named(old), named(ago(1), false)];
-    expect(surplus(snapshots, { ages: DEFAULT, now: NOW, isProtected: () => false })).toEqual([]);
+    expect(selectExpiredSnapshots(snapshots, { ages: DEFAULT, now: NOW, isProtected: () => false })).toEqual(
+      [],
+    );
   });
 
   it('evaluates sent markers per host, separately from plain snapshots', () => {
@@ -139,25 +147,25 @@ const scenarios = fc.record({
 });
 
 interface Scenario {
-  snapshots: Candidate[];
+  snapshots: RetentionCandidate[];
   ages: number[];
   protectedOnes: number[];
 }
 function run({ snapshots: all, ages, protectedOnes }: Scenario, now = NOW, among = all) {
   const pinned = new Set(protectedOnes.map((index) => all[index]?.name));
   const isProtected = (name: string) => pinned.has(name);
-  return { removed: new Set(surplus(among, { ages, now, isProtected })), isProtected };
+  return { removed: new Set(selectExpiredSnapshots(among, { ages, now, isProtected })), isProtected };
 }
 const always = (property: (scenario: Scenario & { later: number }) => void) =>
   fc.assert(fc.property(scenarios, property), { numRuns: 500 });
-const isCompletePlain = ({ kind, subvolume }: Candidate) => subvolume.readonly && kind === 'plain';
-const ageOf = ({ at: createdAt }: Candidate, now = NOW) => now - (createdAt ?? Number.NaN) / 1000;
+const isCompletePlain = ({ kind, subvolume }: RetentionCandidate) => subvolume.readonly && kind === 'plain';
+const ageOf = ({ at: createdAt }: RetentionCandidate, now = NOW) => now - (createdAt ?? Number.NaN) / 1000;
 
 describe('snapshot retention for arbitrary snapshots and patterns', () => {
   it('retains the newest snapshot and the protected ones', () => {
     always((scenario) => {
       const { removed, isProtected } = run(scenario);
-      const newest = newestOf(scenario.snapshots.filter(({ subvolume }) => subvolume.readonly));
+      const newest = newestSnapshotOf(scenario.snapshots.filter(({ subvolume }) => subvolume.readonly));
       if (newest) expect(removed.has(newest.name)).toBe(false);
       for (const name of removed) expect(isProtected(name)).toBe(false);
     });
@@ -165,7 +173,11 @@ describe('snapshot retention for arbitrary snapshots and patterns', () => {
 
   it('expires only complete, dated snapshots that are plain or sent markers, each once', () => {
     always((scenario) => {
-      const listed = surplus(scenario.snapshots, { ages: scenario.ages, now: NOW, isProtected: () => false });
+      const listed = selectExpiredSnapshots(scenario.snapshots, {
+        ages: scenario.ages,
+        now: NOW,
+        isProtected: () => false,
+      });
       expect(new Set(listed).size).toBe(listed.length);
       for (const name of listed) {
         const gone = scenario.snapshots.find((each) => each.name === name);
@@ -195,7 +207,7 @@ describe('snapshot retention for arbitrary snapshots and patterns', () => {
       const { removed, isProtected } = run(scenario);
       const [shortest = 0] = scenario.ages;
       const longest = scenario.ages.at(-1) ?? 0;
-      const newest = newestOf(scenario.snapshots.filter(({ subvolume }) => subvolume.readonly));
+      const newest = newestSnapshotOf(scenario.snapshots.filter(({ subvolume }) => subvolume.readonly));
       for (const each of scenario.snapshots) {
         if (ageOf(each) < shortest) expect(removed.has(each.name)).toBe(false);
         if (isCompletePlain(each) && ageOf(each) > longest && each !== newest && !isProtected(each.name))
@@ -206,13 +218,15 @@ describe('snapshot retention for arbitrary snapshots and patterns', () => {
 
   it('retains exactly the oldest plain snapshot of each period if the periods nest', () => {
     always(({ snapshots: all }) => {
-      const newest = newestOf(all.filter(isCompletePlain));
+      const newest = newestSnapshotOf(all.filter(isCompletePlain));
       const plain = all.filter((each) => isCompletePlain(each) && each !== newest);
-      const removed = new Set(surplus(all, { ages: DEFAULT, now: NOW, isProtected: () => false }));
+      const removed = new Set(
+        selectExpiredSnapshots(all, { ages: DEFAULT, now: NOW, isProtected: () => false }),
+      );
       for (const each of plain) {
         const age = ageOf(each);
         const period = DEFAULT.slice(0, -1).findLast((limit) => age >= limit);
-        const isIn = (other: Candidate) =>
+        const isIn = (other: RetentionCandidate) =>
           Math.floor((other.at ?? 0) / 1000 / (period ?? 1)) ===
           Math.floor((each.at ?? 0) / 1000 / (period ?? 1));
         const isOldest = plain.filter(isIn).every((other) => (other.at ?? 0) >= (each.at ?? 0));
@@ -228,8 +242,9 @@ describe('snapshot retention for arbitrary snapshots and patterns', () => {
       const completePlain = scenario.snapshots.filter(isCompletePlain);
       scenario.ages.slice(0, -1).forEach((period, index) => {
         const until = scenario.ages[index + 1] ?? 0;
-        const number = ({ at: createdAt }: Candidate) => Math.floor((createdAt ?? 0) / 1000 / period);
-        const isInFullPeriod = (each: Candidate) =>
+        const number = ({ at: createdAt }: RetentionCandidate) =>
+          Math.floor((createdAt ?? 0) / 1000 / period);
+        const isInFullPeriod = (each: RetentionCandidate) =>
           ageOf(each) >= period && (number(each) - 1) * period > NOW - until;
         for (const each of completePlain.filter(isInFullPeriod)) {
           // If the finer periods do not divide this one, an earlier period may have displaced all

@@ -1,15 +1,15 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
-  assertLabel,
+  assertSnapshotLabel,
   assertSnapshotName,
   assertVolumeName,
   bySnapshotDate,
   formatSnapshotName,
-  formatStamp,
-  newestOf,
+  formatSnapshotStamp,
+  newestSnapshotOf,
   parseSnapshotName,
-  parseStamp,
+  parseSnapshotStamp,
 } from '../../../src/volumes/snapshot-name.ts';
 
 const at = (iso: string, micros = 0) => Date.parse(iso) * 1000 + micros;
@@ -50,14 +50,18 @@ describe('parseSnapshotName', () => {
     const stamps = fc.integer({ min: 0, max: at('2200-01-01T00:00:00Z') });
     fc.assert(
       fc.property(stamps, stamps, (a, b) => {
-        expect(parseStamp(formatStamp(a))).toBe(a);
+        expect(parseSnapshotStamp(formatSnapshotStamp(a))).toBe(a);
         expect(parseSnapshotName(formatSnapshotName('db', a))).toMatchObject({
           volume: 'db',
           at: a,
           kind: 'plain',
         });
         expect(Math.sign(a - b)).toBe(
-          formatStamp(a) < formatStamp(b) ? -1 : formatStamp(a) > formatStamp(b) ? 1 : 0,
+          formatSnapshotStamp(a) < formatSnapshotStamp(b)
+            ? -1
+            : formatSnapshotStamp(a) > formatSnapshotStamp(b)
+              ? 1
+              : 0,
         );
       }),
     );
@@ -78,8 +82,8 @@ describe('newestSnapshotOf', () => {
       'db@2026-01-05T00:00:00.000000@+before-restore',
       'db@zzzz',
     ].map((name) => assertSnapshotName(name));
-    expect(newestOf(names)?.name).toBe('db@2026-01-03T00:00:00.000000');
-    expect(newestOf(names.slice(2))).toBeNull();
+    expect(newestSnapshotOf(names)?.name).toBe('db@2026-01-03T00:00:00.000000');
+    expect(newestSnapshotOf(names.slice(2))).toBeNull();
     expect([...names].reverse().sort(bySnapshotDate)[0]?.name).toBe('db@zzzz');
   });
 });
@@ -111,6 +115,8 @@ describe('name validation', () => {
   });
 
   it.each(['', '+x', 'a@b', 'a/b', 'a b', 'x'.repeat(41)])('rejects the label %j', (label) => {
-    expect(() => assertLabel(label)).toThrow(`The snapshot label ${JSON.stringify(label)} is invalid.`);
+    expect(() => assertSnapshotLabel(label)).toThrow(
+      `The snapshot label ${JSON.stringify(label)} is invalid.`,
+    );
   });
 });

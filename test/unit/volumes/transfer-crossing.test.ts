@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { run } from '../../../src/lib/command.ts';
-import { createRoute, failure } from '../../../src/volumes/transfer/crossing.ts';
+import { runCommand } from '../../../src/lib/command.ts';
+import { createChunkPlanner, dataChannelError } from '../../../src/volumes/transfer/crossing.ts';
 
 const MB = 1024 * 1024;
 
@@ -8,7 +8,7 @@ type Mode = 'plain' | 'packed' | 'quick';
 
 /** Simulates 400 chunks at `rate` bytes per millisecond, with the compression ratio `share`. */
 function simulate(canCompress: boolean, rate: number, share: number) {
-  const next = createRoute(canCompress);
+  const next = createChunkPlanner(canCompress);
   const counted = { plain: 0, packed: 0, quick: 0 };
   let [at, command] = [0, next(0, 0, 0)];
   const sizes: number[] = [];
@@ -44,7 +44,7 @@ it.each([
   ["Can't locate Net/SSLeay.pm in @INC", 'refused', 'Perl with Net::SSLeay is not installed on this node.'],
   ['', 'failed', 'Cannot transfer the data between this node and node2: crossing.pl exited with status 1.'],
 ])('reports a specific error if crossing.pl fails with the output %j', (stderr, code, message) => {
-  expect(failure(1, stderr, 'node2')).toMatchObject({ code, message });
+  expect(dataChannelError(1, stderr, 'node2')).toMatchObject({ code, message });
 });
 
 it('fails the transfer without crashing if the peer has no free file descriptor', async () => {
@@ -54,6 +54,6 @@ it('fails the transfer without crashing if the peer has no free file descriptor'
     try { for (;;) openSync('/dev/null'); } catch (error) { if (error.code !== 'EMFILE') throw error; }
     try { startSending({ keys: {} }); } catch (error) { setImmediate(() => process.stdout.write(error.message)); }`;
   const limited = 'ulimit -n 100 && exec "$0" --input-type=module --eval "$1"';
-  const { stdout } = await run('sh', ['-c', limited, process.execPath, program]);
+  const { stdout } = await runCommand('sh', ['-c', limited, process.execPath, program]);
   expect(stdout).toBe('Cannot start perl for the transfer: too many files are open on this node.');
 });

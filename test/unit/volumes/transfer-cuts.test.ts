@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type Cut, cutFinder } from '../../../src/volumes/transfer/cuts.ts';
+import { type CutPoint, createCutFinder } from '../../../src/volumes/transfer/cuts.ts';
 import type { Extent } from '../../../src/volumes/transfer/estimate.ts';
 
 const MIB = 1024 * 1024;
@@ -16,8 +16,8 @@ function extents(specs: ExtentSpec[]): Extent[] {
   });
 }
 
-function find(specs: ExtentSpec[], minPartMib: number, since: Parameters<typeof cutFinder>[1] = null) {
-  const finder = cutFinder(minPartMib * MIB, since);
+function find(specs: ExtentSpec[], minPartMib: number, since: Parameters<typeof createCutFinder>[1] = null) {
+  const finder = createCutFinder(minPartMib * MIB, since);
   for (const extent of extents(specs)) finder.add(extent);
   const { total, cuts } = finder.end();
   return { total: total / MIB, cuts: cuts.map(({ inode, mib }) => (mib === null ? inode : [inode, mib])) };
@@ -76,11 +76,11 @@ describe('cut points of a volume', () => {
         const specs = sizes.flatMap(([count, mib], index) =>
           Array.from({ length: count }, (): ExtentSpec => [257 + index, mib]),
         );
-        const finder = cutFinder(minPartMib * MIB, null);
+        const finder = createCutFinder(minPartMib * MIB, null);
         const all = extents(specs);
         for (const extent of all) finder.add(extent);
         const { total, cuts } = finder.end();
-        const bytesUpTo = ({ inode, mib }: Cut) =>
+        const bytesUpTo = ({ inode, mib }: CutPoint) =>
           all
             .filter(
               (one) => one.inode < inode || (one.inode === inode && (mib === null || one.offset < mib * MIB)),

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { type Extent, extentReader } from '../../../src/volumes/transfer/estimate.ts';
+import { createExtentReader, type Extent } from '../../../src/volumes/transfer/estimate.ts';
 
 const OUTPUT = `inode 257 file offset 0 len 6553600 disk start 298844160 offset 0 gen 7 flags NONE f
 inode 257 file offset 6553600 len 655360 disk start 13631488 offset 0 gen 8 flags COMPRESS a file of two words
@@ -15,7 +15,7 @@ it('parses extents from chunks of any size, and classifies them as data, preallo
   fc.assert(
     fc.property(fc.array(fc.nat(OUTPUT.length)), (cuts) => {
       const extents: Extent[] = [];
-      const read = extentReader((extent) => extents.push(extent));
+      const read = createExtentReader((extent) => extents.push(extent));
       const at = [0, ...cuts.sort((a, b) => a - b), OUTPUT.length];
       for (const [index, from] of at.entries()) read(OUTPUT.slice(from, at[index + 1]));
       expect(extents.map(({ inode, offset, length, kind }) => [inode, offset, length, kind])).toEqual([

@@ -2,10 +2,10 @@ import { randomBytes } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
+  createFrameParser,
   frameHeader,
-  frameParser,
   frameType,
-  MAX_MESSAGE_BYTES,
+  MAX_MESSAGE_FRAME_BYTES,
   messageFrame,
   pingFrame,
 } from '../../../src/volumes/transfer/frames.ts';
@@ -36,7 +36,7 @@ function encode(items: Item[]): Buffer {
 function decode(chunks: Iterable<Buffer>): unknown[] {
   const found: unknown[] = [];
   let data = '';
-  const parse = frameParser({
+  const parse = createFrameParser({
     onMessage: (json) => {
       found.push(data, json);
       data = '';
@@ -79,7 +79,7 @@ describe('transfer frames', () => {
     const data = randomBytes(1_000);
     const bytes = encode([{ data }]);
     let chunk: Buffer | undefined;
-    frameParser({
+    createFrameParser({
       onMessage: () => undefined,
       onData: (found) => (chunk = found),
       onCompressed: () => undefined,
@@ -98,7 +98,7 @@ describe('transfer frames', () => {
     ['a ping with a payload', frameHeader(frameType.ping, 1), 'with 1 bytes'],
     [
       'a message that is too long',
-      frameHeader(frameType.message, MAX_MESSAGE_BYTES + 1),
+      frameHeader(frameType.message, MAX_MESSAGE_FRAME_BYTES + 1),
       'invalid transfer frame of type 1',
     ],
     ['an oversized data frame', frameHeader(frameType.data, 0xffffffff), 'with 4294967295 bytes'],
@@ -114,7 +114,7 @@ describe('transfer frames', () => {
   });
 
   it('are not created for a message that exceeds the limit', () => {
-    expect(() => messageFrame({ text: 'x'.repeat(MAX_MESSAGE_BYTES) })).toThrow(
+    expect(() => messageFrame({ text: 'x'.repeat(MAX_MESSAGE_FRAME_BYTES) })).toThrow(
       /^A transfer message of \d+ bytes exceeds the limit of \d+ bytes\.$/,
     );
   });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { volumeGuard } from '../../../src/volumes/transfer/guard.ts';
+import { createVolumeGuard } from '../../../src/volumes/transfer/guard.ts';
 
 /** Returns work that runs until it is released. */
 function pendingWork() {
@@ -8,7 +8,7 @@ function pendingWork() {
 }
 
 it('blocks the purge of a volume during its transfers, but not the purge of other volumes', async () => {
-  const guard = volumeGuard();
+  const guard = createVolumeGuard();
   const [one, two] = [pendingWork(), pendingWork()];
   const transfers = [guard.transfer('db', one.work), guard.transfer('db', two.work)];
   const purge = (volume: string) => guard.purge(volume, async () => 'purged');
@@ -22,7 +22,7 @@ it('blocks the purge of a volume during its transfers, but not the purge of othe
 });
 
 it('stops a running purge for a transfer, which starts after the purge has finished', async () => {
-  const guard = volumeGuard();
+  const guard = createVolumeGuard();
   const log: string[] = [];
   const started = Promise.withResolvers<void>();
   const purge = guard.purge('db', async (yieldSignal) => {
@@ -38,7 +38,7 @@ it('stops a running purge for a transfer, which starts after the purge has finis
 });
 
 it('releases the volume after a purge or a transfer fails', async () => {
-  const guard = volumeGuard();
+  const guard = createVolumeGuard();
   const fail = async () => {
     throw new Error('no');
   };

@@ -5,7 +5,7 @@ import { buffer } from 'node:stream/consumers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
 import { frameHeader, frameType } from '../../../src/volumes/transfer/frames.ts';
-import { createLink } from '../../../src/volumes/transfer/link.ts';
+import { createTransferLink } from '../../../src/volumes/transfer/link.ts';
 
 const times = { idle: 300, linger: 200 };
 const MB = 1024 * 1024;
@@ -29,8 +29,8 @@ afterEach(() => {
 });
 
 const links = () => ({
-  sender: createLink(left, { other: 'node2', times }),
-  receiver: createLink(right, { other: 'node1', times }),
+  sender: createTransferLink(left, { other: 'node2', times }),
+  receiver: createTransferLink(right, { other: 'node1', times }),
 });
 
 describe('transfer link', () => {
@@ -70,7 +70,7 @@ describe('transfer link', () => {
         done();
       },
     });
-    const link = createLink(socket, { other: 'node2', times });
+    const link = createTransferLink(socket, { other: 'node2', times });
     await link.sendAll(Readable.from([Buffer.alloc(10), Buffer.alloc(MB)]), () => undefined);
     await link.close();
     expect(writes).toEqual([
@@ -145,14 +145,14 @@ describe('transfer link', () => {
   });
 
   it('fails with timeout if the other side is idle, and with unavailable if it has disconnected', async () => {
-    const idleLink = createLink(left, { other: 'node2', times });
+    const idleLink = createTransferLink(left, { other: 'node2', times });
     await expect(idleLink.receive('answer')).rejects.toMatchObject({
       code: 'timeout',
       message: expect.stringContaining('node2 sent nothing'),
     });
     await idleLink.close();
 
-    const disconnectedLink = createLink(right, { other: 'node1', times });
+    const disconnectedLink = createTransferLink(right, { other: 'node1', times });
     await expect(disconnectedLink.receive('hello')).rejects.toMatchObject({
       code: 'unavailable',
       message: expect.stringContaining('The connection to node1 '),
@@ -171,7 +171,7 @@ describe('transfer link', () => {
       'node1 sent data that was not requested.',
     ],
   ])('fails if it receives %s', async (_, bytes, message) => {
-    const link = createLink(right, { other: 'node1', times });
+    const link = createTransferLink(right, { other: 'node1', times });
     const waiting = link.receive('hello');
     left.write(bytes);
     await expect(waiting).rejects.toMatchObject({
@@ -198,7 +198,7 @@ describe('transfer link', () => {
     const controller = new AbortController();
     const reason = new CoveyError('cancelled', 'Lost the lock');
     if (before) controller.abort(reason);
-    const link = createLink(left, { other: 'node2', times, signal: controller.signal });
+    const link = createTransferLink(left, { other: 'node2', times, signal: controller.signal });
     const waiting = link.receive('answer');
     controller.abort(reason);
     await expect(waiting).rejects.toBe(reason);

@@ -1,6 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { CoveyError } from '../../../src/lib/errors.ts';
-import { errorMessage, readError, readMessage } from '../../../src/volumes/transfer/messages.ts';
+import {
+  fromTransferErrorMessage,
+  parseTransferMessage,
+  toTransferErrorMessage,
+} from '../../../src/volumes/transfer/messages.ts';
 
 const identity = '80fb6e91-d843-f745-b281-293f2b788606';
 const hello = {
@@ -26,7 +30,7 @@ describe('transfer messages', () => {
     { kind: 'verdict', landed: hello.snapshot, identity },
     { kind: 'settled' },
   ])('are parsed if valid: $kind', (message) => {
-    expect(readMessage(JSON.parse(JSON.stringify(message)))).toEqual(message);
+    expect(parseTransferMessage(JSON.parse(JSON.stringify(message)))).toEqual(message);
   });
 
   it.each([
@@ -39,18 +43,20 @@ describe('transfer messages', () => {
     ['a fractional byte count', { kind: 'end', bytes: 1.5 }],
     ['an unknown code', { kind: 'error', code: 'odd', message: '' }],
   ])('are rejected if invalid: %s', (_, json) => {
-    expect(() => readMessage(json)).toThrow('Received a malformed transfer message: ');
+    expect(() => parseTransferMessage(json)).toThrow('Received a malformed transfer message: ');
   });
 
   it('carry errors with their code, hint and node, redacted and truncated', () => {
     const error = new CoveyError('refused', 'https://me:secret@host is full', { hint: 'Make room' });
-    const arrived = readError(errorMessage(error), 'node2');
+    const arrived = fromTransferErrorMessage(toTransferErrorMessage(error), 'node2');
     expect(arrived).toMatchObject({
       code: 'refused',
       message: 'node2: https://[redacted]@host is full',
       hint: 'Make room',
     });
-    expect(readMessage(errorMessage(new CoveyError('failed', 'x'.repeat(10_000))))).toMatchObject({
+    expect(
+      parseTransferMessage(toTransferErrorMessage(new CoveyError('failed', 'x'.repeat(10_000)))),
+    ).toMatchObject({
       message: 'x'.repeat(4_000),
     });
   });

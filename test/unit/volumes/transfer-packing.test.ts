@@ -2,8 +2,13 @@ import { randomBytes } from 'node:crypto';
 import { duplexPair, PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';
-import { createLink } from '../../../src/volumes/transfer/link.ts';
-import { createJudge, type Judge, PIECE, unpack } from '../../../src/volumes/transfer/packing.ts';
+import { createTransferLink } from '../../../src/volumes/transfer/link.ts';
+import {
+  COMPRESSION_CHUNK_BYTES,
+  type CompressionTuner,
+  createCompressionTuner,
+  decompressChunk,
+} from '../../../src/volumes/transfer/packing.ts';
 import { createRateLimiter, type RateLimiter } from '../../../src/volumes/transfer/rate-limiter.ts';
 
 const MB = 1024 * 1024;
@@ -14,7 +19,7 @@ const MB = 1024 * 1024;
  * @param ratio the size of a compressed chunk relative to the original
  */
 function compressedShare(
-  tuner: Judge,
+  tuner: CompressionTuner,
   seconds: number,
   rates: { plain: number; packed: number },
   ratio = 0.3,
@@ -24,7 +29,7 @@ function compressedShare(
     const isCompressed = tuner.shouldCompress();
     if (isCompressed) {
       packed += 1;
-      tuner.recordCompressed(PIECE, PIECE * ratio);
+      tuner.recordCompressed(COMPRESSION_CHUNK_BYTES, COMPRESSION_CHUNK_BYTES * ratio);
     }
     tuner.recordSent((isCompressed ? rates.packed : rates.plain) / 100, start + at * 10);
   }
@@ -35,27 +40,27 @@ let start = 0;
 
 describe('compression tuner', () => {
   it('compresses after the first sample if that is faster', () => {
-    const tuner = createJudge();
+    const tuner = createCompressionTuner();
     expect(compressedShare(tuner, 0.4, { plain: 10 * MB, packed: 30 * MB })).toBe(0);
     expect(compressedShare(tuner, 60, { plain: 10 * MB, packed: 30 * MB })).toBeGreaterThan(0.95);
   });
 
   it('compresses only in short occasional trials if that is slower or barely faster', () => {
     for (const packed of [50, 105]) {
-      const used = compressedShare(createJudge(), 120, { plain: 100 * MB, packed: packed * MB });
+      const used = compressedShare(createCompressionTuner(), 120, { plain: 100 * MB, packed: packed * MB });
       expect(used).toBeGreaterThan(0);
       expect(used).toBeLessThan(0.05);
     }
   });
 
   it('almost never compresses data that does not shrink, even if compression helped before', () => {
-    const tuner = createJudge();
+    const tuner = createCompressionTuner();
     compressedShare(tuner, 10, { plain: 10 * MB, packed: 30 * MB });
     expect(compressedShare(tuner, 60, { plain: 10 * MB, packed: 10 * MB }, 1)).toBeLessThan(0.02);
   });
 
   it('switches modes when the network speed changes', () => {
-    const tuner = createJudge();
+    const tuner = createCompressionTuner();
     for (const [plain, expected] of [
       [10, 1],
       [200, 0],
@@ -76,8 +81,8 @@ async function measureTransfer(
   right.on('data', (chunk: Buffer) => {
     bytes += chunk.length;
   });
-  const sender = createLink(left, { other: 'node2', pace });
-  const receiver = createLink(right, { other: 'node1' });
+  const sender = createTransferLink(left, { other: 'node2', pace });
+  const receiver = createTransferLink(right, { other: 'node1' });
   const sink = new PassThrough();
   const arrived = buffer(sink);
   const ended = receiver.receive('end', sink);
@@ -106,9 +111,13 @@ describe('a rate-limited stream', () => {
   });
 
   it('is not compressed if the other side does not support it, or if it does not shrink', async () => {
-    expect((await measureTransfer(text, createRateLimiter(64 * MB), false)).bytes).toBeGreaterThan(text.length);
+    expect((await measureTransfer(text, createRateLimiter(64 * MB), false)).bytes).toBeGreaterThan(
+      text.length,
+    );
     const noise = randomBytes(4 * MB);
-    expect((await measureTransfer(noise, createRateLimiter(64 * MB), true)).bytes).toBeGreaterThan(noise.length);
+    expect((await measureTransfer(noise, createRateLimiter(64 * MB), true)).bytes).toBeGreaterThan(
+      noise.length,
+    );
   });
 
   it('shares the rate limit with other streams', async () => {
@@ -120,5 +129,7 @@ describe('a rate-limited stream', () => {
 });
 
 it('rejects input that is not compressed data', () => {
-  expect(() => unpack(Buffer.from('nonsense'))).toThrow('Cannot decompress a part of the transferred data.');
+  expect(() => decompressChunk(Buffer.from('nonsense'))).toThrow(
+    'Cannot decompress a part of the transferred data.',
+  );
 });

@@ -1,13 +1,18 @@
 import { describe, expect, it } from 'vitest';
 import { parseSnapshotName } from '../../../src/volumes/snapshot-name.ts';
-import type { Snapshot } from '../../../src/volumes/store.ts';
-import { candidates, commonParent, identityOf, withIdentity } from '../../../src/volumes/transfer/parents.ts';
+import type { VolumeSnapshot } from '../../../src/volumes/store.ts';
+import {
+  findCommonParent,
+  findSnapshotByIdentity,
+  listParentCandidates,
+  snapshotIdentityOf,
+} from '../../../src/volumes/transfer/parents.ts';
 
 function snapshot(
   name: string,
   uuid: string,
   { receivedUuid = null, readonly = true }: { receivedUuid?: string | null; readonly?: boolean } = {},
-): Snapshot {
+): VolumeSnapshot {
   const parsed = parseSnapshotName(name);
   if (!parsed) throw new Error(name);
   const subvolume = {
@@ -38,7 +43,7 @@ describe('parent selection', () => {
       snapshot(day(6, '@node2'), 'marker', { receivedUuid: 'target' }),
       target,
     ];
-    expect(candidates(all, target)).toEqual([
+    expect(listParentCandidates(all, target)).toEqual([
       { name: day(4), identity: 'origin' },
       { name: day(2, '@node2'), identity: 'two' },
       { name: day(1), identity: 'one' },
@@ -55,24 +60,24 @@ describe('parent selection', () => {
       snapshot(day(3), 'y', { receivedUuid: 'three', readonly: false }),
     ];
     const offered = ['four', 'three', 'two', 'one'].map((identity) => ({ name: `db@${identity}`, identity }));
-    expect(commonParent(local, offered)).toMatchObject({
+    expect(findCommonParent(local, offered)).toMatchObject({
       offered: { name: 'db@two' },
       mine: { name: day(2) },
     });
-    expect(commonParent(local, [{ name: 'db@one', identity: 'one' }])).toMatchObject({
+    expect(findCommonParent(local, [{ name: 'db@one', identity: 'one' }])).toMatchObject({
       mine: { name: day(1) },
     });
-    expect(commonParent(local, [{ name: day(1), identity: 'other' }])).toBeNull();
-    expect(commonParent(local, [])).toBeNull();
+    expect(findCommonParent(local, [{ name: day(1), identity: 'other' }])).toBeNull();
+    expect(findCommonParent(local, [])).toBeNull();
   });
 });
 
 it('identifies a snapshot by its original UUID, and prefers a plain snapshot among equal ones', () => {
-  expect(identityOf(snapshot(day(1), 'own'))).toBe('own');
-  expect(identityOf(snapshot(day(1), 'own', { receivedUuid: 'origin' }))).toBe('origin');
+  expect(snapshotIdentityOf(snapshot(day(1), 'own'))).toBe('own');
+  expect(snapshotIdentityOf(snapshot(day(1), 'own', { receivedUuid: 'origin' }))).toBe('origin');
   const identical = [
     snapshot(day(1, '@node2'), 'a', { receivedUuid: 'i' }),
     snapshot(day(1), 'b', { receivedUuid: 'i' }),
   ];
-  expect(withIdentity(identical, 'i')?.name).toBe(day(1));
+  expect(findSnapshotByIdentity(identical, 'i')?.name).toBe(day(1));
 });

@@ -1,11 +1,17 @@
 import { expect, test } from 'vitest';
-import { cpuOf, factsOf, ratesOf, replicaOf, stateOf } from '../../../web/facts.ts';
+import {
+  computeCpuPercent,
+  describeAppState,
+  describeReplica,
+  indexAppFacts,
+  toRequestRates,
+} from '../../../web/facts.ts';
 
-type Status = Parameters<typeof factsOf>[0];
-type App = Parameters<typeof stateOf>[0];
+type Status = Parameters<typeof indexAppFacts>[0];
+type App = Parameters<typeof describeAppState>[0];
 const app = { name: 'shop', slave: 'node2', error: '', maintenance: false } as App;
 const factsWith = (containers: object[], volumes: object[] = []) =>
-  factsOf({
+  indexAppFacts({
     nodes: [
       { containers: containers.map((each) => ({ app: 'shop', service: 'web', health: '', ...each })) },
       { containers: [{ app: 'other', down: true }], volumes: [] },
@@ -23,12 +29,12 @@ test.each([
   ['degraded', true, { ...app, state: 'degraded' }, [{}]],
   ['invalid record', true, { ...app, error: 'what?' }, [{}]],
 ])('describes an app as "%s"', (word, isWrong, record, containers) => {
-  expect(stateOf(record, factsWith(containers))).toEqual({ word, isWrong });
+  expect(describeAppState(record, factsWith(containers))).toEqual({ word, isWrong });
 });
 
 test('the last containers of an unreachable node do not count as running', () => {
   const nodes = [{ reachable: false, containers: [{ app: 'shop', state: 'running' }], volumes: [] }];
-  expect(stateOf(app, factsOf({ nodes } as unknown as Status)).isWrong).toBe(true);
+  expect(describeAppState(app, indexAppFacts({ nodes } as unknown as Status)).isWrong).toBe(true);
 });
 
 test('the age of a replica is that of its oldest volume on the slave, ignoring other nodes', () => {
@@ -39,9 +45,9 @@ test('the age of a replica is that of its oldest volume on the slave, ignoring o
       replicatedAt: minute === undefined ? 0 : Date.now() - minute * 60_000,
     }));
   const elsewhere = { app: 'shop', replicatedTo: 'node3', replicatedAt: 1 };
-  expect(replicaOf(app, factsWith([], [...ages(2, 5, 3), elsewhere]))).toBe('replicated 5 minutes ago');
-  expect(replicaOf(app, factsWith([], ages(2, undefined)))).toBe('no replica yet');
-  expect(replicaOf(app, factsWith([], [elsewhere]))).toBe('ready for failover');
+  expect(describeReplica(app, factsWith([], [...ages(2, 5, 3), elsewhere]))).toBe('replicated 5 minutes ago');
+  expect(describeReplica(app, factsWith([], ages(2, undefined)))).toBe('no replica yet');
+  expect(describeReplica(app, factsWith([], [elsewhere]))).toBe('ready for failover');
 });
 
 test('computes CPU usage between two samples, and omits new and restarted services', () => {
@@ -54,12 +60,12 @@ test('computes CPU usage between two samples, and omits new and restarted servic
   });
   const before = [sample('web', 1_000, 10_000), sample('db', 9_000, 10_000)];
   const after = [sample('web', 4_000, 25_000), sample('db', 20, 25_000), sample('new', 500, 25_000)];
-  expect([...cpuOf(before, after)]).toEqual([['n1 web', 20]]);
-  expect([...cpuOf(after, after)]).toEqual([]);
+  expect([...computeCpuPercent(before, after)]).toEqual([['n1 web', 20]]);
+  expect([...computeCpuPercent(after, after)]).toEqual([]);
 });
 
 test('computes the rate of the current interval over its elapsed time, but at least one minute', () => {
-  const rates = (elapsedMs: number) => ratesOf([-1, 1_200, 600], 1e12, 1e12 + elapsedMs);
+  const rates = (elapsedMs: number) => toRequestRates([-1, 1_200, 600], 1e12, 1e12 + elapsedMs);
   expect(rates(300_000)).toEqual([-1, 2, 2]);
   expect(rates(1_000)).toEqual([-1, 2, 10]);
   expect(rates(9_000_000)).toEqual([-1, 2, 1]);

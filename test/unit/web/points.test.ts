@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { type Point, pointsOf } from '../../../web/app/points.ts';
+import { buildTimeline, type TimelinePoint } from '../../../web/app/points.ts';
 
-type TimelineInput = Parameters<typeof pointsOf>[0];
+type TimelineInput = Parameters<typeof buildTimeline>[0];
 const MINUTE = 60_000;
 
 const points = (input: object) =>
-  pointsOf({
+  buildTimeline({
     master: 'n1',
     releases: [],
     snapshots: [],
@@ -14,7 +14,7 @@ const points = (input: object) =>
     ...(input as Partial<TimelineInput>),
   }).map(describePoint);
 
-function describePoint(point: Point): string {
+function describePoint(point: TimelinePoint): string {
   const at = point.at / MINUTE;
   if (point.kind === 'snapshots') return `${point.moments.length} snapshots until ${at}`;
   if (point.kind === 'snapshot')

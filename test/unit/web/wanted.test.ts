@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type Act, firstFields, wantedBy } from '../../../web/wanted.ts';
+import { buildActionCall, initialFields, type UiAction } from '../../../web/wanted.ts';
 
 const app = {
   name: 'shop_main.11111',
@@ -27,7 +27,7 @@ const app = {
   even: false,
 };
 const origin = { repo: app.repo, branch: app.branch };
-const initialCall = (action: Act) => wantedBy(action, firstFields(action));
+const initialCall = (action: UiAction) => buildActionCall(action, initialFields(action));
 
 test('a move to the slave makes the old master the slave', () => {
   expect(initialCall({ kind: 'move', app, to: 'node2' })).toEqual({
@@ -53,19 +53,19 @@ test('a failover defaults to the slave and places no replica on the lost node', 
 });
 
 test('a deploy requires a repository, a branch, and a master that differs from the slave', () => {
-  const fields = { ...firstFields({ kind: 'deploy' }), repo: app.repo, master: 'node1' };
-  expect(wantedBy({ kind: 'deploy' }, { ...fields, slave: 'node2' })?.command).toEqual([
+  const fields = { ...initialFields({ kind: 'deploy' }), repo: app.repo, master: 'node1' };
+  expect(buildActionCall({ kind: 'deploy' }, { ...fields, slave: 'node2' })?.command).toEqual([
     ...['deploy', app.repo, 'main', '--master', 'node1', '--slave', 'node2'],
   ]);
   for (const invalid of [{ repo: '' }, { branch: '' }, { master: '' }, { slave: 'node1' }])
-    expect(wantedBy({ kind: 'deploy' }, { ...fields, ...invalid })).toBeUndefined();
+    expect(buildActionCall({ kind: 'deploy' }, { ...fields, ...invalid })).toBeUndefined();
 });
 
 test('the CLI command matches the request for a rollback and for maintenance', () => {
-  const release = { deployId: 'id-1' } as Extract<Act, { kind: 'rollback' }>['release'];
-  const rollback: Act = { kind: 'rollback', app, release };
+  const release = { deployId: 'id-1' } as Extract<UiAction, { kind: 'rollback' }>['release'];
+  const rollback: UiAction = { kind: 'rollback', app, release };
   expect(initialCall(rollback)?.request).toEqual({ app: app.name, to: 'id-1' });
-  expect(wantedBy(rollback, { ...firstFields(rollback), data: 'code' })).toEqual({
+  expect(buildActionCall(rollback, { ...initialFields(rollback), data: 'code' })).toEqual({
     method: 'Rollback',
     request: { app: app.name, to: 'id-1', codeOnly: true },
     command: ['rollback', app.name, '--to', 'id-1', '--code-only'],
@@ -78,9 +78,9 @@ test('the CLI command matches the request for a rollback and for maintenance', (
 });
 
 test('a migration requires a source app and copies its data', () => {
-  const action: Act = { kind: 'migrate', app };
+  const action: UiAction = { kind: 'migrate', app };
   expect(initialCall(action)).toBeUndefined();
-  expect(wantedBy(action, { ...firstFields(action), source: 'shop_old.22222' })).toEqual({
+  expect(buildActionCall(action, { ...initialFields(action), source: 'shop_old.22222' })).toEqual({
     method: 'Migrate',
     request: { source: { name: 'shop_old.22222' }, target: { name: app.name } },
     command: ['migrate', 'shop_old.22222', app.name],

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { type Load, loaded } from '../../../src/workflows/drill.ts';
+import { addDrillSample, type DrillLoadSeries } from '../../../src/workflows/drill.ts';
 
-const empty: Load = { span: 1_000, requests: [], failed: [], longest: [] };
+const empty: DrillLoadSeries = { span: 1_000, requests: [], failed: [], longest: [] };
 
 test('requests are counted in the second in which they started, whatever order they finish in', () => {
   const samples = [
@@ -9,7 +9,7 @@ test('requests are counted in the second in which they started, whatever order t
     { at: 0, wait: 2_500.4, problem: 'no answer' },
     { at: 999, wait: 4 },
   ];
-  expect(samples.reduce(loaded, empty)).toEqual({
+  expect(samples.reduce(addDrillSample, empty)).toEqual({
     span: 1_000,
     requests: [2, 0, 1],
     failed: [1, 0, 0],
@@ -20,7 +20,7 @@ test('requests are counted in the second in which they started, whatever order t
 test('a drill of several hours has at most 240 buckets and loses no request', () => {
   let load = empty;
   for (let at = 0; at < 3 * 3_600_000; at += 1_000)
-    load = loaded(load, { at, wait: at / 1_000, ...(at % 5_000 === 0 && { problem: 'no' }) });
+    load = addDrillSample(load, { at, wait: at / 1_000, ...(at % 5_000 === 0 && { problem: 'no' }) });
   expect(load.span).toBe(64_000);
   expect(load.requests.length).toBeLessThanOrEqual(240);
   const sum = (numbers: number[]) => numbers.reduce((all, each) => all + each, 0);

@@ -1,15 +1,15 @@
-import { volumesOfBoth } from '../../../app/claims.ts';
-import { parseApi } from '../../../app/follow.ts';
+import { jointlyWrittenVolumes } from '../../../app/claims.ts';
+import { parseGitApiUrl } from '../../../app/follow.ts';
 import { assertNoVolumeLost } from '../../../app/record.ts';
 import {
-  claimant,
-  claimsOf,
-  loadSwarm,
-  refuseClashes,
-  refuseSwarmClashes,
+  assertNoSwarmConflicts,
+  checkClaimConflicts,
+  loadSwarmClaims,
+  proxyClaimsOf,
+  tryProxyClaimsOf,
 } from '../../../engine/claims/clashes.ts';
-import { refuseSplitHosts } from '../../../engine/claims/split-hosts.ts';
-import { assertJudged } from '../ownership.ts';
+import { checkSplitHosts } from '../../../engine/claims/split-hosts.ts';
+import { checkOwnerQuotas } from '../ownership.ts';
 import { assertReplicas } from '../targets.ts';
 import { checkArchitectures } from './architectures.ts';
 import { nextRecord } from './next-record.ts';
@@ -19,7 +19,7 @@ import type { AdmittedDeploy, DeployDeps, InspectedDeploy, PlacedDeploy, Surveye
 export async function admitRelease(deps: DeployDeps, deploy: InspectedDeploy): Promise<AdmittedDeploy> {
   const { operation, spec, existing, old, others, live, members, course, owner, hasRun, release } = deploy;
   const quotaWarnings = owner
-    ? assertJudged(owner, { takes: release.takes, others, hasRun, master: spec.master })
+    ? checkOwnerQuotas(owner, { takes: release.takes, others, hasRun, master: spec.master })
     : [];
   const record = nextRecord({
     identity: spec.identity,
@@ -36,7 +36,7 @@ export async function admitRelease(deps: DeployDeps, deploy: InspectedDeploy): P
     // A blocked tenant must not get automatic deploys because an operator has moved the app.
     deployedBy: owner ? { name: owner.name, role: 'tenant' } : operation.caller,
   });
-  if (release.follow?.report) parseApi(release.follow.report, spec.identity.repoUrl);
+  if (release.follow?.report) parseGitApiUrl(release.follow.report, spec.identity.repoUrl);
   // A failover waits for no other node, and builds the images that its node cannot run.
   const architectureWarnings = course.isTakeover
     ? []
@@ -50,13 +50,13 @@ export async function admitPlacement({ kv }: DeployDeps, deploy: SurveyedDeploy)
   const { signal } = deploy.operation;
   const app = { name: spec.identity.name, record };
   const claimWarnings = [
-    ...refuseClashes(app, others, foreign, course),
-    ...(await refuseSplitHosts(app, others, { kv, course, live, signal })),
+    ...checkClaimConflicts(app, others, foreign, course),
+    ...(await checkSplitHosts(app, others, { kv, course, live, signal })),
   ];
-  const swarm = await loadSwarm(kv, signal);
-  refuseSwarmClashes(claimant(app), existing && claimsOf(existing), swarm);
+  const swarm = await loadSwarmClaims(kv, signal);
+  assertNoSwarmConflicts(proxyClaimsOf(app), existing && tryProxyClaimsOf(existing), swarm);
 
-  const ofBoth = volumesOfBoth({ old, record }, others, foreign);
+  const ofBoth = jointlyWrittenVolumes({ old, record }, others, foreign);
   // Snapshots replace neither undeclared volumes nor those that another app also writes to.
   const choices =
     spec.data.from === 'snapshots'

@@ -1,4 +1,4 @@
-import { furtherNodes } from '../../../app/definition/balanced.ts';
+import { additionalNodes } from '../../../app/definition/balanced.ts';
 import type { AppRecord } from '../../../app/record.ts';
 import type { PastRelease } from '../../../app/releases.ts';
 import { CoveyError } from '../../../lib/errors.ts';
@@ -46,7 +46,7 @@ export async function checkArchitectures(
   signal: AbortSignal,
 ): Promise<Problem[]> {
   const { master, slave } = record;
-  const additional = furtherNodes(record);
+  const additional = additionalNodes(record);
   const involved = new Set([master, slave, old?.master, ...additional]);
   const liveInvolved = live.filter((node) => involved.has(node));
   if (liveInvolved.length < 2) return [];

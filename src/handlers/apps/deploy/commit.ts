@@ -1,4 +1,4 @@
-import { claimsAnew } from '../../../engine/claims/clashes.ts';
+import { mayHaveNewClaims } from '../../../engine/claims/clashes.ts';
 import type { RecordUpdate } from '../../../engine/operations/change.ts';
 import type { ActionKind } from '../../../engine/plan.ts';
 import { knownUnnamedVolumes } from '../../../engine/planner/deploy.ts';
@@ -22,7 +22,7 @@ export function recordUpdateFor(deploy: PlacedDeploy, { input, plan }: PlannedRe
       }),
     // A failover cannot wait for a competing app to give way.
     ...(!course.isTakeover &&
-      claimsAnew(record, old) && {
+      mayHaveNewClaims(record, old) && {
         claims: {
           stepId: stepOnMaster('check'),
           app: { name: operation.app, record },

@@ -1,20 +1,20 @@
 import { randomUUID } from 'node:crypto';
-import { deployFolder } from '../../../app/record.ts';
-import { assertReadable, loadRecords } from '../../../cluster/records.ts';
-import { seenError, sightOf } from '../../../cluster/tenant-sight.ts';
-import { liveNames } from '../../../cluster/view.ts';
+import { deployDirectory } from '../../../app/record.ts';
+import { assertRecordReadable, loadRecords } from '../../../cluster/records.ts';
+import { redactError, tenantViewOf } from '../../../cluster/tenant-sight.ts';
+import { liveMemberNames } from '../../../cluster/view.ts';
 import type { RecordUpdate } from '../../../engine/operations/change.ts';
-import type { Operation } from '../../../engine/operations/operation.ts';
+import type { AppOperation } from '../../../engine/operations/operation.ts';
 import type { Plan } from '../../../engine/plan.ts';
 import { admitPlacement, admitRelease } from './admit.ts';
 import { recordUpdateFor } from './commit.ts';
 import { fetchRelease, inspectRelease, surveyMasters } from './gather.ts';
 import { planRelease, redactWarnings } from './plan.ts';
 import { sameCommitHint } from './same-commit-hint.ts';
-import type { AppState, DeployDeps, ReleaseSpec, RequestedDeploy } from './stages.ts';
+import type { DeployDeps, LockedAppState, ReleaseSpec, RequestedDeploy } from './stages.ts';
 
 /** Returns the release to deploy, or throws a CoveyError if the request cannot be fulfilled. */
-type ResolveSpec = (state: AppState) => ReleaseSpec | Promise<ReleaseSpec>;
+type ResolveSpec = (state: LockedAppState) => ReleaseSpec | Promise<ReleaseSpec>;
 
 /**
  * Deploys a release, or only shows the plan in a dry run. Deploy, move, rollback and failover differ
@@ -23,13 +23,13 @@ type ResolveSpec = (state: AppState) => ReleaseSpec | Promise<ReleaseSpec>;
  */
 export async function deployRelease(
   deps: DeployDeps,
-  operation: Operation,
+  operation: AppOperation,
   resolveSpec: ResolveSpec,
 ): Promise<void> {
   const { app, requestId, signal, dryRun } = operation;
   const records = await loadRecords(deps.kv, signal);
   // An unreadable record would look like a new app, whose commit Consul would then reject.
-  assertReadable(records, app);
+  assertRecordReadable(records, app);
   const existing = records.readable.find(({ name }) => name === app);
   if (existing?.record.deploy_id === requestId && !dryRun)
     return operation.repeated(requestId, existing.index);
@@ -38,7 +38,7 @@ export async function deployRelease(
   const { spec, fetch, viewer } = requested;
   const hint = sameCommitHint(existing?.record, spec);
   // Redact here, because errors are stored in the history, which outlives the other apps' records.
-  const tenantView = viewer && sightOf(viewer, [...records.readable, ...records.unreadable]);
+  const tenantView = viewer && tenantViewOf(viewer, [...records.readable, ...records.unreadable]);
   let plan: Plan;
   let update: RecordUpdate;
   try {
@@ -53,7 +53,7 @@ export async function deployRelease(
     update = recordUpdateFor(placed, planned);
   } catch (error) {
     await operation.forget(spec.master, 'fetch', fetch);
-    throw hint.explain(tenantView ? seenError(error, tenantView.redact) : error);
+    throw hint.explain(tenantView ? redactError(error, tenantView.redact) : error);
   }
 
   // Run the plan, which commits the update or is undone.
@@ -65,13 +65,13 @@ export async function deployRelease(
 
 async function resolveRequest(
   deps: DeployDeps,
-  operation: Operation,
-  { records, existing }: Omit<AppState, 'live'>,
+  operation: AppOperation,
+  { records, existing }: Omit<LockedAppState, 'live'>,
   resolveSpec: ResolveSpec,
 ): Promise<RequestedDeploy> {
   const { app, requestId, dryRun, tenant } = operation;
   const members = await deps.members();
-  const state = { records, existing, live: liveNames(members) };
+  const state = { records, existing, live: liveMemberNames(members) };
   const spec = await resolveSpec(state);
   const { project, repoUrl, branch } = spec.identity;
   // A dry run gets its own directory, because the running release may have the same request ID.
@@ -90,7 +90,7 @@ async function resolveRequest(
     },
     fetch: {
       kind: 'fetch',
-      folder: deployFolder(deps.deployRoot, app, { deploy_id: deployId, deploy_date: '' }),
+      folder: deployDirectory(deps.deployRoot, app, { deploy_id: deployId, deploy_date: '' }),
       project,
       repo: repoUrl,
       branch,

@@ -1,16 +1,16 @@
-import { chosenNames, ownVolumes, sparedVolumes } from '../../../app/claims.ts';
+import { customNames, ownedVolumes, protectedVolumes } from '../../../app/claims.ts';
 import type { HostNeeds } from '../../../app/definition/host-needs.ts';
-import { deployFolder } from '../../../app/record.ts';
+import { deployDirectory } from '../../../app/record.ts';
 import { releaseSchema } from '../../../app/release.ts';
-import { releasesOrNew } from '../../../cluster/releases.ts';
+import { loadReleasesOrEmpty } from '../../../cluster/releases.ts';
 import { warningProgress } from '../../../lib/warnings.ts';
 import { withChangedSecrets } from '../../secrets/changed.ts';
-import { lookAt } from '../look.ts';
-import { ownerOf, ranOf, takenBy } from '../ownership.ts';
+import { surveyNode } from '../look.ts';
+import { admittedCommitsOf, foreignContainerNames, loadAppOwner } from '../ownership.ts';
 import { liveMember } from '../targets.ts';
 import { withArchitecture } from './architectures.ts';
-import { takingOnAll } from './next-record.ts';
-import { askedInOrder, obtain, ranBefore } from './obtain.ts';
+import { withResourcesAcrossNodes } from './next-record.ts';
+import { findReleaseOfCommit, nodesInFetchOrder, obtainRelease } from './obtain.ts';
 import type {
   AdmittedDeploy,
   DeployDeps,
@@ -26,7 +26,7 @@ export async function fetchRelease(deps: DeployDeps, deploy: RequestedDeploy): P
   const { master, identity } = spec;
   const { signal } = operation;
   const masterMember = liveMember('master', master, members);
-  const stored = await releasesOrNew(deps.kv, identity.name, {
+  const stored = await loadReleasesOrEmpty(deps.kv, identity.name, {
     signal,
     warn: (warning) => operation.emit(warningProgress(identity.name, warning)),
   });
@@ -39,14 +39,20 @@ export async function fetchRelease(deps: DeployDeps, deploy: RequestedDeploy): P
   );
   const ran =
     spec.ran ??
-    ranBefore(deps.deployRoot, { existing, releases, master, live, commit: fetch.commit || old?.commit });
-  const owner = await ownerOf(deps, existing, operation.tenant, signal);
-  const admittedCommits = owner ? ranOf(owner, existing, releases) : [];
-  const { commit } = await obtain({
+    findReleaseOfCommit(deps.deployRoot, {
+      existing,
+      releases,
+      master,
+      live,
+      commit: fetch.commit || old?.commit,
+    });
+  const owner = await loadAppOwner(deps, existing, operation.tenant, signal);
+  const admittedCommits = owner ? admittedCommitsOf(owner, existing, releases) : [];
+  const { commit } = await obtainRelease({
     operation,
     peer: deps.peer,
     master,
-    others: askedInOrder(deps.node, existing, spec.slave, live),
+    others: nodesInFetchOrder(deps.node, existing, spec.slave, live),
     fetch: {
       ...fetch,
       ran,
@@ -73,12 +79,17 @@ export async function inspectRelease(deps: DeployDeps, deploy: FetchedDeploy): P
     // commit.
     isOld: spec.target !== undefined || (old !== undefined && (old.commit ?? commit) === commit),
     nodes: members.map(({ address }) => address),
-    ...(old?.master === spec.master && { before: deployFolder(deps.deployRoot, app, old) }),
+    ...(old?.master === spec.master && { before: deployDirectory(deps.deployRoot, app, old) }),
     ...(checksPolicy && {
-      owned: { name: owner.name, limits: owner.limits, taken: takenBy(others, owner), ran: hasRun },
+      owned: {
+        name: owner.name,
+        limits: owner.limits,
+        taken: foreignContainerNames(others, owner),
+        ran: hasRun,
+      },
     }),
   });
-  const release = takingOnAll(releaseSchema.parse(result), spec.master, members);
+  const release = withResourcesAcrossNodes(releaseSchema.parse(result), spec.master, members);
   return {
     ...deploy,
     release: await withChangedSecrets(deps.vault, release, { app, old }, operation.signal),
@@ -104,9 +115,9 @@ export async function surveyMasters(deploy: AdmittedDeploy): Promise<SurveyedDep
     answers: !isTakeover && Boolean(old?.balanced),
   };
   const oldSurvey =
-    old && !isTakeover && old.master !== spec.master ? await lookAt(old.master, query) : undefined;
-  const names = chosenNames(project, record);
-  const survey = await lookAt(spec.master, {
+    old && !isTakeover && old.master !== spec.master ? await surveyNode(old.master, query) : undefined;
+  const names = customNames(project, record);
+  const survey = await surveyNode(spec.master, {
     ...query,
     // The volume states are needed only to estimate the size of a move.
     states: oldSurvey !== undefined && operation.dryRun,
@@ -119,7 +130,7 @@ export async function surveyMasters(deploy: AdmittedDeploy): Promise<SurveyedDep
     first,
     survey,
     oldSurvey,
-    spared: sparedVolumes([old, record], others),
+    spared: protectedVolumes([old, record], others),
     // Another user of a volume that has the app's prefix is not a clash. The plan warns about it.
     foreign: survey.others?.filter(({ kind, value }) => kind !== 'volume' || names.volumes.includes(value)),
   };
@@ -131,7 +142,7 @@ export async function surveyMasters(deploy: AdmittedDeploy): Promise<SurveyedDep
  */
 function hostNeeds({ spec, release, others, course }: AdmittedDeploy): HostNeeds | undefined {
   const isScripted = spec.update && release.hasUpdateScript;
-  const arriving = course.isTakeover ? others.flatMap(ownVolumes) : [];
+  const arriving = course.isTakeover ? others.flatMap(ownedVolumes) : [];
   return (
     release.host && {
       ...release.host,

@@ -1,21 +1,21 @@
 import type { Tenant } from '../../../access/people.ts';
-import { ownersToo } from '../../../app/claims.ts';
+import { volumeCoOwners } from '../../../app/claims.ts';
 import { findIdentity, type Identity } from '../../../app/identity.ts';
-import { type Trial, trialOf } from '../../../app/trial.ts';
-import type { Existing } from '../../../cluster/records.ts';
+import { describePreview, type PreviewSettings } from '../../../app/trial.ts';
+import type { ExistingRecord } from '../../../cluster/records.ts';
 import {
-  assertReadable,
+  type AppRecords,
+  appNotFoundError,
+  assertRecordReadable,
+  existingAppsOf,
   findApp,
-  known,
   loadRecords,
-  noApp,
-  type Records,
 } from '../../../cluster/records.ts';
-import { liveNames } from '../../../cluster/view.ts';
+import { liveMemberNames } from '../../../cluster/view.ts';
 import type { FenceAction } from '../../../engine/actions/coordinator.ts';
-import { operate } from '../../../engine/operations/operation.ts';
-import { streamed } from '../../../engine/operations/progress.ts';
-import { askedBy } from '../../../engine/operations/request.ts';
+import { runOperation } from '../../../engine/operations/operation.ts';
+import { streamMessages } from '../../../engine/operations/progress.ts';
+import { commonRequestFields } from '../../../engine/operations/request.ts';
 import type { DeployRequest__Output } from '../../../generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../generated/covey/v1/Progress.ts';
 import type { Trial__Output as TrialRequest } from '../../../generated/covey/v1/Trial.ts';
@@ -24,27 +24,27 @@ import { CoveyError } from '../../../lib/errors.ts';
 import type { StreamHandler } from '../../../rpc/handler.ts';
 import type { Deps } from '../../deps.ts';
 import { createLostMasterCheck } from '../../nodes/lost-master.ts';
-import { identityFor } from '../ownership.ts';
-import { assertMaster, liveMember, placesOf } from '../targets.ts';
+import { resolveAppIdentity } from '../ownership.ts';
+import { assertMaster, liveMember, resolvePlacement } from '../targets.ts';
 import { deployRelease } from './deploy-release.ts';
-import { isNewest } from './newest.ts';
+import { finishIfUpToDate } from './newest.ts';
 
 /**
  * Handles `Deploy`, which deploys an app or moves it with its data. If the master is lost, it can
  * fail over to the replicas instead.
  */
-export function deploy(deps: Deps): StreamHandler<DeployRequest__Output, Progress> {
+export function deployHandler(deps: Deps): StreamHandler<DeployRequest__Output, Progress> {
   return (request, call) =>
-    streamed(async (emit) => {
-      const baseRequest = askedBy(call, request, emit);
+    streamMessages(async (emit) => {
+      const baseRequest = commonRequestFields(call, request, emit);
       const live = await validateRequest(deps, request);
       const records = await loadRecords(deps.kv, call.signal);
-      const identity = identityFor(call.caller.tenant, request, records);
+      const identity = resolveAppIdentity(call.caller.tenant, request, records);
       const { name: app } = identity;
-      assertReadable(records, app);
+      assertRecordReadable(records, app);
       const assertNotRunning = createLostMasterCheck(deps, call.signal);
-      const resolveTarget = async (existing: Existing | undefined, alive: readonly string[]) => {
-        const placement = placesOf(request, existing);
+      const resolveTarget = async (existing: ExistingRecord | undefined, alive: readonly string[]) => {
+        const placement = resolvePlacement(request, existing);
         assertMaster(existing, alive, request);
         if (existing && request.fromReplica) await assertNotRunning(existing, alive);
         // A move or a drain also omits the slave, but only because the app has none.
@@ -65,11 +65,11 @@ export function deploy(deps: Deps): StreamHandler<DeployRequest__Output, Progres
       // A request for anything besides newer images is deployed even if no image is newer.
       const hasNoOtherChange = !request.master && !request.slave && !update && !fromReplica;
       const isUpdate = newest && request.sameCommit && hasNoOtherChange;
-      const alongside = fromReplica ? ownersToo(app, records.readable) : [];
+      const alongside = fromReplica ? volumeCoOwners(app, records.readable) : [];
       const lost = { isMasterLost: fromReplica, isTakeover: fromReplica };
       const operationRequest = { ...baseRequest, app, kind: 'deploy', alongside, ...lost, isUpdate } as const;
-      await operate(deps, operationRequest, async (operation) => {
-        if (isUpdate && (await isNewest(deps, operation))) return;
+      await runOperation(deps, operationRequest, async (operation) => {
+        if (isUpdate && (await finishIfUpToDate(deps, operation))) return;
         await deployRelease(deps, operation, async ({ records: lockedRecords, existing, live: alive }) => ({
           identity,
           update,
@@ -97,19 +97,24 @@ export function deploy(deps: Deps): StreamHandler<DeployRequest__Output, Progres
 function resolvePreview(
   requested: TrialRequest,
   options: {
-    records: Records;
+    records: AppRecords;
     identity: Identity;
-    existing: Existing | undefined;
+    existing: ExistingRecord | undefined;
     tenant: Tenant | undefined;
   },
-): Trial {
+): PreviewSettings {
   const { records, identity, existing, tenant } = options;
   const source = findApp(records, requested.of);
-  if (tenant && source.record.owner !== tenant.name) throw noApp(requested.of);
+  if (tenant && source.record.owner !== tenant.name) throw appNotFoundError(requested.of);
   const labels = records.readable.flatMap(({ record: { trial } }) =>
     trial?.of === source.name ? [trial.label] : [],
   );
-  return trialOf({ ...source, labels }, { ...identity, record: existing?.record }, requested, Date.now());
+  return describePreview(
+    { ...source, labels },
+    { ...identity, record: existing?.record },
+    requested,
+    Date.now(),
+  );
 }
 
 /** Validates the request before any node is contacted. Returns the names of the live nodes. */
@@ -122,14 +127,14 @@ async function validateRequest(
   assertBranch(branch);
   if (master) liveMember('master', master, members);
   if (slave) liveMember('slave', slave, members);
-  return liveNames(members);
+  return liveMemberNames(members);
 }
 
 /**
  * Returns the commit that the app runs.
  * @throws CoveyError `not-found` for a new app, `refused` if the record names no commit
  */
-function runningCommit(app: string, existing: Existing | undefined): string {
+function runningCommit(app: string, existing: ExistingRecord | undefined): string {
   if (existing === undefined)
     throw new CoveyError('not-found', `There is no app ${app}, so it has no running commit.`, {
       hint: 'Deploy the app without `--same-commit`.',
@@ -154,7 +159,7 @@ const AUTOMATIC_FAILOVER_CALLER = 'covey: automatic takeover';
  * `requestId` repeats the same failover.
  * Errors: `locked` during another operation on the app, `refused` if the master is no longer lost.
  */
-export async function takeOverByItself(
+export async function failOverAutomatically(
   deps: Deps,
   { app, requestId, fence }: { app: string; requestId: string; fence: FenceAction },
   signal: AbortSignal,
@@ -165,7 +170,7 @@ export async function takeOverByItself(
     if (warning) logger.warn(warning);
   };
   const { readable } = await loadRecords(deps.kv, signal);
-  const alongside = ownersToo(app, readable);
+  const alongside = volumeCoOwners(app, readable);
   // `isMasterLost` is not set, so an earlier operation must first be fully undone on the master.
   // The master may come back before its lease is revoked, and would then run on that state.
   const request = {
@@ -178,7 +183,7 @@ export async function takeOverByItself(
     signal,
     emit,
   } as const;
-  await operate(deps, request, (operation) =>
+  await runOperation(deps, request, (operation) =>
     deployRelease(deps, operation, ({ records, live }) => {
       const existing = findApp(records, app);
       const { record } = existing;
@@ -189,7 +194,7 @@ export async function takeOverByItself(
         );
       assertMaster(existing, live, { fromReplica: true });
       return {
-        identity: findIdentity(record.repo_url, record.branch, known(records)),
+        identity: findIdentity(record.repo_url, record.branch, existingAppsOf(records)),
         commit: record.commit ?? '',
         master: node,
         slave: '',

@@ -1,11 +1,11 @@
 import { loadRecord } from '../../../cluster/records.ts';
-import type { Operation } from '../../../engine/operations/operation.ts';
+import type { AppOperation } from '../../../engine/operations/operation.ts';
 import type { AppImage__Output as AppImage } from '../../../generated/covey/v1/AppImage.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
 import { createWarning, warningProgress } from '../../../lib/warnings.ts';
 import type { Deps } from '../../deps.ts';
-import { queryImages } from '../../status/outdated.ts';
+import { queryAppImages } from '../../status/outdated.ts';
 
 /** Timeout for querying an app's registries. It is long because the update needs them anyway. */
 const REGISTRY_TIMEOUT_MS = 40_000;
@@ -15,22 +15,24 @@ const REGISTRY_TIMEOUT_MS = 40_000;
  * and the operation's outcome, so the caller has nothing left to do.
  * Errors: `unavailable` if no registry has a newer image but some are unreachable.
  */
-export async function isNewest(
+export async function finishIfUpToDate(
   { kv, peer }: Pick<Deps, 'kv' | 'peer'>,
-  { app, requestId, emit, repeated, signal }: Operation,
+  { app, requestId, emit, repeated, signal }: AppOperation,
 ): Promise<boolean> {
   const existing = await loadRecord(kv, app, signal);
   // `deployRelease` handles a missing app and a repeated request.
   if (existing === undefined || existing.record.deploy_id === requestId) return false;
   const query = { app, now: true, withinMs: REGISTRY_TIMEOUT_MS };
-  const images = await queryImages(peer, existing.record.master, query, signal).catch((thrown: unknown) => {
-    signal.throwIfAborted();
-    const message = joinSentences([
-      `Cannot check for newer images before pulling them: ${asCoveyError(thrown).message}`,
-    ]);
-    emit(warningProgress(app, createWarning('images-not-checked', { message })));
-    return [];
-  });
+  const images = await queryAppImages(peer, existing.record.master, query, signal).catch(
+    (thrown: unknown) => {
+      signal.throwIfAborted();
+      const message = joinSentences([
+        `Cannot check for newer images before pulling them: ${asCoveyError(thrown).message}`,
+      ]);
+      emit(warningProgress(app, createWarning('images-not-checked', { message })));
+      return [];
+    },
+  );
   if (images.length === 0 || images.some(mayBeNewer)) return false;
   const unchecked = images.filter(({ newest }) => newest === '');
   if (unchecked.length > 0) {

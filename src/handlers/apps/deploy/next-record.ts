@@ -1,10 +1,10 @@
-import { placeBalanced } from '../../../app/definition/balanced.ts';
+import { resolveBalancedNodes } from '../../../app/definition/balanced.ts';
 import { schedulesOf } from '../../../app/definition/schedules.ts';
 import type { Identity } from '../../../app/identity.ts';
 import { type AppRecord, formatDeployDate } from '../../../app/record.ts';
 import type { Release } from '../../../app/release.ts';
-import { takesOnAll } from '../../../app/tenant/takes.ts';
-import type { Existing } from '../../../cluster/records.ts';
+import { resourceTotalsAcrossNodes } from '../../../app/tenant/takes.ts';
+import type { ExistingRecord } from '../../../cluster/records.ts';
 import type { Member } from '../../../consul/members.ts';
 
 /** Returns the app's record after this deploy. Unknown fields of the old record are preserved. */
@@ -14,7 +14,7 @@ export function nextRecord(input: {
   /** Empty for no slave. */
   slave: string;
   release: Release;
-  existing: Existing | undefined;
+  existing: ExistingRecord | undefined;
   deployId: string;
   members: readonly Member[];
   /** The tenant who owns the app. */
@@ -52,7 +52,7 @@ export function nextRecord(input: {
     ...(deployedBy && { deployed_by: deployedBy }),
     ...(trial && { trial }),
     ...((release.backup || existing?.record.backup) && { backup: release.backup ?? null }),
-    balanced: placeBalanced(release.balanced, master.name, members),
+    balanced: resolveBalancedNodes(release.balanced, master.name, members),
     check_urls: release.checkUrls,
     service_json: release.serviceJson || null,
     outside: release.outside ?? null,
@@ -74,11 +74,15 @@ function automationFields({ update, follow }: Release, before: AppRecord | undef
 }
 
 /** Returns the release with the resources of its services on additional nodes added to `takes`. */
-export function takingOnAll(release: Release, master: string, members: readonly Member[]): Release {
+export function withResourcesAcrossNodes(
+  release: Release,
+  master: string,
+  members: readonly Member[],
+): Release {
   const { takes, takesBeside, balanced } = release;
   if (!takes) return release;
-  const nodes = placeBalanced(balanced, master, members)?.nodes.length ?? 1;
-  return { ...release, takes: takesOnAll(takes, takesBeside, nodes - 1) };
+  const nodes = resolveBalancedNodes(balanced, master, members)?.nodes.length ?? 1;
+  return { ...release, takes: resourceTotalsAcrossNodes(takes, takesBeside, nodes - 1) };
 }
 
 /** Returns the secrets that the release requires, or null if there are none. */

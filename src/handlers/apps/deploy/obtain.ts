@@ -1,23 +1,23 @@
 import { basename } from 'node:path';
 import type { z } from 'zod';
-import { furtherNodes } from '../../../app/definition/balanced.ts';
-import { deployFolder } from '../../../app/record.ts';
+import { additionalNodes } from '../../../app/definition/balanced.ts';
+import { deployDirectory } from '../../../app/record.ts';
 import type { PastRelease } from '../../../app/releases.ts';
-import type { Existing } from '../../../cluster/records.ts';
+import type { ExistingRecord } from '../../../cluster/records.ts';
 import { fetchResult } from '../../../engine/actions/fetch.ts';
-import type { Operation } from '../../../engine/operations/operation.ts';
+import type { AppOperation } from '../../../engine/operations/operation.ts';
 import type { Action } from '../../../engine/plan.ts';
-import { short } from '../../../engine/planner/release-steps.ts';
+import { abbreviateCommit } from '../../../engine/planner/release-steps.ts';
 import { asCoveyError, CoveyError } from '../../../lib/errors.ts';
 import { joinSentences } from '../../../lib/output-block.ts';
 import { createWarning, warningProgress } from '../../../lib/warnings.ts';
 import type { PeerClients } from '../../../rpc/peer-client.ts';
-import { tooOld } from '../ownership.ts';
+import { tenantPolicyUnsupportedError } from '../ownership.ts';
 
 type Fetch = Extract<Action, { kind: 'fetch' }>;
 
-export interface Obtain {
-  operation: Pick<Operation, 'app' | 'prepare' | 'forget' | 'emit' | 'signal'>;
+export interface ObtainReleaseInput {
+  operation: Pick<AppOperation, 'app' | 'prepare' | 'forget' | 'emit' | 'signal'>;
   peer: PeerClients;
   /** The node that needs the release. */
   master: string;
@@ -32,7 +32,7 @@ export interface Obtain {
 }
 
 /** `takenFrom` is the node that had the release, or undefined if it is a fresh checkout. */
-export type Obtained = z.output<typeof fetchResult>;
+export type ObtainedRelease = z.output<typeof fetchResult>;
 
 /** A node that cannot reach the repository, with its error. */
 interface FetchFailure {
@@ -46,14 +46,15 @@ interface FetchFailure {
  * Errors: those of the `fetch` step; `unavailable`, with the reason of each node, if no node can
  * reach the repository.
  */
-export async function obtain(input: Obtain): Promise<Obtained> {
+export async function obtainRelease(input: ObtainReleaseInput): Promise<ObtainedRelease> {
   const { operation, peer, master, fetch } = input;
   const failures: FetchFailure[] = [];
-  const title = `fetch ${fetch.commit === '' ? `branch ${fetch.branch}` : `commit ${short(fetch.commit)}`}`;
+  const title = `fetch ${fetch.commit === '' ? `branch ${fetch.branch}` : `commit ${abbreviateCommit(fetch.commit)}`}`;
   const tryFetch = async (node: string) => {
     try {
       const result = fetchResult.parse(await operation.prepare(node, title, fetch));
-      if (fetch.bounds && !result.isBounded && !fetch.bounds.ran.includes(result.commit)) throw tooOld(node);
+      if (fetch.bounds && !result.isBounded && !fetch.bounds.ran.includes(result.commit))
+        throw tenantPolicyUnsupportedError(node);
       return result;
     } catch (thrown) {
       const error = asCoveyError(thrown);
@@ -82,7 +83,7 @@ export async function obtain(input: Obtain): Promise<Obtained> {
       warnUnreachable(`${master} cannot reach the repository, so it gets the release from ${node}.`);
       const { commit } = result;
       const copyAction = { ...fetch, commit, from: node };
-      await operation.prepare(master, `fetch commit ${short(commit)} from ${node}`, copyAction);
+      await operation.prepare(master, `fetch commit ${abbreviateCommit(commit)} from ${node}`, copyAction);
       return result;
     } finally {
       // Also clean up after a failure: the fetch may have succeeded there after the connection was
@@ -96,7 +97,7 @@ export async function obtain(input: Obtain): Promise<Obtained> {
   );
   const { commit, release } = fetch.ran;
   const copyAction = { ...fetch, commit, from: master, release };
-  await operation.prepare(master, `use the local copy of commit ${short(commit)}`, copyAction);
+  await operation.prepare(master, `use the local copy of commit ${abbreviateCommit(commit)}`, copyAction);
   return { commit, takenFrom: master };
 }
 
@@ -104,10 +105,10 @@ export async function obtain(input: Obtain): Promise<Obtained> {
  * Returns the latest release of a commit and the live nodes that may have it, nearest first.
  * Returns undefined if the app has no release of that commit.
  */
-export function ranBefore(
+export function findReleaseOfCommit(
   root: string,
   options: {
-    existing: Existing | undefined;
+    existing: ExistingRecord | undefined;
     releases: readonly PastRelease[];
     commit: string | undefined;
     master: string;
@@ -119,15 +120,15 @@ export function ranBefore(
   const { name, record } = existing;
   const found = [...releases.map((past) => past.record), record].findLast((each) => each.commit === commit);
   if (!found) return undefined;
-  const nodes = new Set([master, record.master, record.slave ?? '', ...furtherNodes(record)]);
-  const release = basename(deployFolder(root, name, found));
+  const nodes = new Set([master, record.master, record.slave ?? '', ...additionalNodes(record)]);
+  const release = basename(deployDirectory(root, name, found));
   return { commit, release, nodes: [...nodes].filter((node) => live.includes(node)) };
 }
 
 /** Returns the live nodes, starting with those that are most likely to reach the repository. */
-export function askedInOrder(
+export function nodesInFetchOrder(
   coordinator: string,
-  existing: Existing | undefined,
+  existing: ExistingRecord | undefined,
   slave: string,
   live: readonly string[],
 ): string[] {

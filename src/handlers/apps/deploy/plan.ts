@@ -1,16 +1,16 @@
-import { type Sight, withTexts } from '../../../access/sight.ts';
-import { sharedFolders, sparingOthers } from '../../../app/claims.ts';
-import { majorityWarnings, takeoverCaveats } from '../../../app/definition/schedules.ts';
+import { mapMessageStrings, type TenantView } from '../../../access/sight.ts';
+import { sharedDirectoryWarnings, withoutOthersVolumes } from '../../../app/claims.ts';
+import { failoverWarnings, majorityWarnings } from '../../../app/definition/schedules.ts';
 import type { PastRelease } from '../../../app/releases.ts';
-import { isMaintained } from '../../../engine/operations/maintenance.ts';
+import { isInMaintenance } from '../../../engine/operations/maintenance.ts';
 import type { Plan } from '../../../engine/plan.ts';
 import { type DeployPlan, planDeploy } from '../../../engine/planner/deploy.ts';
 import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
 import { locateImages } from '../../releases/releases.ts';
 import { secretWarnings } from '../../secrets/unreceived.ts';
-import { lookAtFurther } from '../look.ts';
+import { surveyAdditionalNodes } from '../look.ts';
 import { withArchitecture } from './architectures.ts';
-import { expectedOf } from './move-estimate.ts';
+import { estimateMove } from './move-estimate.ts';
 import type { DeployDeps, PlacedDeploy } from './stages.ts';
 
 export interface PlannedRelease {
@@ -33,7 +33,7 @@ export async function planRelease(deps: DeployDeps, deploy: PlacedDeploy): Promi
     newest: spec.newest,
     update: spec.update,
     folder: deploy.fetch.folder,
-    existing: existing && sparingOthers(existing, others),
+    existing: existing && withoutOthersVolumes(existing, others),
     spared: deploy.spared,
     ofBoth: deploy.ofBoth,
     data: deploy.data,
@@ -44,17 +44,26 @@ export async function planRelease(deps: DeployDeps, deploy: PlacedDeploy): Promi
     release,
     live,
     images: await imagesToReuse(deps, deploy),
-    inMaintenance: await isMaintained(deps.kv, name, signal),
+    inMaintenance: await isInMaintenance(deps.kv, name, signal),
     // After a failover, the other nodes follow the record automatically.
     further: isTakeover
       ? {}
-      : await lookAtFurther({ operation, name, old, record, volumes, live, first, host: release.host }),
+      : await surveyAdditionalNodes({
+          operation,
+          name,
+          old,
+          record,
+          volumes,
+          live,
+          first,
+          host: release.host,
+        }),
     warnings: [
       ...deploy.quotaWarnings,
       ...deploy.claimWarnings,
       ...deploy.architectureWarnings,
-      ...sharedFolders({ name, record }, others),
-      ...takeoverCaveats(release, record.slave),
+      ...sharedDirectoryWarnings({ name, record }, others),
+      ...failoverWarnings(release, record.slave),
       ...majorityWarnings(record, deploy.members),
       ...(isTakeover
         ? []
@@ -64,11 +73,11 @@ export async function planRelease(deps: DeployDeps, deploy: PlacedDeploy): Promi
   };
   const plan = planDeploy(input);
   if (!old || !deploy.oldSurvey || !operation.dryRun) return { input, plan };
-  return { input, plan: { ...plan, expected: await expectedOf(deps, operation, { old, record, survey }) } };
+  return { input, plan: { ...plan, expected: await estimateMove(deps, operation, { old, record, survey }) } };
 }
 
 /** Returns the plan with other owners' apps hidden in its warnings. */
-export function redactWarnings(plan: Plan, tenantView: Sight): Plan {
+export function redactWarnings(plan: Plan, tenantView: TenantView): Plan {
   return {
     ...plan,
     // Kind, reason and severity are fixed values, even if another app has a volume of that name.
@@ -76,7 +85,7 @@ export function redactWarnings(plan: Plan, tenantView: Sight): Plan {
       kind,
       reason,
       severity,
-      ...withTexts(texts, tenantView.redact),
+      ...mapMessageStrings(texts, tenantView.redact),
     })),
   };
 }

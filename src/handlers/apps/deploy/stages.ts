@@ -1,19 +1,19 @@
-import type { Course } from '../../../app/claims.ts';
+import type { OperationCourse } from '../../../app/claims.ts';
 import type { Identity } from '../../../app/identity.ts';
 import type { AppRecord } from '../../../app/record.ts';
 import type { Release } from '../../../app/release.ts';
 import type { PastRelease } from '../../../app/releases.ts';
-import type { Trial } from '../../../app/trial.ts';
-import type { Existing, Records } from '../../../cluster/records.ts';
+import type { PreviewSettings } from '../../../app/trial.ts';
+import type { AppRecords, ExistingRecord } from '../../../cluster/records.ts';
 import type { TenantViewer } from '../../../cluster/tenant-sight.ts';
 import type { Member } from '../../../consul/members.ts';
-import type { Survey } from '../../../engine/actions/survey.ts';
-import type { Operation } from '../../../engine/operations/operation.ts';
+import type { NodeSurvey } from '../../../engine/actions/survey.ts';
+import type { AppOperation } from '../../../engine/operations/operation.ts';
 import type { DeployInput } from '../../../engine/planner/deploy-input.ts';
 import type { Problem } from '../../../lib/problem.ts';
 import type { Deps } from '../../deps.ts';
-import type { Owner } from '../ownership.ts';
-import type { Obtain } from './obtain.ts';
+import type { AppOwner } from '../ownership.ts';
+import type { ObtainReleaseInput } from './obtain.ts';
 
 export type DeployDeps = Pick<
   Deps,
@@ -21,9 +21,9 @@ export type DeployDeps = Pick<
 >;
 
 /** The state of an app and its cluster, read under the app's lock. */
-export interface AppState {
-  records: Records;
-  existing: Existing | undefined;
+export interface LockedAppState {
+  records: AppRecords;
+  existing: ExistingRecord | undefined;
   /** Names of the live members. */
   live: string[];
 }
@@ -41,23 +41,23 @@ export interface ReleaseSpec extends Pick<DeployInput, 'target' | 'images' | 'da
   /** Use the registries' newest images, even if the commit is already running. */
   newest?: boolean;
   /** Set for a preview. If absent, the app keeps its current setting. */
-  trial?: Trial | undefined;
+  trial?: PreviewSettings | undefined;
   /** The nodes that have the release's files, if no record names them. */
-  ran?: Obtain['fetch']['ran'];
+  ran?: ObtainReleaseInput['fetch']['ran'];
 }
 
 /** A deploy before its first step. Each phase returns its input with its own findings added. */
-export interface RequestedDeploy extends AppState {
-  operation: Operation;
+export interface RequestedDeploy extends LockedAppState {
+  operation: AppOperation;
   spec: ReleaseSpec;
   members: readonly Member[];
   /** The app's current record. Undefined for a new app. */
   old: AppRecord | undefined;
   /** The readable records of all other apps. */
-  others: readonly Existing[];
-  course: Course;
+  others: readonly ExistingRecord[];
+  course: OperationCourse;
   /** The action that fetches the release into its new directory. */
-  fetch: Obtain['fetch'];
+  fetch: ObtainReleaseInput['fetch'];
   /** Set if a tenant has requested the deploy. */
   viewer: TenantViewer | undefined;
 }
@@ -67,7 +67,7 @@ export interface FetchedDeploy extends RequestedDeploy {
   /** The app's earlier releases. */
   releases: readonly PastRelease[];
   /** Undefined if the app belongs to no tenant. */
-  owner: Owner | undefined;
+  owner: AppOwner | undefined;
   commit: string;
   /** The commit has already run for this tenant, so a policy violation is only a warning. */
   hasRun: boolean;
@@ -90,7 +90,7 @@ export interface SurveyedDeploy extends AdmittedDeploy, Pick<DeployInput, 'surve
   /** Set for a new app. */
   first: { repo: string; branch: string; owner: string | undefined } | undefined;
   /** Containers of other projects on the master that use the release's names or volumes. */
-  foreign: Survey['others'];
+  foreign: NodeSurvey['others'];
 }
 
 export interface PlacedDeploy extends SurveyedDeploy, Pick<DeployInput, 'ofBoth' | 'data'> {

@@ -1,8 +1,8 @@
 import { type Directive, directive, type Word } from '../ast.ts';
 import { caddyfileError } from '../lexer.ts';
-import { longestFirst, prefix, test, when } from './matching.ts';
-import { hashPassword } from './password.ts';
-import type { Convert } from './site.ts';
+import { buildMatcher, matcherLine, sortByLongestPath, v1PathPattern } from './matching.ts';
+import { hashBasicAuthPassword } from './password.ts';
+import type { V1Converter } from './site.ts';
 
 interface Rule {
   readonly user: Word;
@@ -16,26 +16,28 @@ interface Rule {
  * paths of several rules are nested, the users of all those rules have access. Each path therefore
  * gets its own user list, and the longest matching path applies.
  */
-export const convertBasicauth: Convert = (all, site) => {
+export const convertBasicauth: V1Converter = (all, site) => {
   const rules = all.map(readRule);
-  const pathsByPattern = new Map(rules.flatMap(({ paths }) => paths).map((path) => [prefix(path), path]));
-  return longestFirst([...pathsByPattern], ([pattern]) => pattern).flatMap(([pattern, path]) => {
+  const pathsByPattern = new Map(
+    rules.flatMap(({ paths }) => paths).map((path) => [v1PathPattern(path), path]),
+  );
+  return sortByLongestPath([...pathsByPattern], ([pattern]) => pattern).flatMap(([pattern, path]) => {
     const covers = (outer: string, inner: string) =>
       outer === '*' || inner.toLowerCase().startsWith(outer.slice(0, -1).toLowerCase());
     const applicable = rules.filter(({ paths }) =>
-      paths.some((rulePath) => covers(prefix(rulePath), pattern)),
+      paths.some((rulePath) => covers(v1PathPattern(rulePath), pattern)),
     );
     const longer = [...pathsByPattern.keys()].filter((other) => other !== pattern && covers(pattern, other));
     const tests = [
       // Caddy 1 did not authenticate OPTIONS requests.
-      test('not', 'method', 'OPTIONS'),
-      test('path', pattern),
-      ...(longer.length === 0 ? [] : [test('not', 'path', ...longer)]),
+      matcherLine('not', 'method', 'OPTIONS'),
+      matcherLine('path', pattern),
+      ...(longer.length === 0 ? [] : [matcherLine('not', 'path', ...longer)]),
     ];
-    const { matcher, definition } = when(tests, site, 'basicauth', path.position);
+    const { matcher, definition } = buildMatcher(tests, site, 'basicauth', path.position);
     const realm = applicable.findLast((rule) => rule.realm !== undefined)?.realm ?? 'Restricted';
     const accounts = [...uniqueUsers(applicable)].map(([user, password]) =>
-      directive([user, hashPassword(password, `${site.host} ${user}`)]),
+      directive([user, hashBasicAuthPassword(password, `${site.host} ${user}`)]),
     );
     return [...definition, directive(['basic_auth', ...matcher, 'bcrypt', realm], accounts, path.position)];
   });

@@ -1,7 +1,7 @@
 import type { Directive, Word } from '../ast.ts';
 import { caddyfileError } from '../lexer.ts';
-import { test } from './matching.ts';
-import { pieces, type Scope } from './placeholders.ts';
+import { matcherLine } from './matching.ts';
+import { splitV1Placeholders, type V1PlaceholderScope } from './placeholders.ts';
 
 /** Caddy 1's operators, as CEL expressions of two strings. */
 const operators: Record<string, (a: string, b: string) => string> = {
@@ -14,7 +14,7 @@ const operators: Record<string, (a: string, b: string) => string> = {
 };
 
 /** Returns whether a line of a block is part of the block's condition. */
-export function isCondition({ name }: Directive): boolean {
+export function isV1Condition({ name }: Directive): boolean {
   return name.text === 'if' || name.text === 'if_op';
 }
 
@@ -22,14 +22,17 @@ export function isCondition({ name }: Directive): boolean {
  * Converts the `if` and `if_op` lines of a block to matcher lines. Returns none if there is no
  * `if`.
  */
-export function conditions(block: readonly Directive[], scope: Scope = {}): Directive[] {
+export function convertV1Conditions(
+  block: readonly Directive[],
+  scope: V1PlaceholderScope = {},
+): Directive[] {
   const expressions = block.filter(({ name }) => name.text === 'if').map((item) => condition(item, scope));
   const operator =
     block
       .filter(({ name }) => name.text === 'if_op')
       .map(logicalOperator)
       .at(-1) ?? '&&';
-  return expressions.length === 0 ? [] : [test('expression', expressions.join(` ${operator} `))];
+  return expressions.length === 0 ? [] : [matcherLine('expression', expressions.join(` ${operator} `))];
 }
 
 function logicalOperator({ name, args: [value, more] }: Directive): string {
@@ -38,7 +41,7 @@ function logicalOperator({ name, args: [value, more] }: Directive): string {
   throw caddyfileError(name.position, '"if_op" must be `and` or `or`');
 }
 
-function condition({ name, args: [a, operator, b, more] }: Directive, scope: Scope): string {
+function condition({ name, args: [a, operator, b, more] }: Directive, scope: V1PlaceholderScope): string {
   if (a === undefined || operator === undefined || b === undefined || more !== undefined) {
     throw caddyfileError(name.position, '"if" needs three arguments, as in `if {path} is /a`');
   }
@@ -54,15 +57,15 @@ function condition({ name, args: [a, operator, b, more] }: Directive, scope: Sco
   }
   // Caddy 1 does not expand placeholders in the pattern of `match`.
   const expression = write(
-    celText(a, scope),
-    baseOperator === 'match' ? celString(b.text) : celText(b, scope),
+    toCelExpression(a, scope),
+    baseOperator === 'match' ? celString(b.text) : toCelExpression(b, scope),
   );
   return negated ? `!(${expression})` : `(${expression})`;
 }
 
 /** Converts a word with placeholders to a CEL string expression. */
-export function celText(source: Word, scope: Scope): string {
-  const expressions = pieces(source, scope).map((piece) =>
+export function toCelExpression(source: Word, scope: V1PlaceholderScope): string {
+  const expressions = splitV1Placeholders(source, scope).map((piece) =>
     'text' in piece ? celString(piece.text.replace(/\\([{}])/g, '$1')) : celPlaceholder(piece.placeholder),
   );
   return expressions.length === 0 ? '""' : expressions.join(' + ');

@@ -1,52 +1,52 @@
-import { parseAddress } from '../address.ts';
-import { type Caddyfile, type Directive, directive, type Site, type Word } from '../ast.ts';
+import { parseSiteAddress } from '../address.ts';
+import { type Caddyfile, type CaddySite, type Directive, directive, type Word } from '../ast.ts';
 import { caddyfileError } from '../lexer.ts';
-import { expandAll } from '../snippets.ts';
+import { expandImports } from '../snippets.ts';
 import { convertBasicauth } from './basicauth.ts';
-import { convertErrors } from './errors.ts';
+import { convertV1Errors } from './errors.ts';
 import { convertFastcgi } from './fastcgi.ts';
-import { convertExt, convertRoot, indexPages, serveFiles } from './files.ts';
+import { buildV1FileServer, convertExt, convertRoot, V1_INDEX_FILES } from './files.ts';
 import { convertGzip } from './gzip.ts';
-import { convertHeaders, convertMime } from './header.ts';
-import { accelLines, convertInternal } from './internal.ts';
+import { convertMime, convertV1Headers } from './header.ts';
+import { accelRedirectLines, convertInternal } from './internal.ts';
 import { convertLimits } from './limits.ts';
-import { prefix, withoutPrefix } from './matching.ts';
-import { remember } from './placeholders.ts';
-import { convertProxies } from './proxy.ts';
+import { stripPrefixDirective, v1PathPattern } from './matching.ts';
+import { saveV1Variables } from './placeholders.ts';
+import { convertV1Proxies } from './proxy.ts';
 import { convertRedirs } from './redir.ts';
 import { convertRequestId } from './request-id.ts';
 import { convertRewrites } from './rewrite.ts';
-import type { Convert, V1Site } from './site.ts';
-import { convertStatus } from './status.ts';
-import { answerTime } from './timeouts.ts';
+import type { V1Converter, V1Site } from './site.ts';
+import { convertV1Status } from './status.ts';
+import { readV1ResponseTimeout } from './timeouts.ts';
 import { convertTls } from './tls.ts';
 
 /** Directives that configure the site, independently of the order in which a request is handled. */
-const settings: Record<string, Convert> = { tls: convertTls, gzip: convertGzip, root: convertRoot };
+const settings: Record<string, V1Converter> = { tls: convertTls, gzip: convertGzip, root: convertRoot };
 
 /**
  * The next three tables list the handlers in Caddy 1's fixed order, which ignores the order in the
  * file. Those that modify the request come first, and those that respond come last.
  */
-const modifying: Record<string, Convert> = {
+const modifying: Record<string, V1Converter> = {
   limits: convertLimits,
   rewrite: convertRewrites,
   ext: convertExt,
 };
-const beforeServing: Record<string, Convert> = {
+const beforeServing: Record<string, V1Converter> = {
   request_id: convertRequestId,
   // The header that is listed first is set last, so `mime` takes precedence over `header`.
   mime: convertMime,
-  header: convertHeaders,
+  header: convertV1Headers,
   basicauth: convertBasicauth,
   redir: convertRedirs,
-  status: convertStatus,
+  status: convertV1Status,
   internal: convertInternal,
 };
-const serving: Record<string, Convert> = { proxy: convertProxies, fastcgi: convertFastcgi };
+const serving: Record<string, V1Converter> = { proxy: convertV1Proxies, fastcgi: convertFastcgi };
 
 /**
- * `readSite` and `convertErrors` handle these. `log` is ignored: covey gives every site an access
+ * `readSite` and `convertV1Errors` handle these. `log` is ignored: covey gives every site an access
  * log.
  */
 const handledElsewhere = ['timeouts', 'index', 'errors', 'log'];
@@ -60,14 +60,14 @@ const supported = new Set(
  * because directives are ordered across the entire site.
  * @throws CoveyError `invalid`, naming the line and directive that cannot be converted
  */
-export function convertV1(file: Caddyfile): Caddyfile {
+export function convertCaddy1File(file: Caddyfile): Caddyfile {
   const perHost = file.sites.some(({ addresses }) =>
-    addresses.some((address) => parseAddress(address).path !== undefined),
+    addresses.some((address) => parseSiteAddress(address).path !== undefined),
   );
   return {
     snippets: [],
     sites: file.sites.flatMap((site) => {
-      const directives = expandAll(site.directives, file.snippets);
+      const directives = expandImports(site.directives, file.snippets);
       for (const { name } of directives) {
         if (!supported.has(name.text)) throw unsupported(name);
       }
@@ -92,9 +92,9 @@ function unsupported({ text, position }: Word): Error {
  * In Caddy 1, `tls off` made a site use plain HTTP. The address must now specify that, because
  * covey derives routes from addresses.
  */
-function checkTlsOff({ addresses }: Site, directives: readonly Directive[]): void {
+function checkTlsOff({ addresses }: CaddySite, directives: readonly Directive[]): void {
   const off = directives.find(({ name, args }) => name.text === 'tls' && args[0]?.text === 'off');
-  const secure = addresses.find((address) => parseAddress(address).scheme === 'https');
+  const secure = addresses.find((address) => parseSiteAddress(address).scheme === 'https');
   if (off === undefined || secure === undefined) return;
   throw caddyfileError(off.name.position, `"tls off" needs http:// in front of "${secure.text}"`);
 }
@@ -110,8 +110,8 @@ function byPath(
 ): { path: string | undefined; addresses: Word[] }[] {
   const groups = new Map<string, { path: string | undefined; addresses: Word[] }>();
   for (const address of addresses) {
-    const { path, host } = parseAddress(address);
-    if (path !== undefined) prefix({ text: path, position: address.position });
+    const { path, host } = parseSiteAddress(address);
+    if (path !== undefined) v1PathPattern({ text: path, position: address.position });
     const key = `${perHost ? host : ''}${path ?? ''}`;
     const group = groups.get(key) ?? { path, addresses: [] };
     group.addresses.push(path === undefined ? address : { ...address, text: `${address.text}*` });
@@ -126,29 +126,29 @@ function convertSite(
   directives: readonly Directive[],
 ): Directive[] {
   const all = (name: string) => directives.filter((item) => item.name.text === name);
-  const run = (table: Record<string, Convert>, site: V1Site) =>
+  const run = (table: Record<string, V1Converter>, site: V1Site) =>
     Object.entries(table).flatMap(([name, convert]) => convert(all(name), site));
   const serve = (site: V1Site) => {
     const lines = run(serving, site);
-    return lines.some(handlesAllRequests) ? lines : [...lines, ...serveFiles(site)];
+    return lines.some(handlesAllRequests) ? lines : [...lines, ...buildV1FileServer(site)];
   };
   const plain = readSite(addresses, path, all);
-  const site = all('internal').length === 0 ? plain : { ...plain, accel: accelLines(serve(plain)) };
+  const site = all('internal').length === 0 ? plain : { ...plain, accel: accelRedirectLines(serve(plain)) };
   const siteSettings = run(settings, site);
   const first = run(beforeServing, site);
   const rest = first.some(handlesAllRequests) ? [] : serve(site);
-  const changes = [...(path === undefined ? [] : [withoutPrefix(path)]), ...run(modifying, site)];
-  const headers = convertHeaders(all('header'), site);
+  const changes = [...(path === undefined ? [] : [stripPrefixDirective(path)]), ...run(modifying, site)];
+  const headers = convertV1Headers(all('header'), site);
   // Error handlers see the original path, but headers must be selected by the rewritten path.
   const isByPath = changes.length > 0 && headers.some(({ args }) => args[0]?.text.startsWith('/'));
   const restorePath = isByPath ? [directive(['rewrite', '*', '{http.vars.v1_path}'])] : [];
-  const errors = convertErrors(all('errors'), site, [...restorePath, ...headers]);
+  const errors = convertV1Errors(all('errors'), site, [...restorePath, ...headers]);
   const lines = [
-    ...remember('first', [...first, ...rest, ...errors]),
+    ...saveV1Variables('first', [...first, ...rest, ...errors]),
     ...changes,
     ...(isByPath ? [directive(['vars', 'v1_path', '{http.request.uri.path}'])] : []),
     ...first,
-    ...remember('authenticated', rest),
+    ...saveV1Variables('authenticated', rest),
     ...rest,
   ];
   const isHandler = ({ name }: Directive) => !name.text.startsWith('@');
@@ -167,12 +167,12 @@ function readSite(
   const index = all('index').flatMap(({ args }) => args.map(({ text }) => text));
   const [address] = addresses;
   return {
-    host: address === undefined ? '' : parseAddress(address).host,
+    host: address === undefined ? '' : parseSiteAddress(address).host,
     root: all('root').at(-1)?.args[0],
-    index: index.length === 0 ? indexPages : index,
+    index: index.length === 0 ? V1_INDEX_FILES : index,
     path: path ?? '',
     responseTimeout: all('timeouts')
-      .map(answerTime)
+      .map(readV1ResponseTimeout)
       .findLast((time) => time !== undefined),
     accel: [],
     name(kind) {

@@ -9,7 +9,7 @@ import type { V1Site } from './site.ts';
  * visible` shows the error message.
  * @param headers the site's `header` rules, which Caddy 1 also applied to errors
  */
-export function convertErrors(
+export function convertV1Errors(
   all: readonly Directive[],
   site: V1Site,
   headers: readonly Directive[],

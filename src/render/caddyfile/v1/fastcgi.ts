@@ -1,8 +1,8 @@
 import { type Directive, directive, type Word, word } from '../ast.ts';
 import { caddyfileError } from '../lexer.ts';
-import { exceptions, prefix, quoted, test, when } from './matching.ts';
-import { convertWord } from './placeholders.ts';
-import { type Convert, duration, only, type V1Site } from './site.ts';
+import { buildMatcher, escapeCaddyRegexp, matcherLine, v1ExceptPatterns, v1PathPattern } from './matching.ts';
+import { convertV1Word } from './placeholders.ts';
+import { convertV1Duration, singleArgument, type V1Converter, type V1Site } from './site.ts';
 
 interface Parts {
   readonly upstreams: Word[];
@@ -26,7 +26,7 @@ const timeoutNames: Record<string, string> = {
  * Converts `fastcgi PATH ADDRESS [php] { … }`. The first matching one in the file handles a
  * request.
  */
-export const convertFastcgi: Convert = (all, site) => all.flatMap((from) => convertOne(from, site));
+export const convertFastcgi: V1Converter = (all, site) => all.flatMap((from) => convertOne(from, site));
 
 function convertOne(from: Directive, site: V1Site): Directive[] {
   const { position } = from.name;
@@ -38,11 +38,17 @@ function convertOne(from: Directive, site: V1Site): Directive[] {
     throw caddyfileError(preset.position, `"${preset.text}" is not a preset of "fastcgi" (expected php)`);
   }
   const parts = readBlock(from, address, preset !== undefined);
-  const except = exceptions(path, parts.except);
-  const base = [test('path', prefix(path)), ...(except.length === 0 ? [] : [test('not', 'path', ...except)])];
+  const except = v1ExceptPatterns(path, parts.except);
+  const base = [
+    matcherLine('path', v1PathPattern(path)),
+    ...(except.length === 0 ? [] : [matcherLine('not', 'path', ...except)]),
+  ];
   const script = site.name('script').slice(1);
-  const splits = parts.split === '' ? [] : [test('path_regexp', script, `(?i)^(.*?${quoted(parts.split)})`)];
-  const { matcher, definition } = when(
+  const splits =
+    parts.split === ''
+      ? []
+      : [matcherLine('path_regexp', script, `(?i)^(.*?${escapeCaddyRegexp(parts.split)})`)];
+  const { matcher, definition } = buildMatcher(
     [...base, ...splits, ...notStatic(parts, site)],
     site,
     'fastcgi',
@@ -87,15 +93,15 @@ function readBlock(from: Directive, address: Word, php: boolean): Parts {
 function readLine(parts: Parts, item: Directive): void {
   const { text, position } = item.name;
   const limit = timeoutNames[text];
-  if (limit !== undefined) parts.limits.set(limit, duration(only(item, 'one duration')));
-  else if (text === 'upstream') parts.upstreams.push(only(item, 'one address'));
-  else if (text === 'ext') parts.ext = only(item, 'one extension').text;
-  else if (text === 'split') parts.split = only(item, 'one string').text;
-  else if (text === 'root') parts.root = only(item, 'one path');
+  if (limit !== undefined) parts.limits.set(limit, convertV1Duration(singleArgument(item, 'one duration')));
+  else if (text === 'upstream') parts.upstreams.push(singleArgument(item, 'one address'));
+  else if (text === 'ext') parts.ext = singleArgument(item, 'one extension').text;
+  else if (text === 'split') parts.split = singleArgument(item, 'one string').text;
+  else if (text === 'root') parts.root = singleArgument(item, 'one path');
   else if (text === 'index' && item.args.length > 0) parts.index = item.args.map((arg) => arg.text);
   else if (text === 'except' && item.args.length > 0) parts.except = item.args;
   else if (text === 'env' && item.args.length === 2) {
-    const values = item.args.map((arg, index) => (index === 1 ? convertWord(arg) : arg));
+    const values = item.args.map((arg, index) => (index === 1 ? convertV1Word(arg) : arg));
     parts.env.push(directive(['env', ...values], undefined, position));
   } else {
     throw caddyfileError(
@@ -140,8 +146,8 @@ function transport(
  */
 function notStatic({ ext }: Parts, site: V1Site): Directive[] {
   if (site.root === undefined || ext === '') return [];
-  const script = test('path_regexp', `(/|${quoted(ext)})$`);
-  return [directive(['not'], [test('file'), directive(['not'], [script])])];
+  const script = matcherLine('path_regexp', `(/|${escapeCaddyRegexp(ext)})$`);
+  return [directive(['not'], [matcherLine('file'), directive(['not'], [script])])];
 }
 
 /**
@@ -157,10 +163,10 @@ function rewriteToIndex(
   const files = parts.index.map((name) => `{http.request.uri.path}${name}`);
   const tests = [
     ...base,
-    test('path_regexp', '/$'),
+    matcherLine('path_regexp', '/$'),
     directive(['file'], [directive(['try_files', ...files])]),
   ];
-  const { matcher, definition } = when(tests, site, 'index', from.name.position);
+  const { matcher, definition } = buildMatcher(tests, site, 'index', from.name.position);
   const rewrite = directive(['rewrite', ...matcher, '{http.matchers.file.relative}']);
   // The rewrite needs its own route, because sibling rewrites are mutually exclusive.
   return [directive(['route'], [...definition, rewrite])];

@@ -1,10 +1,10 @@
 import { type Directive, directive, word } from '../ast.ts';
 import { caddyfileError } from '../lexer.ts';
-import { quoted, test, when } from './matching.ts';
-import { type Convert, only, type V1Site } from './site.ts';
+import { buildMatcher, escapeCaddyRegexp, matcherLine } from './matching.ts';
+import { singleArgument, type V1Converter, type V1Site } from './site.ts';
 
 /** Caddy 1's default index files. */
-export const indexPages = [
+export const V1_INDEX_FILES = [
   'index.html',
   'index.htm',
   'index.txt',
@@ -16,8 +16,8 @@ export const indexPages = [
 /**
  * Converts `root PATH`. A site with a root serves files for all requests that nothing else handles.
  */
-export const convertRoot: Convert = (all) => {
-  const last = all.map((from) => ({ from, path: only(from, 'one path') })).at(-1);
+export const convertRoot: V1Converter = (all) => {
+  const last = all.map((from) => ({ from, path: singleArgument(from, 'one path') })).at(-1);
   return last === undefined ? [] : [directive(['root', '*', last.path], undefined, last.from.name.position)];
 };
 
@@ -28,12 +28,22 @@ const path = '{http.request.uri.path}';
  * Returns Caddy 1's last handler. It serves the site's files, or 404 if there is no `root`, and
  * accepts only GET and HEAD.
  */
-export function serveFiles(site: V1Site): Directive[] {
-  const otherMethod = when([test('not', 'method', 'GET', 'HEAD')], site, 'method', NO_POSITION);
+export function buildV1FileServer(site: V1Site): Directive[] {
+  const otherMethod = buildMatcher(
+    [matcherLine('not', 'method', 'GET', 'HEAD')],
+    site,
+    'method',
+    NO_POSITION,
+  );
   const rejectMethod = [...otherMethod.definition, directive(['error', ...otherMethod.matcher, '405'])];
   if (site.root === undefined) return [...rejectMethod, directive(['error', '404'])];
-  const pages = site.index.map(quoted).join('|');
-  const missing = when([directive(['not'], [file(path, `${path}/`)])], site, 'lost', NO_POSITION);
+  const pages = site.index.map(escapeCaddyRegexp).join('|');
+  const missing = buildMatcher(
+    [directive(['not'], [fileMatcher(path, `${path}/`)])],
+    site,
+    'lost',
+    NO_POSITION,
+  );
   const server = [
     directive(['index', ...site.index]),
     // Caddy 2's canonical redirects differ, and it has none for a directory without an index file.
@@ -42,10 +52,14 @@ export function serveFiles(site: V1Site): Directive[] {
   ];
   return [
     ...rejectMethod,
-    ...canonicalRedirect([test('not', 'path', '*/'), file(`${path}/`)], `${path}/`, site),
-    ...canonicalRedirect([test('path', '*/'), test('not', 'path', '/'), file(path)], undefined, site),
+    ...canonicalRedirect([matcherLine('not', 'path', '*/'), fileMatcher(`${path}/`)], `${path}/`, site),
     ...canonicalRedirect(
-      [test('path_regexp', 'page', `^(.*/)(${pages})$`), file(path)],
+      [matcherLine('path', '*/'), matcherLine('not', 'path', '/'), fileMatcher(path)],
+      undefined,
+      site,
+    ),
+    ...canonicalRedirect(
+      [matcherLine('path_regexp', 'page', `^(.*/)(${pages})$`), fileMatcher(path)],
       '{http.regexp.page.1}',
       site,
     ),
@@ -59,7 +73,7 @@ export function serveFiles(site: V1Site): Directive[] {
 /**
  * Returns a matcher line that tests for a file, or for a directory if the path ends with a slash.
  */
-export function file(...paths: string[]): Directive {
+export function fileMatcher(...paths: string[]): Directive {
   return directive(['file'], [directive(['try_files', ...paths])]);
 }
 
@@ -68,7 +82,7 @@ export function file(...paths: string[]): Directive {
  * @param to the new path, or undefined to remove the trailing slash
  */
 function canonicalRedirect(tests: readonly Directive[], to: string | undefined, site: V1Site): Directive[] {
-  const { matcher, definition } = when(tests, site, 'moved', NO_POSITION);
+  const { matcher, definition } = buildMatcher(tests, site, 'moved', NO_POSITION);
   const change = to === undefined ? directive(['uri', 'strip_suffix', '/']) : directive(['rewrite', '*', to]);
   const redirect = directive(['redir', '*', `${site.path}{http.request.uri}`, '301']);
   // A location that starts with two slashes would refer to another host.
@@ -80,7 +94,7 @@ function canonicalRedirect(tests: readonly Directive[], to: string | undefined, 
  * Converts `ext .html …`. A path without an extension is rewritten to the first existing file with
  * one of these extensions.
  */
-export const convertExt: Convert = (all, site) => {
+export const convertExt: V1Converter = (all, site) => {
   const extensions = all.flatMap(({ name: { position }, args }) => {
     if (args.length === 0) throw caddyfileError(position, '"ext" needs an extension, as in `ext .html`');
     return args.map((arg) => arg.text);
@@ -89,10 +103,10 @@ export const convertExt: Convert = (all, site) => {
   // A site without a root has no files, so nothing could match.
   if (first === undefined || site.root === undefined) return [];
   const tests = [
-    test('path_regexp', '/[^./]+$'),
-    file(...extensions.map((extension) => `{http.request.uri.path}${extension}`)),
+    matcherLine('path_regexp', '/[^./]+$'),
+    fileMatcher(...extensions.map((extension) => `{http.request.uri.path}${extension}`)),
   ];
-  const { matcher, definition } = when(tests, site, 'ext', first.name.position);
+  const { matcher, definition } = buildMatcher(tests, site, 'ext', first.name.position);
   const rewrite = directive(['rewrite', ...matcher, '{http.matchers.file.relative}']);
   // The rewrite needs its own route, because sibling rewrites are mutually exclusive.
   return [directive(['route'], [...definition, rewrite])];

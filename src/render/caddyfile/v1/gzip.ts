@@ -1,10 +1,10 @@
 import { type Directive, directive } from '../ast.ts';
 import { caddyfileError } from '../lexer.ts';
-import { prefix, test, when } from './matching.ts';
-import { type Convert, only, type V1Site, wholeNumber } from './site.ts';
+import { buildMatcher, matcherLine, v1PathPattern } from './matching.ts';
+import { readV1Integer, singleArgument, type V1Converter, type V1Site } from './site.ts';
 
 /** Converts `gzip`. `ext` is ignored, because Caddy 2 selects responses by their content type. */
-export const convertGzip: Convert = (all, site) => {
+export const convertGzip: V1Converter = (all, site) => {
   const lines = all.map((from) => convertOne(from, site));
   // A `gzip` without exceptions overrides the exceptions of all others.
   const unconditional = lines.find((line) => line.length === 1);
@@ -19,9 +19,9 @@ function convertOne(from: Directive, site: V1Site): Directive[] {
   let minLength: string | undefined;
   for (const item of from.block ?? []) {
     const { text } = item.name;
-    if (text === 'not' && item.args.length > 0) excluded.push(...item.args.map(prefix));
-    else if (text === 'level') level = wholeNumber(only(item, 'a number from 1 to 9'), 0);
-    else if (text === 'min_length') minLength = wholeNumber(only(item, 'a number of bytes'), 1);
+    if (text === 'not' && item.args.length > 0) excluded.push(...item.args.map(v1PathPattern));
+    else if (text === 'level') level = readV1Integer(singleArgument(item, 'a number from 1 to 9'), 0);
+    else if (text === 'min_length') minLength = readV1Integer(singleArgument(item, 'a number of bytes'), 1);
     else if (text !== 'ext' || item.args.length === 0) {
       throw caddyfileError(
         item.name.position,
@@ -29,8 +29,8 @@ function convertOne(from: Directive, site: V1Site): Directive[] {
       );
     }
   }
-  const tests = excluded.length === 0 ? [] : [test('not', 'path', ...excluded)];
-  const { matcher, definition } = when(tests, site, 'gzip', position);
+  const tests = excluded.length === 0 ? [] : [matcherLine('not', 'path', ...excluded)];
+  const { matcher, definition } = buildMatcher(tests, site, 'gzip', position);
   // Caddy 1 used the default level for a level that is out of range.
   const gzip =
     level !== undefined && /^[1-9]$/.test(level) ? directive(['gzip', level]) : directive(['gzip']);

@@ -1,8 +1,8 @@
 import { type Directive, directive, type Word, word } from '../ast.ts';
 import { caddyfileError } from '../lexer.ts';
-import { prefix, test, when } from './matching.ts';
-import { convertWord } from './placeholders.ts';
-import { type Convert, only } from './site.ts';
+import { buildMatcher, matcherLine, v1PathPattern } from './matching.ts';
+import { convertV1Word } from './placeholders.ts';
+import { singleArgument, type V1Converter } from './site.ts';
 
 /** For these headers, Caddy 1 preferred the site's value to the one that an upstream sent. */
 const SITE_WINS_HEADERS = new Set([
@@ -27,7 +27,7 @@ interface Rule {
  * would send both, so these headers are set once the response exists: with `?` if it does not have
  * the header, and with `>` unconditionally. Caddy 2 applies them in reverse order.
  */
-export const convertHeaders: Convert = (all) => {
+export const convertV1Headers: V1Converter = (all) => {
   const rules = all.flatMap(readRules);
   const rulesWhere = (matches: (name: string) => boolean) =>
     rules.filter(({ name }) => matches(name.text.toLowerCase()));
@@ -54,7 +54,7 @@ function convertAdded(rules: readonly Rule[]): Directive[] {
   const bare = ({ name }: Rule) => name.text.replace(/^[-+]/, '').toLowerCase();
   const groups = new Map<string, Rule[]>();
   for (const rule of rules.filter(({ name }) => name.text.startsWith('+'))) {
-    const key = JSON.stringify([prefix(rule.path), bare(rule)]);
+    const key = JSON.stringify([v1PathPattern(rule.path), bare(rule)]);
     groups.set(key, [...(groups.get(key) ?? []), rule]);
   }
   return [...groups.values()].flatMap((group) => {
@@ -62,8 +62,8 @@ function convertAdded(rules: readonly Rule[]): Directive[] {
     if (first === undefined) return [];
     const isAlone = rules.filter((rule) => bare(rule) === bare(first)).length === group.length;
     const name = first.name.text.slice(1);
-    const pattern = prefix(first.path);
-    const lines = group.map((rule) => directive([rule.name.text, convertWord(rule.value)]));
+    const pattern = v1PathPattern(first.path);
+    const lines = group.map((rule) => directive([rule.name.text, convertV1Word(rule.value)]));
     const condition = isAlone ? directive(['match', 'header', `!${name}`]) : directive(['defer']);
     const matcher = pattern === '*' ? [] : [word(pattern, first.path.position)];
     return [directive(['header', ...matcher], [...lines, condition], first.path.position)];
@@ -71,9 +71,9 @@ function convertAdded(rules: readonly Rule[]): Directive[] {
 }
 
 function line({ path, value }: Rule, name: string, hasValue: boolean): Directive {
-  const pattern = prefix(path);
+  const pattern = v1PathPattern(path);
   const matcher = pattern === '*' ? [] : [word(pattern, path.position)];
-  const values = hasValue ? [convertWord(value)] : [];
+  const values = hasValue ? [convertV1Word(value)] : [];
   return directive(['header', ...matcher, name, ...values], undefined, path.position);
 }
 
@@ -100,16 +100,16 @@ function readRules({ name: { position }, args, block = [] }: Directive): Rule[] 
 /**
  * Converts `mime .EXT TYPE` and its block form, which set the content type by the path's extension.
  */
-export const convertMime: Convert = (all, site) =>
+export const convertMime: V1Converter = (all, site) =>
   all.flatMap((from) => {
     const rows = from.block ?? [{ name: from.args[0] ?? from.name, args: from.args.slice(1) }];
     return rows.flatMap((row) => {
-      const type = only(row, 'exactly one MIME type, as in `mime .webp image/webp`');
+      const type = singleArgument(row, 'exactly one MIME type, as in `mime .webp image/webp`');
       const { text, position } = row.name;
       if (!/^\.[\w+-]+$/.test(text)) {
         throw caddyfileError(position, `"${text}" in "mime" is not a file extension such as .webp`);
       }
-      const { matcher, definition } = when([test('path', `*${text}`)], site, 'mime', position);
+      const { matcher, definition } = buildMatcher([matcherLine('path', `*${text}`)], site, 'mime', position);
       return [...definition, directive(['header', ...matcher, '>Content-Type', type], undefined, position)];
     });
   });

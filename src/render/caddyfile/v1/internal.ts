@@ -1,15 +1,15 @@
 import { type Directive, directive } from '../ast.ts';
-import { prefix } from './matching.ts';
-import { type Convert, only } from './site.ts';
+import { v1PathPattern } from './matching.ts';
+import { singleArgument, type V1Converter } from './site.ts';
 
 /**
  * Converts `internal PATH`. Clients get 404 for the path, but an upstream can serve it with
  * X-Accel-Redirect (see `accelRedirectLines`).
  */
-export const convertInternal: Convert = (all) =>
+export const convertInternal: V1Converter = (all) =>
   all.map((from) => {
-    const path = only(from, 'one path');
-    const pattern = prefix(path);
+    const path = singleArgument(from, 'one path');
+    const pattern = v1PathPattern(path);
     return directive(['error', ...(pattern === '*' ? [] : [pattern]), '404'], undefined, from.name.position);
   });
 
@@ -18,7 +18,7 @@ export const convertInternal: Convert = (all) =>
  * the header names. The site's upstreams and files serve that path.
  * @param serve the site's handlers that follow `internal`
  */
-export function accelLines(serve: readonly Directive[]): Directive[] {
+export function accelRedirectLines(serve: readonly Directive[]): Directive[] {
   const [proxies, files] = [
     serve.filter(({ name }) => name.text !== 'file_server'),
     serve.filter(({ name }) => name.text === 'file_server'),

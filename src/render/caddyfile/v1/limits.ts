@@ -1,7 +1,7 @@
 import { type Directive, directive, type Word, word } from '../ast.ts';
 import { caddyfileError } from '../lexer.ts';
-import { longestFirst, prefix, test, when } from './matching.ts';
-import type { Convert } from './site.ts';
+import { buildMatcher, matcherLine, sortByLongestPath, v1PathPattern } from './matching.ts';
+import type { V1Converter } from './site.ts';
 
 interface Limit {
   readonly path: Word;
@@ -13,15 +13,15 @@ interface Limit {
  * longest matching path applies. `header` is ignored, because it applies to the client's
  * connection, which all sites now share.
  */
-export const convertLimits: Convert = (all, site) => {
-  const limits = longestFirst(all.flatMap(readLimits), ({ path }) => path.text);
+export const convertLimits: V1Converter = (all, site) => {
+  const limits = sortByLongestPath(all.flatMap(readLimits), ({ path }) => path.text);
   return limits.flatMap(({ path, bytes }, index) => {
-    const longer = limits.slice(0, index).map((other) => prefix(other.path));
+    const longer = limits.slice(0, index).map((other) => v1PathPattern(other.path));
     const tests = [
-      test('path', prefix(path)),
-      ...(longer.length === 0 ? [] : [test('not', 'path', ...longer)]),
+      matcherLine('path', v1PathPattern(path)),
+      ...(longer.length === 0 ? [] : [matcherLine('not', 'path', ...longer)]),
     ];
-    const { matcher, definition } = when(tests, site, 'limit', path.position);
+    const { matcher, definition } = buildMatcher(tests, site, 'limit', path.position);
     const body = [directive(['max_size', bytes])];
     return [...definition, directive(['request_body', ...matcher], body, path.position)];
   });

@@ -1,6 +1,6 @@
 import { posix } from 'node:path';
 import { type Directive, directive, type Word, word } from '../ast.ts';
-import { caddyfileError, type Position } from '../lexer.ts';
+import { type CaddyfilePosition, caddyfileError } from '../lexer.ts';
 import type { V1Site } from './site.ts';
 
 /**
@@ -9,7 +9,7 @@ import type { V1Site } from './site.ts';
  * @throws CoveyError `invalid` for a path that Caddy 1 never matched or that Caddy 2 would
  * interpret differently
  */
-export function prefix({ text, position }: Pick<Word, 'text' | 'position'>): string {
+export function v1PathPattern({ text, position }: Pick<Word, 'text' | 'position'>): string {
   if (!text.startsWith('/')) throw caddyfileError(position, `the path "${text}" does not start with "/"`);
   if (/[*?[\]\\%{}]/.test(text)) {
     throw caddyfileError(
@@ -23,17 +23,17 @@ export function prefix({ text, position }: Pick<Word, 'text' | 'position'>): str
 }
 
 /** Converts the paths of an `except`, which are relative to the path of the directive. */
-export function exceptions(base: Word, paths: readonly Word[]): string[] {
-  return paths.map(({ text, position }) => prefix({ text: posix.join(base.text, text), position }));
+export function v1ExceptPatterns(base: Word, paths: readonly Word[]): string[] {
+  return paths.map(({ text, position }) => v1PathPattern({ text: posix.join(base.text, text), position }));
 }
 
 /** Escapes a text, so that a regular expression matches it literally. */
-export function quoted(text: string): string {
+export function escapeCaddyRegexp(text: string): string {
   return text.replace(/[\\^$.|?*+()[\]{}]/g, '\\$&');
 }
 
 /** Creates one line of a matcher, such as `path /a*`. */
-export function test(...line: [string, ...string[]]): Directive {
+export function matcherLine(...line: [string, ...string[]]): Directive {
   return directive(line);
 }
 
@@ -42,11 +42,11 @@ export function test(...line: [string, ...string[]]): Directive {
  * matcher's definition if it needs one.
  * @param tests the lines of the matcher. An empty list matches all requests.
  */
-export function when(
+export function buildMatcher(
   tests: readonly Directive[],
   site: V1Site,
   kind: string,
-  position: Position,
+  position: CaddyfilePosition,
 ): { matcher: Word[]; definition: Directive[] } {
   const effective = tests.filter(({ name, args }) => !(name.text === 'path' && args[0]?.text === '*'));
   const [first, more] = effective;
@@ -63,7 +63,7 @@ export function when(
  * Sorts rules by base path, longest first, which is how Caddy 1 chose among matches. The sort is
  * stable.
  */
-export function longestFirst<T>(rules: readonly T[], base: (rule: T) => string): T[] {
+export function sortByLongestPath<T>(rules: readonly T[], base: (rule: T) => string): T[] {
   return rules.toSorted((a, b) => base(b).length - base(a).length);
 }
 
@@ -71,6 +71,6 @@ export function longestFirst<T>(rules: readonly T[], base: (rule: T) => string):
  * Strips a path prefix as Caddy 1 did, whether or not a slash follows it. For the prefix /shop,
  * /shop becomes / and /shops becomes /s.
  */
-export function withoutPrefix(path: string): Directive {
-  return directive(['uri', 'path_regexp', `^${quoted(path)}/?`, '/']);
+export function stripPrefixDirective(path: string): Directive {
+  return directive(['uri', 'path_regexp', `^${escapeCaddyRegexp(path)}/?`, '/']);
 }

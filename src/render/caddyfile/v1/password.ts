@@ -13,7 +13,7 @@ const cache = new Map<string, string>();
  * fast hash of the password next to the slow one would defeat bcrypt.
  * @param owner the site and the user. The salt is only as secret as they are.
  */
-export function hashPassword(password: string, owner: string): string {
+export function hashBasicAuthPassword(password: string, owner: string): string {
   const key = createHash('sha256')
     .update(JSON.stringify([owner, password]))
     .digest('base64');

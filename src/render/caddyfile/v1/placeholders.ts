@@ -69,9 +69,9 @@ export function hasV1Placeholder(text = ''): boolean {
 }
 
 /** A part of a word: either literal text or the name of a Caddy 2 placeholder. */
-export type Piece = { readonly text: string } | { readonly placeholder: string };
+export type V1WordPart = { readonly text: string } | { readonly placeholder: string };
 
-export interface Scope {
+export interface V1PlaceholderScope {
   /** Whether the word is evaluated before any rewrite. */
   readonly beforeRewrite?: boolean;
   /** The name of the regular expression whose groups `{1}`, `{2}`, … refer to. */
@@ -82,8 +82,8 @@ export interface Scope {
  * Splits a word into literal text and converted placeholders.
  * @throws CoveyError `invalid` for a placeholder that has no equivalent in Caddy 2
  */
-export function pieces(source: Word, scope: Scope = {}): Piece[] {
-  const parts: Piece[] = [];
+export function splitV1Placeholders(source: Word, scope: V1PlaceholderScope = {}): V1WordPart[] {
+  const parts: V1WordPart[] = [];
   let end = 0;
   // In both versions, `\{` is a literal brace and does not start a placeholder.
   for (const match of source.text.matchAll(/(?<!\\)\{([^{}\s]*)\}/g)) {
@@ -99,7 +99,7 @@ export function pieces(source: Word, scope: Scope = {}): Piece[] {
   return rest === '' ? parts : [...parts, { text: rest }];
 }
 
-function placeholder(name: string, original: string, source: Word, scope: Scope): string {
+function placeholder(name: string, original: string, source: Word, scope: V1PlaceholderScope): string {
   if (/^\d+$/.test(name) && scope.captures !== undefined) return `http.regexp.${scope.captures}.${name}`;
   const prefix = prefixes[name.charAt(0)];
   const converted =
@@ -117,8 +117,8 @@ function placeholder(name: string, original: string, source: Word, scope: Scope)
  * Converts the placeholders in a Caddy 1 word to Caddy 2. `{$ENV}` is unchanged. Throws like
  * `splitV1Placeholders`.
  */
-export function convertWord(source: Word, scope: Scope = {}): Word {
-  const text = pieces(source, scope).map((piece) =>
+export function convertV1Word(source: Word, scope: V1PlaceholderScope = {}): Word {
+  const text = splitV1Placeholders(source, scope).map((piece) =>
     'text' in piece ? piece.text : `{${piece.placeholder}}`,
   );
   return { ...source, text: text.join('') };
@@ -129,7 +129,7 @@ export function convertWord(source: Word, scope: Scope = {}): Word {
  * @param stage `first` for the variables that are set before any rewrite, `authenticated` for those
  * that describe the user and are only available after `basicauth`
  */
-export function remember(stage: 'first' | 'authenticated', lines: readonly Directive[]): Directive[] {
+export function saveV1Variables(stage: 'first' | 'authenticated', lines: readonly Directive[]): Directive[] {
   const needsAuthentication = (name: string) => name.startsWith('http.auth.');
   return [...new Set(lines.flatMap(variables))]
     .filter((name) => name.startsWith('http.') && needsAuthentication(name) === (stage === 'authenticated'))

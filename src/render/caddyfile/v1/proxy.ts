@@ -1,16 +1,23 @@
 import { type Directive, directive, type Word } from '../ast.ts';
 import { caddyfileError } from '../lexer.ts';
-import { type Health, healthLines, healthNames } from './health.ts';
-import { exceptions, longestFirst, prefix, quoted, test, when } from './matching.ts';
-import { convertWord } from './placeholders.ts';
-import { type Convert, duration, only, type V1Site, wholeNumber } from './site.ts';
-import { readUpstreams } from './upstreams.ts';
+import { convertV1HealthChecks, V1_HEALTH_OPTIONS, type V1HealthOptions } from './health.ts';
+import {
+  buildMatcher,
+  escapeCaddyRegexp,
+  matcherLine,
+  sortByLongestPath,
+  v1ExceptPatterns,
+  v1PathPattern,
+} from './matching.ts';
+import { convertV1Word } from './placeholders.ts';
+import { convertV1Duration, readV1Integer, singleArgument, type V1Converter, type V1Site } from './site.ts';
+import { readV1Upstreams } from './upstreams.ts';
 
 interface Parts {
   readonly upstreams: Word[];
   readonly lines: Directive[];
   readonly transport: Directive[];
-  readonly health: Health;
+  readonly health: V1HealthOptions;
   except: readonly Word[];
   without: Word | undefined;
   insecure: boolean;
@@ -25,7 +32,7 @@ type Read = (parts: Parts, item: Directive) => void;
 const renamed =
   (to: string, value: (argument: Word) => string): Read =>
   ({ lines }, item) => {
-    lines.push(directive([to, value(only(item, 'one value'))], undefined, item.name.position));
+    lines.push(directive([to, value(singleArgument(item, 'one value'))], undefined, item.name.position));
   };
 
 /** The conversion for an option that Caddy 2 or covey's defaults already provide. */
@@ -65,7 +72,7 @@ const header =
     // If there is a replacement, the value is a pattern.
     const values = replacement === undefined ? item.args.slice(1) : [replacement];
     const pattern = replacement === undefined || value === undefined ? [] : [value];
-    const converted = values.map((argument) => convertWord(argument));
+    const converted = values.map((argument) => convertV1Word(argument));
     lines.push(directive([to, name, ...pattern, ...converted], undefined, position));
   };
 
@@ -97,7 +104,7 @@ const conversions: Record<string, Read> = {
     parts.insecure = true;
   },
   upstream: ({ upstreams }, item) => {
-    upstreams.push(only(item, 'one address'));
+    upstreams.push(singleArgument(item, 'one address'));
   },
   header_upstream: header('header_up'),
   header_downstream: header('header_down'),
@@ -106,26 +113,28 @@ const conversions: Record<string, Read> = {
     parts.except = args;
   },
   without: (parts, item) => {
-    parts.without = only(item, 'one path');
+    parts.without = singleArgument(item, 'one path');
   },
   policy,
-  max_fails: renamed('max_fails', (argument) => wholeNumber(argument, 1)),
-  fail_timeout: renamed('fail_duration', duration),
-  max_conns: renamed('unhealthy_request_count', (argument) => wholeNumber(argument, 0)),
-  try_duration: renamed('lb_try_duration', duration),
-  try_interval: renamed('lb_try_interval', duration),
-  ...Object.fromEntries(healthNames.map((name) => [name, health])),
+  max_fails: renamed('max_fails', (argument) => readV1Integer(argument, 1)),
+  fail_timeout: renamed('fail_duration', convertV1Duration),
+  max_conns: renamed('unhealthy_request_count', (argument) => readV1Integer(argument, 0)),
+  try_duration: renamed('lb_try_duration', convertV1Duration),
+  try_interval: renamed('lb_try_interval', convertV1Duration),
+  ...Object.fromEntries(V1_HEALTH_OPTIONS.map((name) => [name, health])),
   keepalive: ({ transport }, item) => {
-    const count = wholeNumber(only(item, 'one number'), 0);
+    const count = readV1Integer(singleArgument(item, 'one number'), 0);
     transport.push(
       directive(count === '0' ? ['keepalive', 'off'] : ['keepalive_idle_conns_per_host', count]),
     );
   },
   timeout: ({ transport }, item) => {
-    transport.push(directive(['dial_timeout', duration(only(item, 'one duration'))]));
+    transport.push(directive(['dial_timeout', convertV1Duration(singleArgument(item, 'one duration'))]));
   },
   fallback_delay: ({ transport }, item) => {
-    transport.push(directive(['dial_fallback_delay', duration(only(item, 'one duration'))]));
+    transport.push(
+      directive(['dial_fallback_delay', convertV1Duration(singleArgument(item, 'one duration'))]),
+    );
   },
 };
 
@@ -133,8 +142,8 @@ const conversions: Record<string, Read> = {
  * Converts `proxy FROM TO… { … }`. Several proxies are matched from the longest FROM to the
  * shortest.
  */
-export const convertProxies: Convert = (all, site) =>
-  longestFirst(all, ({ args }) => args[0]?.text ?? '').flatMap((from) => convertProxy(from, site));
+export const convertV1Proxies: V1Converter = (all, site) =>
+  sortByLongestPath(all, ({ args }) => args[0]?.text ?? '').flatMap((from) => convertProxy(from, site));
 
 /**
  * Converts one `proxy` to a `reverse_proxy`, inside its own `handle` if it changes the path. The
@@ -150,7 +159,7 @@ function convertProxy(from: Directive, site: V1Site): Directive[] {
       '"proxy" needs a path and at least one upstream, as in `proxy / http://host:80`',
     );
   }
-  const { words, base, secure } = readUpstreams(parts.upstreams, position);
+  const { words, base, secure } = readV1Upstreams(parts.upstreams, position);
   const insecure = secure && parts.insecure ? [directive(['tls_insecure_skip_verify'])] : [];
   const responseTimeout =
     site.responseTimeout === undefined ? [] : [directive(['response_header_timeout', site.responseTimeout])];
@@ -161,22 +170,22 @@ function convertProxy(from: Directive, site: V1Site): Directive[] {
     ...(secure && !setsHost(parts.lines)
       ? [directive(['header_up', 'Host', '{http.request.hostport}'])]
       : []),
-    ...healthLines(parts.health, base, site),
+    ...convertV1HealthChecks(parts.health, base, site),
     ...(transport.length > 0 ? [directive(['transport', 'http'], transport)] : []),
     ...site.accel,
   ];
   const changes = [
     ...(parts.without === undefined
       ? []
-      : [directive(['uri', 'path_regexp', `^${quoted(parts.without.text)}`, ''])]),
+      : [directive(['uri', 'path_regexp', `^${escapeCaddyRegexp(parts.without.text)}`, ''])]),
     ...prependBase(base, parts.without !== undefined),
   ];
-  const except = exceptions(path, parts.except);
+  const except = v1ExceptPatterns(path, parts.except);
   const tests = [
-    test('path', prefix(path)),
-    ...(except.length === 0 ? [] : [test('not', 'path', ...except)]),
+    matcherLine('path', v1PathPattern(path)),
+    ...(except.length === 0 ? [] : [matcherLine('not', 'path', ...except)]),
   ];
-  const { matcher, definition } = when(tests, site, 'proxy', path.position);
+  const { matcher, definition } = buildMatcher(tests, site, 'proxy', path.position);
   if (changes.length === 0) {
     return [...definition, directive(['reverse_proxy', ...matcher, ...words], lines, position)];
   }

@@ -1,9 +1,9 @@
 import { argTexts, type Directive, directive, type Word, word } from '../ast.ts';
 import { caddyfileError } from '../lexer.ts';
-import { conditions, isCondition } from './conditions.ts';
-import { quoted, test, when } from './matching.ts';
-import { convertWord } from './placeholders.ts';
-import type { Convert, V1Site } from './site.ts';
+import { convertV1Conditions, isV1Condition } from './conditions.ts';
+import { buildMatcher, escapeCaddyRegexp, matcherLine } from './matching.ts';
+import { convertV1Word } from './placeholders.ts';
+import type { V1Converter, V1Site } from './site.ts';
 
 /**
  * Converts `redir TO`, `redir FROM TO [CODE]` and blocks of such rules with conditions. Caddy 1
@@ -11,12 +11,12 @@ import type { Convert, V1Site } from './site.ts';
  * `{uri}`. FROM matches one exact path, except that `/` matches all paths. The first matching rule
  * applies.
  */
-export const convertRedirs: Convert = (all, site) => all.flatMap((from) => convertRedir(from, site));
+export const convertRedirs: V1Converter = (all, site) => all.flatMap((from) => convertRedir(from, site));
 
 function convertRedir(from: Directive, site: V1Site): Directive[] {
   const block = from.block ?? [];
-  const rows = block.filter((row) => !isCondition(row));
-  const tests = conditions(block);
+  const rows = block.filter((row) => !isV1Condition(row));
+  const tests = convertV1Conditions(block);
   if (rows.length === 0) return redirect(from, from.args, word('301'), tests, site);
   const code = from.args[0];
   if (from.args.length > 1 || (code !== undefined && !isCode(code))) {
@@ -49,9 +49,11 @@ function redirect(
   if (second !== undefined && !first.text.startsWith('/')) return [];
   // Caddy 2's `path` is case-insensitive, so a redirect from /Old to /old would loop.
   const from =
-    second === undefined || first.text === '/' ? [] : [test('path_regexp', `^${quoted(first.text)}$`)];
-  const { matcher, definition } = when([...from, ...tests], site, 'redir', position);
-  const to = convertWord(second ?? first);
+    second === undefined || first.text === '/'
+      ? []
+      : [matcherLine('path_regexp', `^${escapeCaddyRegexp(first.text)}$`)];
+  const { matcher, definition } = buildMatcher([...from, ...tests], site, 'redir', position);
+  const to = convertV1Word(second ?? first);
   // Caddy 1's "meta" is a page that redirects, which Caddy 2 calls "html".
   const redirectType = status.text === 'meta' ? word('html', status.position) : status;
   const matcherArgs = matcher.length === 0 ? [word('*', position)] : matcher;

@@ -1,11 +1,17 @@
 import { posix } from 'node:path';
 import { argTexts, type Directive, directive, type Word, word } from '../ast.ts';
 import { caddyfileError } from '../lexer.ts';
-import { celText, conditions, isCondition } from './conditions.ts';
-import { file } from './files.ts';
-import { longestFirst, prefix, quoted, test, when } from './matching.ts';
-import { convertWord, type Scope } from './placeholders.ts';
-import type { Convert, V1Site } from './site.ts';
+import { convertV1Conditions, isV1Condition, toCelExpression } from './conditions.ts';
+import { fileMatcher } from './files.ts';
+import {
+  buildMatcher,
+  escapeCaddyRegexp,
+  matcherLine,
+  sortByLongestPath,
+  v1PathPattern,
+} from './matching.ts';
+import { convertV1Word, type V1PlaceholderScope } from './placeholders.ts';
+import type { V1Converter, V1Site } from './site.ts';
 
 interface Rule {
   readonly base: Word;
@@ -21,9 +27,9 @@ interface Rule {
  * with the longest base. The rules get their own `route`, so that they do not exclude other
  * rewrites.
  */
-export const convertRewrites: Convert = (all, site) => {
+export const convertRewrites: V1Converter = (all, site) => {
   const rules = all.map((from) => (from.args.length > 1 ? readLine(from, site) : readBlock(from, site)));
-  const lines = longestFirst(rules, ({ base }) => base.text).flatMap((rule) => convertRule(rule, site));
+  const lines = sortByLongestPath(rules, ({ base }) => base.text).flatMap((rule) => convertRule(rule, site));
   return lines.length === 0 ? [] : [directive(['route'], lines)];
 };
 
@@ -38,8 +44,8 @@ function readLine(from: Directive, site: V1Site): Rule {
   }
   const captures = site.name('pattern').slice(1);
   const tests = negated
-    ? [test('not', 'path_regexp', pattern.text)]
-    : [test('path_regexp', captures, pattern.text)];
+    ? [matcherLine('not', 'path_regexp', pattern.text)]
+    : [matcherLine('path_regexp', captures, pattern.text)];
   return { base: word('/', position), tests, to, captures };
 }
 
@@ -49,7 +55,7 @@ function readBlock(from: Directive, site: V1Site): Rule {
   const base = from.args[0] ?? word('/', position);
   const block = from.block ?? [];
   const options = { pattern: undefined as Word | undefined, to: [] as readonly Word[], ext: [] as Word[] };
-  for (const item of block.filter((line) => !isCondition(line))) {
+  for (const item of block.filter((line) => !isV1Condition(line))) {
     const [value, more] = item.args;
     const name = item.name.text;
     if ((name === 'r' || name === 'regexp') && value !== undefined && more === undefined)
@@ -65,12 +71,12 @@ function readBlock(from: Directive, site: V1Site): Rule {
   }
   if (options.to.length === 0) throw caddyfileError(position, 'a "rewrite" block needs a "to" line');
   const tests = [
-    test('path', prefix(base)),
+    matcherLine('path', v1PathPattern(base)),
     ...(options.pattern === undefined
       ? []
-      : [test('path_regexp', captures, belowBase(options.pattern, base.text))]),
+      : [matcherLine('path_regexp', captures, belowBase(options.pattern, base.text))]),
     ...extensions(options.ext),
-    ...conditions(block, { beforeRewrite: true }),
+    ...convertV1Conditions(block, { beforeRewrite: true }),
   ];
   // A matcher can have only one expression, so those of "ext" and "if" are joined.
   return { base, tests: joinExpressions(tests), to: options.to, captures };
@@ -92,7 +98,7 @@ function belowBase({ text, position }: Word, base: string): string {
       'Use "/" as the base path, and match the full path in the pattern.',
     );
   }
-  return `^(?i:${quoted(prefixPath)})${anchored ? rest : `(?s:.*?)(?:${rest})`}`;
+  return `^(?i:${escapeCaddyRegexp(prefixPath)})${anchored ? rest : `(?s:.*?)(?:${rest})`}`;
 }
 
 /**
@@ -102,14 +108,14 @@ function extensions(words: readonly Word[]): Directive[] {
   const pattern = ({ text, position }: Word) => {
     const ext = text.replace(/^!/, '');
     if (ext === '/') return '/[^./]*/?$';
-    if (/^\.[^./]+$/.test(ext)) return `${quoted(ext)}/?$`;
+    if (/^\.[^./]+$/.test(ext)) return `${escapeCaddyRegexp(ext)}/?$`;
     throw caddyfileError(position, `"${text}" in "ext" is not a file extension such as .html, !.html or /`);
   };
   const included = words.filter(({ text }) => !text.startsWith('!'));
   const patterns = (included.length > 0 ? included : words).map(pattern).join('|');
   if (patterns === '') return [];
   const matches = `{http.request.uri.path}.matches(${JSON.stringify(patterns)})`;
-  return [test('expression', included.length > 0 ? matches : `!${matches}`)];
+  return [matcherLine('expression', included.length > 0 ? matches : `!${matches}`)];
 }
 
 function joinExpressions(tests: readonly Directive[]): Directive[] {
@@ -118,7 +124,7 @@ function joinExpressions(tests: readonly Directive[]): Directive[] {
     .map((item) => argTexts(item).join(' '));
   if (first === undefined || second === undefined) return [...tests];
   const others = tests.filter(({ name }) => name.text !== 'expression');
-  return [...others, test('expression', `(${first}) && (${second})`)];
+  return [...others, matcherLine('expression', `(${first}) && (${second})`)];
 }
 
 /**
@@ -129,19 +135,19 @@ function joinExpressions(tests: readonly Directive[]): Directive[] {
 function convertRule({ tests, to, captures }: Rule, site: V1Site): Directive[] {
   const scope = { beforeRewrite: site.path === '', captures };
   const position = to[0]?.position ?? word('').position;
-  const { matcher, definition } = when(tests, site, 'rewrite', position);
+  const { matcher, definition } = buildMatcher(tests, site, 'rewrite', position);
   // Caddy 1 retained the query of a candidate that did not exist.
   let query: string | undefined;
   const lines = to.flatMap((candidate, index) => {
     // A placeholder can contain a question mark too.
     const [, path = '', ownQuery] = /^((?:\{[^{}]*\}|[^?])*)(?:\?(.*))?$/s.exec(candidate.text) ?? [];
-    if (ownQuery !== undefined) query = convertWord({ ...candidate, text: ownQuery }, scope).text;
+    if (ownQuery !== undefined) query = convertV1Word({ ...candidate, text: ownQuery }, scope).text;
     const target = (text: string) => (query === undefined ? text : `${text}?${query}`);
     const normalized = { ...candidate, text: normalizePath(path) };
     if (index === to.length - 1) {
       return [
         directive(
-          ['rewrite', '*', target(convertWord(normalized, scope).text)],
+          ['rewrite', '*', target(convertV1Word(normalized, scope).text)],
           undefined,
           candidate.position,
         ),
@@ -152,7 +158,7 @@ function convertRule({ tests, to, captures }: Rule, site: V1Site): Directive[] {
     // A file name has no query. The request retains its own.
     const name = { ...normalized, text: normalized.text.replace(/uri\}$/, 'path}') };
     return existenceTests(name, scope).flatMap((fileTests) => {
-      const exists = when(fileTests, site, 'file', candidate.position);
+      const exists = buildMatcher(fileTests, site, 'file', candidate.position);
       const rewrite = ['rewrite', ...exists.matcher, target('{http.matchers.file.relative}')] as const;
       return [...exists.definition, directive([...rewrite], undefined, candidate.position)];
     });
@@ -170,12 +176,12 @@ function normalizePath(path: string): string {
  * Returns alternative matchers for an existing candidate. A trailing slash means a directory. Caddy
  * 2 considers only a literal slash, so a slash from a placeholder needs its own test.
  */
-function existenceTests(candidate: Word, scope: Scope): Directive[][] {
-  const { text } = convertWord(candidate, scope);
-  if (!text.endsWith('}')) return [[file(text)]];
-  const isDirectory = `(${celText(candidate, scope)}).endsWith("/")`;
+function existenceTests(candidate: Word, scope: V1PlaceholderScope): Directive[][] {
+  const { text } = convertV1Word(candidate, scope);
+  if (!text.endsWith('}')) return [[fileMatcher(text)]];
+  const isDirectory = `(${toCelExpression(candidate, scope)}).endsWith("/")`;
   return [
-    [test('expression', `!${isDirectory}`), file(text)],
-    [test('expression', isDirectory), file(`${text}/`)],
+    [matcherLine('expression', `!${isDirectory}`), fileMatcher(text)],
+    [matcherLine('expression', isDirectory), fileMatcher(`${text}/`)],
   ];
 }

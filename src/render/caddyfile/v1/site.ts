@@ -25,13 +25,13 @@ export interface V1Site {
  * Converts all occurrences of one Caddy 1 directive in a site, in file order, to equivalent Caddy 2
  * directives.
  */
-export type Convert = (all: readonly Directive[], site: V1Site) => readonly Directive[];
+export type V1Converter = (all: readonly Directive[], site: V1Site) => readonly Directive[];
 
 /**
  * Returns the only argument of a line.
  * @throws CoveyError `invalid` if the line has no argument, several arguments or a block
  */
-export function only(item: Directive, expected: string): Word {
+export function singleArgument(item: Directive, expected: string): Word {
   const [value, more] = item.args;
   if (value === undefined || more !== undefined || item.block !== undefined) {
     throw caddyfileError(item.name.position, `"${item.name.text}" needs ${expected}`);
@@ -40,7 +40,7 @@ export function only(item: Directive, expected: string): Word {
 }
 
 /** Converts a Caddy 1 duration, which has Go's syntax. A bare number means seconds. */
-export function duration({ text, position }: Word): string {
+export function convertV1Duration({ text, position }: Word): string {
   if (text === 'none' || text === '0') return '0';
   if (/^\d+$/.test(text)) return `${text}s`;
   if (/^(\d+(\.\d+)?(ns|us|µs|ms|s|m|h))+$/.test(text)) return text;
@@ -55,7 +55,7 @@ export function duration({ text, position }: Word): string {
  * Validates an integer argument and returns its text.
  * @throws CoveyError `invalid` if it is not an integer of at least `min`
  */
-export function wholeNumber({ text, position }: Word, min: number): string {
+export function readV1Integer({ text, position }: Word, min: number): string {
   if (/^\d{1,9}$/.test(text) && Number(text) >= min) return text;
   throw caddyfileError(position, `"${text}" must be an integer of at least ${min}`);
 }

@@ -1,15 +1,15 @@
 import { type Directive, directive, type Word } from '../ast.ts';
 import { caddyfileError } from '../lexer.ts';
-import { longestFirst, prefix } from './matching.ts';
-import type { Convert } from './site.ts';
+import { sortByLongestPath, v1PathPattern } from './matching.ts';
+import type { V1Converter } from './site.ts';
 
 /**
  * Converts `status CODE PATH` and `status CODE { PATH… }`. The longest matching path applies. Codes
  * of 400 and above use the error pages.
  */
-export const convertStatus: Convert = (all) =>
-  longestFirst(all.flatMap(readRules), ({ path }) => path.text).map(({ code, path }) => {
-    const pattern = prefix(path);
+export const convertV1Status: V1Converter = (all) =>
+  sortByLongestPath(all.flatMap(readRules), ({ path }) => path.text).map(({ code, path }) => {
+    const pattern = v1PathPattern(path);
     const matcher = pattern === '*' ? [] : [pattern];
     const name = Number(code) < 400 ? 'respond' : 'error';
     return directive([name, ...matcher, code], undefined, path.position);

@@ -1,6 +1,6 @@
 import type { Directive } from '../ast.ts';
 import { caddyfileError } from '../lexer.ts';
-import { duration } from './site.ts';
+import { convertV1Duration } from './site.ts';
 
 const names = new Set(['read', 'header', 'write', 'idle']);
 
@@ -9,9 +9,9 @@ const names = new Set(['read', 'header', 'write', 'idle']);
  * block. The other lines are ignored, because they apply to the client's connection, which all
  * sites now share.
  */
-export function answerTime(from: Directive): string | undefined {
+export function readV1ResponseTimeout(from: Directive): string | undefined {
   const all = from.args[0];
-  if (all !== undefined && from.block === undefined && from.args.length === 1) return duration(all);
+  if (all !== undefined && from.block === undefined && from.args.length === 1) return convertV1Duration(all);
   if (from.block === undefined || from.args.length > 0) {
     throw caddyfileError(
       from.name.position,
@@ -26,7 +26,7 @@ export function answerTime(from: Directive): string | undefined {
         `"${name.text}" is not valid in a "timeouts" block (expected read, write, header or idle with a duration)`,
       );
     }
-    return { name: name.text, time: duration(value) };
+    return { name: name.text, time: convertV1Duration(value) };
   });
   return times.findLast(({ name }) => name === 'write')?.time;
 }

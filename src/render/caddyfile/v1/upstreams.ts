@@ -1,7 +1,7 @@
 import { type Word, word } from '../ast.ts';
-import { caddyfileError, type Position } from '../lexer.ts';
+import { type CaddyfilePosition, caddyfileError } from '../lexer.ts';
 
-export interface Upstreams {
+export interface V1Upstreams {
   readonly words: readonly Word[];
   /** The path that all upstreams have in common. */
   readonly base: string;
@@ -12,7 +12,7 @@ export interface Upstreams {
  * Converts the upstreams of a `proxy`.
  * @throws CoveyError `invalid` for an upstream that Caddy 2 cannot express
  */
-export function readUpstreams(targets: readonly Word[], position: Position): Upstreams {
+export function readV1Upstreams(targets: readonly Word[], position: CaddyfilePosition): V1Upstreams {
   const read = targets.map(readUpstream);
   const base = read[0]?.base ?? '';
   if (read.some((upstream) => upstream.base !== base)) {
@@ -25,7 +25,7 @@ export function readUpstreams(targets: readonly Word[], position: Position): Ups
   };
 }
 
-function readUpstream({ text, position }: Word): { text: string; base: string; position: Position } {
+function readUpstream({ text, position }: Word): { text: string; base: string; position: CaddyfilePosition } {
   if (text.startsWith('unix:')) return { text: `unix/${text.slice('unix:'.length)}`, base: '', position };
   const match = /^((?:[a-z0-9+]+:\/\/)?[^/]+)(\/.*)?$/i.exec(text);
   const scheme = /^([a-z0-9+]+):\/\//i.exec(text)?.[1]?.toLowerCase();

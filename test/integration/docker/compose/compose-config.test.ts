@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { run } from '../../../../src/lib/command.ts';
+import { runCommand } from '../../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../../support/docker-tools.ts';
 import { compose, dir, project, service, useCompose, write } from '../one-compose.ts';
 
@@ -89,7 +89,7 @@ describe('compose.pull', () => {
   it('falls back to a local image if the registry is unreachable, and fails if there is none', async () => {
     // No registry listens on this port.
     const localImage = `localhost:1/${project}:1`;
-    await run('docker', ['tag', TINY_IMAGE, localImage]);
+    await runCommand('docker', ['tag', TINY_IMAGE, localImage]);
     const lines: string[] = [];
     const onLine = (line: string) => lines.push(line);
     try {
@@ -110,7 +110,7 @@ describe('compose.pull', () => {
       await write('docker-compose.yml', 'services:\n  b: {build: .}\n');
       await compose.pull(dir, project);
     } finally {
-      await run('docker', ['rmi', localImage]);
+      await runCommand('docker', ['rmi', localImage]);
     }
   });
 });

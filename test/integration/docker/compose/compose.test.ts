@@ -1,20 +1,20 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { runScript } from '../../../../src/docker/compose/script-outside.ts';
-import { makeEngine } from '../../../../src/docker/engine.ts';
-import { run } from '../../../../src/lib/command.ts';
+import { runReleaseScript } from '../../../../src/docker/compose/script-outside.ts';
+import { createDockerEngine } from '../../../../src/docker/engine.ts';
+import { runCommand } from '../../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../../support/docker-tools.ts';
 import { compose, dir, dockerConfig, project, service, useCompose, write } from '../one-compose.ts';
 
 useCompose();
 
-const engine = makeEngine();
+const engine = createDockerEngine();
 
 describe('a compose project', () => {
   afterEach(async () => {
     await compose.down(dir, project, { removeVolumes: true });
-    await run('docker', ['rmi', '--force', `${project}-web`, `${project}_web`], { accept: [0, 1] });
+    await runCommand('docker', ['rmi', '--force', `${project}-web`, `${project}_web`], { accept: [0, 1] });
   });
 
   it('can be built, started, started again unchanged, stopped and removed, and its volume survives', async () => {
@@ -59,8 +59,8 @@ describe('a compose project', () => {
     const text = 'services:\n  web:\n    build: .\n    stop_grace_period: 0s\n';
     await write('docker-compose.yml', text);
     await compose.build(dir, project);
-    await run('docker', ['tag', `${project}-web`, `${project}_web`]);
-    await run('docker', ['rmi', `${project}-web`]);
+    await runCommand('docker', ['tag', `${project}-web`, `${project}_web`]);
+    await runCommand('docker', ['rmi', `${project}-web`]);
     await expect(compose.up(dir, project)).rejects.toMatchObject({ code: 'failed' });
     await compose.up(dir, project, { underscores: true });
     expect(await engine.containers({ project })).toMatchObject([
@@ -142,7 +142,7 @@ describe('a release script', () => {
       'update.sh',
       'echo "$COMPOSE_PROJECT_NAME $*" > said\ndocker compose config --images >> said\n',
     );
-    await runScript({
+    await runReleaseScript({
       folder: dir,
       script: 'update.sh',
       args: ['-r', 'https://x/y', '-b', 'master; rm -rf x'],
@@ -156,12 +156,14 @@ describe('a release script', () => {
 
   it('fails with its exit status and stderr, and is rejected if its name is invalid', async () => {
     await write('update.sh', 'echo no database >&2; exit 3\n');
-    await expect(runScript({ folder: dir, script: 'update.sh', args: [], project })).rejects.toMatchObject({
+    await expect(
+      runReleaseScript({ folder: dir, script: 'update.sh', args: [], project }),
+    ).rejects.toMatchObject({
       code: 'failed',
       message: 'update.sh exited with 3.\n    no database',
     });
     for (const script of ['../update.sh', '-c', '', '.hidden', '/bin/true']) {
-      await expect(runScript({ folder: dir, script, args: [], project })).rejects.toMatchObject({
+      await expect(runReleaseScript({ folder: dir, script, args: [], project })).rejects.toMatchObject({
         code: 'invalid',
       });
     }

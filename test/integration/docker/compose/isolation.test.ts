@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { ensureImages } from '../../../../lab/host/images.ts';
 import { images } from '../../../../lab/settings.ts';
-import { networkOf } from '../../../../src/access/people.ts';
-import { makeCompose } from '../../../../src/docker/compose/compose.ts';
-import { COPY, copyOf } from '../../../../src/docker/compose/copy.ts';
-import { markTrial } from '../../../../src/docker/compose/trial.ts';
-import { makeEngine } from '../../../../src/docker/engine.ts';
-import { run } from '../../../../src/lib/command.ts';
+import { tenantNetworkOf } from '../../../../src/access/people.ts';
+import { createCompose } from '../../../../src/docker/compose/compose.ts';
+import { COPY_PROJECT, createIsolatedCopy } from '../../../../src/docker/compose/copy.ts';
+import { markAsPreview } from '../../../../src/docker/compose/trial.ts';
+import { createDockerEngine } from '../../../../src/docker/engine.ts';
+import { runCommand } from '../../../../src/lib/command.ts';
 import { compose, dir, dockerConfig, project, useCompose, write } from '../one-compose.ts';
 
 useCompose();
@@ -19,7 +19,7 @@ beforeAll(async () => {
   await ensureImages(console.error, undefined, images.node);
 }, 600_000);
 
-const engine = makeEngine();
+const engine = createDockerEngine();
 const idle = { image: images.node, command: ['sleep', '600'], stop_grace_period: '0s' };
 const node = async (container: string, script: string) =>
   (await engine.exec(container, ['node', '-e', script])).stdout.trim();
@@ -39,13 +39,13 @@ it('a preview uses its own database and uploads, whatever the live app calls the
   };
   await write('compose.yaml', JSON.stringify(model));
   await mkdir(join(dir, '.git'));
-  await markTrial(dir, {});
+  await markAsPreview(dir, {});
   let network = '';
-  const onNode = makeCompose({
+  const onNode = createCompose({
     dockerConfig,
     joinNetwork: async (owner) => {
-      network = networkOf(owner);
-      await run('docker', ['network', 'create', network]);
+      network = tenantNetworkOf(owner);
+      await runCommand('docker', ['network', 'create', network]);
     },
   });
   await onNode.pin(dir, project, { images: {}, logLimits: undefined });
@@ -68,7 +68,7 @@ it('a preview uses its own database and uploads, whatever the live app calls the
 
 it('a test restore cannot connect to a port of the node, and the node still reaches it', async () => {
   // The node's address on a network of this test stands for the address of a published port.
-  await run('docker', ['network', 'create', project]);
+  await runCommand('docker', ['network', 'create', project]);
   onTestFinished(() => engine.removeNetwork(project));
   const address = (await engine.gateway(project)) ?? '';
   await using live = createServer((socket) => socket.destroy()).listen(0, address);
@@ -76,21 +76,21 @@ it('a test restore cannot connect to a port of the node, and the node still reac
   const { port } = live.address() as AddressInfo;
   const serve = ['node', '-e', "http.createServer((_, response) => response.end('copy')).listen(80)"];
   const paths = { project, release: { was: dir, is: dir }, volumes: new Map(), secrets: dir, nothing: '' };
-  const { config } = copyOf(
+  const { config } = createIsolatedCopy(
     { services: { web: { ...idle, command: serve } } },
     paths,
     (await engine.version()).version,
   );
   await write('compose.yaml', JSON.stringify(config));
   try {
-    await compose.up(dir, COPY);
-    const [web] = await engine.containers({ project: COPY });
+    await compose.up(dir, COPY_PROJECT);
+    const [web] = await engine.containers({ project: COPY_PROJECT });
     const connect = `net.connect(${port}, '${address}', () => console.log('connected')).on('error', ({ code }) => console.log(code))`;
     expect(await node(web?.id ?? '', connect)).toMatch(/^E(HOST|NET)UNREACH$/);
     await expect
-      .poll(async () => (await fetch(`http://${web?.networks[COPY]}`)).text(), { timeout: 30_000 })
+      .poll(async () => (await fetch(`http://${web?.networks[COPY_PROJECT]}`)).text(), { timeout: 30_000 })
       .toBe('copy');
   } finally {
-    await compose.down(dir, COPY);
+    await compose.down(dir, COPY_PROJECT);
   }
 });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { dropOwnLines } from '../../../../src/docker/compose/release-files.ts';
+import { unpinRelease } from '../../../../src/docker/compose/release-files.ts';
 import { compose, dir, project, service, useCompose, write } from '../one-compose.ts';
 
 useCompose();
@@ -7,7 +7,7 @@ useCompose();
 /** The warnings for a checkout that was prepared as a node prepares it. */
 async function warningsFor(files: Record<string, string>): Promise<string[]> {
   for (const [name, text] of Object.entries(files)) await write(name, text);
-  await dropOwnLines(dir);
+  await unpinRelease(dir);
   const warnings: string[] = [];
   await compose.config(dir, project, { onWarning: (warning) => warnings.push(warning.message) });
   return warnings;

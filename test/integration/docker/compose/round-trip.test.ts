@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { run } from '../../../../src/lib/command.ts';
+import { runCommand } from '../../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../../support/docker-tools.ts';
 import { compose, dir, dockerConfig, project, useCompose, write } from '../one-compose.ts';
 import { FILES, SERVICES, TOP_LEVEL } from './model-cases.ts';
@@ -11,7 +11,7 @@ useCompose();
 const pin = () => compose.pin(dir, project, { images: {}, logLimits: undefined });
 const plainCompose = async (...args: string[]) => {
   const options = { cwd: dir, env: { DOCKER_CONFIG: dockerConfig } };
-  return (await run('docker', ['compose', '--project-name', project, ...args], options)).stdout;
+  return (await runCommand('docker', ['compose', '--project-name', project, ...args], options)).stdout;
 };
 
 const composeFile = (services: Record<string, string>) => {
@@ -51,7 +51,7 @@ it('Docker gets the same container from the written file as from the original', 
   await write('compose.yaml', composeFile({ web }));
   const inspect = async () => {
     const [{ Config, HostConfig }] = JSON.parse(
-      (await run('docker', ['inspect', `${project}-web-1`])).stdout,
+      (await runCommand('docker', ['inspect', `${project}-web-1`])).stdout,
     );
     const labels = Object.entries(Config.Labels).filter(([key]) => !key.startsWith('com.docker.'));
     const ulimits = HostConfig.Ulimits.map((limit: object) => JSON.stringify(limit)).sort();
@@ -68,7 +68,7 @@ it('Docker gets the same container from the written file as from the original', 
     await compose.create(dir, project);
     expect(await inspect()).toEqual(original);
   } finally {
-    await run('docker', ['rm', '--force', `${project}-web-1`]);
+    await runCommand('docker', ['rm', '--force', `${project}-web-1`]);
   }
 });
 

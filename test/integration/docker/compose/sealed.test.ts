@@ -1,21 +1,21 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { dropOwnLines } from '../../../../src/docker/compose/release-files.ts';
-import { makeEngine } from '../../../../src/docker/engine.ts';
-import { keptName } from '../../../../src/docker/images/image-name.ts';
-import { run } from '../../../../src/lib/command.ts';
+import { unpinRelease } from '../../../../src/docker/compose/release-files.ts';
+import { createDockerEngine } from '../../../../src/docker/engine.ts';
+import { retainedImageName } from '../../../../src/docker/images/image-name.ts';
+import { runCommand } from '../../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../../support/docker-tools.ts';
 import { compose, dir, dockerConfig, project, useCompose, write } from '../one-compose.ts';
 
 useCompose();
 
-const engine = makeEngine();
+const engine = createDockerEngine();
 const logBounds = { maxSize: '10m', maxFile: 3 };
 const logging = { driver: 'json-file', options: { 'max-size': '10m', 'max-file': '3' } };
 /** Runs compose as an operator would: only the directory selects the project and its files. */
 const plainCompose = (args: string[], cwd = dir) =>
-  run('docker', ['compose', ...args], { cwd, env: { DOCKER_CONFIG: dockerConfig } });
+  runCommand('docker', ['compose', ...args], { cwd, env: { DOCKER_CONFIG: dockerConfig } });
 const plainComposeConfig = async () =>
   JSON.parse((await plainCompose(['config', '--format', 'json'])).stdout);
 
@@ -94,7 +94,10 @@ configs: {text: {content: "cost $$5 $\{WORD}"}}
   async (_, files) => {
     for (const [name, text] of Object.entries(files)) await write(name, text);
     const before = await compose.config(dir, project);
-    await compose.pin(dir, project, { images: { web: 'covey-kept/x:1', own: 'covey-kept/x:2' }, logLimits: logBounds });
+    await compose.pin(dir, project, {
+      images: { web: 'covey-kept/x:1', own: 'covey-kept/x:2' },
+      logLimits: logBounds,
+    });
     expect(await compose.config(dir, project)).toEqual(before);
 
     const { services, 'x-covey-source': _source, ...rest } = await plainComposeConfig();
@@ -114,7 +117,7 @@ configs: {text: {content: "cost $$5 $\{WORD}"}}
       expect(JSON.parse(stdout).services).toEqual(services);
     }
 
-    await dropOwnLines(dir);
+    await unpinRelease(dir);
     expect(await compose.config(dir, project)).toEqual(before);
     expect(await readFile(path.join(dir, '.env'), 'utf8')).toBe(files['.env'] ?? '');
 
@@ -137,11 +140,11 @@ it('covey and a manual `up` start the pinned image after its name has moved to a
     await compose.build(dir, project, { alias });
     const id = await engine.imageId(alias('web'));
     expect(id).toBe(await engine.imageId(name));
-    const pinnedName = keptName(project, id ?? '');
+    const pinnedName = retainedImageName(project, id ?? '');
     await engine.tagImage(id ?? '', pinnedName);
     await compose.pin(dir, project, { images: { web: pinnedName }, logLimits: logBounds });
     // Simulate another app that builds an image with the same name.
-    await run('docker', ['tag', TINY_IMAGE, name]);
+    await runCommand('docker', ['tag', TINY_IMAGE, name]);
 
     await compose.up(dir, project);
     const started = await engine.containers({ project });
@@ -150,7 +153,7 @@ it('covey and a manual `up` start the pinned image after its name has moved to a
     await plainCompose(['up', '--detach', '--build']);
     await compose.up(dir, project);
     expect(await engine.containers({ project })).toEqual(started);
-    const logConfig = await run('docker', [
+    const logConfig = await runCommand('docker', [
       'inspect',
       '--format',
       '{{json .HostConfig.LogConfig}}',
@@ -160,11 +163,11 @@ it('covey and a manual `up` start the pinned image after its name has moved to a
   } finally {
     await compose.down(dir, project);
     const names = await engine.imageNames(`covey-kept/${project}`);
-    await run('docker', ['rmi', '--force', name, ...names], { accept: [0, 1] });
+    await runCommand('docker', ['rmi', '--force', name, ...names], { accept: [0, 1] });
   }
 });
 
 it("loggingDriver returns Docker's default logging driver", async () => {
-  const { stdout } = await run('docker', ['info', '--format', '{{.LoggingDriver}}']);
+  const { stdout } = await runCommand('docker', ['info', '--format', '{{.LoggingDriver}}']);
   expect(await engine.loggingDriver()).toBe(stdout.trim());
 });

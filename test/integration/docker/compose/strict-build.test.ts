@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { makeCompose } from '../../../../src/docker/compose/compose.ts';
-import { buildx, giveTools } from '../../../support/docker-tools.ts';
-import { startOwnEngine } from '../../../support/engines.ts';
+import { createCompose } from '../../../../src/docker/compose/compose.ts';
+import { buildx, linkTenantPlugins } from '../../../support/docker-tools.ts';
+import { startTestEngine } from '../../../support/engines.ts';
 import { dir, dockerConfig, project, useCompose, write } from '../one-compose.ts';
 
 useCompose();
@@ -9,11 +9,11 @@ useCompose();
 it("a tenant's build cannot ADD a URL from the node's network, but can ADD local files", async () => {
   await using stack = new AsyncDisposableStack();
   // Source policies require Docker 24, and this machine's Docker may be older.
-  const { host, engine, stop } = await startOwnEngine('containerd');
+  const { host, engine, stop } = await startTestEngine('containerd');
   stack.defer(stop);
   const socket = host.replace('unix://', '');
-  await giveTools(dockerConfig, 'alice');
-  const compose = makeCompose({ dockerConfig, socket, buildx: await buildx() });
+  await linkTenantPlugins(dockerConfig, 'alice');
+  const compose = createCompose({ dockerConfig, socket, buildx: await buildx() });
   await write('compose.yaml', 'services: {web: {build: .}}\n');
   // Nothing listens on this port, so a build that may download the URL fails with a connection
   // error instead of a policy error.

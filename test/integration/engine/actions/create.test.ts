@@ -3,10 +3,10 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
-import { type Compose, makeCompose } from '../../../../src/docker/compose/compose.ts';
-import { makeEngine } from '../../../../src/docker/engine.ts';
+import { type Compose, createCompose } from '../../../../src/docker/compose/compose.ts';
+import { createDockerEngine } from '../../../../src/docker/engine.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
-import { run } from '../../../../src/lib/command.ts';
+import { runCommand } from '../../../../src/lib/command.ts';
 import { dockerTools, TINY_IMAGE } from '../../../support/docker-tools.ts';
 import { store, useStore } from '../../../support/one-store.ts';
 import type { StepFakes } from '../../../support/steps.ts';
@@ -14,7 +14,7 @@ import { actionsWith } from '../../../support/steps.ts';
 
 useStore();
 
-const engine = makeEngine();
+const engine = createDockerEngine();
 const signal = AbortSignal.timeout(300_000);
 const options = { signal, report: () => undefined, mandate: { app: 'foo', fence: 1, operation: 'o' } };
 let compose: Compose;
@@ -22,7 +22,7 @@ let folder: string;
 let project: string;
 
 beforeAll(async () => {
-  compose = makeCompose(await dockerTools());
+  compose = createCompose(await dockerTools());
 }, 300_000);
 beforeEach(async () => {
   folder = await mkdtemp(path.join(tmpdir(), 'covey-create-'));
@@ -30,7 +30,7 @@ beforeEach(async () => {
 });
 afterEach(async () => {
   await compose.down(folder, project, { removeVolumes: true });
-  await run('docker', ['image', 'rm', '--force', `${project}-web`]);
+  await runCommand('docker', ['image', 'rm', '--force', `${project}-web`]);
   await rm(folder, { recursive: true });
 }, 120_000);
 

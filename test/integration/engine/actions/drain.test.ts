@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
-import { connectionsTo } from '../../../../src/docker/connections.ts';
-import { makeEngine } from '../../../../src/docker/engine.ts';
-import { drainOn, untilQuiet } from '../../../../src/engine/actions/drain.ts';
+import { countConnectionsTo } from '../../../../src/docker/connections.ts';
+import { createDockerEngine } from '../../../../src/docker/engine.ts';
+import { createDrainStep, waitUntilDrained } from '../../../../src/engine/actions/drain.ts';
 import { renderCaddy } from '../../../../src/render/caddy.ts';
 import { renderHaproxy } from '../../../../src/render/haproxy/config.ts';
 import type { StepFakes } from '../../../support/steps.ts';
@@ -9,7 +9,7 @@ import { type Node, startNode } from '../../proxy/support.ts';
 import { type AppContainer, NETWORK, PORT, startApp } from '../app-container.ts';
 
 const HOST = 'shop.example.com';
-const engine = makeEngine();
+const engine = createDockerEngine();
 const signal = AbortSignal.timeout(600_000);
 let node: Node;
 let app: AppContainer;
@@ -41,7 +41,10 @@ async function serve(body: string): Promise<void> {
  * The two ways to drain: by Caddy's request counts while new requests are held, or by its
  * connections after it has loaded a configuration that routes elsewhere.
  */
-const WAYS = { 'by the request counts of Caddy': drainOn(NETWORK), 'by its connections': undefined } as const;
+const WAYS = {
+  'by the request counts of Caddy': createDrainStep(NETWORK),
+  'by its connections': undefined,
+} as const;
 type Way = keyof typeof WAYS;
 const ways = Object.keys(WAYS) as Way[];
 
@@ -61,7 +64,7 @@ async function startDrain(way: Way, timeoutMs: number) {
     const step = WAYS[way];
     if (step) return step.run(deps, { kind: 'drain', project, sites: [] }, options);
     await serve('respond wait');
-    return untilQuiet(deps, { project, network: NETWORK }, options);
+    return waitUntilDrained(deps, { project, network: NETWORK }, options);
   };
   const state = { ended: false };
   const finished = wait().then(() => {
@@ -72,7 +75,7 @@ async function startDrain(way: Way, timeoutMs: number) {
 
 const connections = async () => {
   const { stdout } = await engine.exec(node.settings.caddyContainer, ['cat', '/proc/net/tcp']);
-  return connectionsTo(stdout, [app.address]);
+  return countConnectionsTo(stdout, [app.address]);
 };
 
 it.each(ways)('waits for a request in flight, which gets its response: %s', async (way) => {

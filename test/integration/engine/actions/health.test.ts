@@ -1,12 +1,12 @@
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { ensureImages } from '../../../../lab/host/images.ts';
 import { images } from '../../../../lab/settings.ts';
-import { makeEngine } from '../../../../src/docker/engine.ts';
-import { health, untilUp } from '../../../../src/engine/actions/health.ts';
+import { createDockerEngine } from '../../../../src/docker/engine.ts';
+import { healthStep, waitUntilUp } from '../../../../src/engine/actions/health.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { type AppContainer, NETWORK, PORT, startApp } from '../app-container.ts';
 
-const engine = makeEngine();
+const engine = createDockerEngine();
 const { signal } = new AbortController();
 let app: AppContainer | undefined;
 beforeAll(() => ensureImages(() => undefined, undefined, images.node), 600_000);
@@ -24,7 +24,7 @@ function startWaiting(
   const sites = [{ container: name, port: PORT, http }];
   const deps = { engine, health: { timeout, steady: 3_600_000 } };
   const report = (_: number, detail: string) => void reported.push(detail);
-  return { said: reported, up: untilUp(deps, { project, sites, patience }, { signal, report }, NETWORK) };
+  return { said: reported, up: waitUntilUp(deps, { project, sites, patience }, { signal, report }, NETWORK) };
 }
 
 it('waits for a container that opens its port late', async () => {
@@ -80,7 +80,7 @@ describe('the health check while requests are held', () => {
     const sites = [{ container: name, port: PORT, http: true }];
     const mandate = { app: 'shop', fence: 1, operation: 'o' };
     const startedAt = performance.now();
-    const running = health.run(
+    const running = healthStep.run(
       deps as unknown as StepFakes,
       { kind: 'health', folder: '', project, sites, waited: 2_000 },
       { signal, report: () => undefined, mandate },

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Engine } from '../../../../src/docker/engine.ts';
 import { surveyResult } from '../../../../src/engine/actions/survey.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
-import { run } from '../../../../src/lib/command.ts';
+import { runCommand } from '../../../../src/lib/command.ts';
 import { TINY_IMAGE } from '../../../support/docker-tools.ts';
 import { store, useStore } from '../../../support/one-store.ts';
 import type { StepFakes } from '../../../support/steps.ts';
@@ -22,7 +22,7 @@ let directory: string;
 
 beforeEach(async () => {
   volume = `${project}_data`;
-  await run('docker', ['create', ...label(), '--volume', `${volume}:/data`, TINY_IMAGE, 'sh']);
+  await runCommand('docker', ['create', ...label(), '--volume', `${volume}:/data`, TINY_IMAGE, 'sh']);
   directory = (await engine.localVolume(volume))?.folder ?? '';
   await writeFile(join(directory, 'rows'), 'barley');
 });
@@ -84,7 +84,7 @@ it.each(['run', 'undo'])('keeps the complete copy on %s after a crash during the
 
 it('keeps both copies on undo if the app was started on the local volume after a crash', async () => {
   await expect(actions({ removeVolume: crash }).run(step(), options)).rejects.toThrow('crash');
-  await run('docker', ['create', ...label(), '--volume', `${volume}:/data`, TINY_IMAGE, 'sh']);
+  await runCommand('docker', ['create', ...label(), '--volume', `${volume}:/data`, TINY_IMAGE, 'sh']);
   await writeFile(join(directory, 'rows'), 'barley, rye');
   expect(await actions().undo(step(), undefined, options)).toEqual([
     expect.stringContaining('@+from-local-1'),
@@ -105,23 +105,31 @@ it("copies again instead of trusting an earlier plan's copy, and keeps that one"
 
 it('turns copy-on-write off for the copied files if the volume disables it', async () => {
   await actions().run(step({ volumes: [{ name: volume, copyOnWrite: false }] }), options);
-  const { stdout } = await run('lsattr', [join(store.volumePath(volume), 'rows')]);
+  const { stdout } = await runCommand('lsattr', [join(store.volumePath(volume), 'rows')]);
   expect(stdout.split(' ')[0]).toContain('C');
 });
 
 it('fails the check if a container of another project mounts the volume', async () => {
-  await run('docker', ['create', '--name', `${project}-other`, '--volume', `${volume}:/x`, TINY_IMAGE, 'sh']);
+  await runCommand('docker', [
+    'create',
+    '--name',
+    `${project}-other`,
+    '--volume',
+    `${volume}:/x`,
+    TINY_IMAGE,
+    'sh',
+  ]);
   await expect(actions().run(step({ checkOnly: true }), options)).rejects.toThrow(`${project}-other`);
 });
 
 it('fails the check if the copy would omit a mount inside the volume', async () => {
   const inner = join(directory, 'inner');
   await mkdir(inner);
-  await run('mount', ['-t', 'tmpfs', 'tmpfs', inner]);
+  await runCommand('mount', ['-t', 'tmpfs', 'tmpfs', inner]);
   try {
     await expect(actions().run(step({ checkOnly: true }), options)).rejects.toThrow('contains a mount');
   } finally {
-    await run('umount', [inner]);
+    await runCommand('umount', [inner]);
   }
 });
 
@@ -129,11 +137,11 @@ it.each([
   ["the volume's data directory", () => directory],
   ["the parent of the volume's data directory", () => dirname(directory)],
 ])('fails the check if %s is a mount point, which Docker cannot remove', async (_, mountPoint) => {
-  await run('mount', ['--bind', mountPoint(), mountPoint()]);
+  await runCommand('mount', ['--bind', mountPoint(), mountPoint()]);
   try {
     await expect(actions().run(step({ checkOnly: true }), options)).rejects.toThrow('is a mount point');
   } finally {
-    await run('umount', [mountPoint()]);
+    await runCommand('umount', [mountPoint()]);
   }
 });
 

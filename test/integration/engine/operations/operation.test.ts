@@ -2,18 +2,18 @@ import { describe, expect, it } from 'vitest';
 import { identify } from '../../../../src/app/identity.ts';
 import { JOURNAL_PREFIX } from '../../../../src/app/keys.ts';
 import { createLocks } from '../../../../src/consul/lock.ts';
-import { type Operation, operate } from '../../../../src/engine/operations/operation.ts';
+import { type AppOperation, runOperation } from '../../../../src/engine/operations/operation.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import type { DestroyRequest__Output } from '../../../../src/generated/covey/v1/DestroyRequest.ts';
-import { obtain } from '../../../../src/handlers/apps/deploy/obtain.ts';
-import { destroy } from '../../../../src/handlers/apps/destroy.ts';
+import { obtainRelease } from '../../../../src/handlers/apps/deploy/obtain.ts';
+import { destroyHandler } from '../../../../src/handlers/apps/destroy.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { APP_KEY_PREFIXES } from '../../../support/app-keys.ts';
 import { consul, kv, useConsul } from '../../../support/one-consul.ts';
 import { fakePeers } from '../../../support/peers.ts';
-import { mortal } from '../../handlers/mortal.ts';
+import { mortalCoordinator } from '../../handlers/mortal.ts';
 
 const APP = 'foo_master.12345';
 const COMMIT = '0123456789012345678901234567890123456789';
@@ -36,7 +36,7 @@ const journal = () => kv.get(`${JOURNAL_PREFIX}${APP}`);
  */
 function cluster(crash: () => void = () => undefined) {
   const directories = new Set<string>();
-  const coordinator = mortal(kv);
+  const coordinator = mortalCoordinator(kv);
   const downNodes = new Set<string>();
   const performer: Performer = {
     run: async ({ node, action }) => {
@@ -63,8 +63,8 @@ function cluster(crash: () => void = () => undefined) {
     bounds: { undo: 1_000, acknowledge: 1_000, observe: 1_000 },
     observer: { operation: () => undefined },
   } as unknown as Deps;
-  const operation = (kind: 'deploy' | 'recover', body: (operation: Operation) => Promise<void>) =>
-    operate(
+  const operation = (kind: 'deploy' | 'recover', body: (operation: AppOperation) => Promise<void>) =>
+    runOperation(
       deps,
       {
         app: APP,
@@ -79,8 +79,8 @@ function cluster(crash: () => void = () => undefined) {
   return {
     folders: directories,
     operation,
-    obtained: async (operation: Operation) =>
-      void (await obtain({
+    obtained: async (operation: AppOperation) =>
+      void (await obtainRelease({
         operation,
         peer: deps.peer,
         master: 'n1',
@@ -170,7 +170,7 @@ describe('destroying an app whose master is down', () => {
     } as unknown as Deps;
     const request = { repo: fetch.repo, branch: 'master', requestId: '', wait: false, lost };
     const call = { signal, caller: { name: 'alice', role: 'operator' } } as const;
-    for await (const _ of destroy(deps)(request as DestroyRequest__Output, call));
+    for await (const _ of destroyHandler(deps)(request as DestroyRequest__Output, call));
   }
 
   it('is refused without --lost', async () => {

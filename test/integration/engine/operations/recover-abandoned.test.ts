@@ -1,8 +1,8 @@
 import { afterEach, expect, it } from 'vitest';
 import { JOURNAL_PREFIX, lockKey } from '../../../../src/app/keys.ts';
 import { createLocks } from '../../../../src/consul/lock.ts';
-import { newEntry } from '../../../../src/engine/journal.ts';
-import { recoverAbandoned } from '../../../../src/engine/operations/recover.ts';
+import { newJournalEntry } from '../../../../src/engine/journal.ts';
+import { recoverAbandonedOperations } from '../../../../src/engine/operations/recover.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { until } from '../../../support/consul.ts';
@@ -23,7 +23,7 @@ afterEach(async () => {
 /** Writes the journal of a dead coordinator that had not started any step. */
 async function writeAbandonedJournal(): Promise<void> {
   const plan = { app: APP, operation: 'deploy' as const, steps: [], warnings: [] };
-  await kv.put(KEY, JSON.stringify(newEntry({ requestId: 'r', coordinator: 'n3', plan })));
+  await kv.put(KEY, JSON.stringify(newJournalEntry({ requestId: 'r', coordinator: 'n3', plan })));
 }
 
 /**
@@ -45,7 +45,9 @@ function startRecoveryLoop(work: (attempt: number) => Promise<void>): { polls: n
   };
   const logger = createLogger({ level: 'silent' });
   // The loop rejects when the test ends.
-  void recoverAbandoned({ ...deps, logger }, operate, controller.signal, INTERVALS).catch(() => undefined);
+  void recoverAbandonedOperations({ ...deps, logger }, operate, controller.signal, INTERVALS).catch(
+    () => undefined,
+  );
   return { polls, tries };
 }
 

@@ -2,8 +2,8 @@ import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { formatHold, holdKey, parseHold } from '../../../../src/app/hold.ts';
 import { JOURNAL_PREFIX } from '../../../../src/app/keys.ts';
 import { createLocks, type Locks } from '../../../../src/consul/lock.ts';
-import { newEntry, readJournal } from '../../../../src/engine/journal.ts';
-import { operate } from '../../../../src/engine/operations/operation.ts';
+import { newJournalEntry, readJournal } from '../../../../src/engine/journal.ts';
+import { runOperation } from '../../../../src/engine/operations/operation.ts';
 import type { Action, Step } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
@@ -49,7 +49,7 @@ async function writeAbandonedJournal(committed: boolean, before: readonly Step[]
   const begun = [...before, step('n1', 'stop'), step('n2', 'start')];
   const later = [step('n2', 'clear', true), step('n1', 'clear', true)];
   const plan = { app: APP, operation: 'deploy' as const, steps: [...begun, ...later], warnings: [] };
-  const entry = newEntry({ requestId: 'r', coordinator: 'n3', plan });
+  const entry = newJournalEntry({ requestId: 'r', coordinator: 'n3', plan });
   const value = JSON.stringify({ ...entry, begun: begun.map(({ id }) => id), committed });
   await kv.put(KEY, value);
   const record = { repo_url: 'u', branch: 'm', master: 'n1', slave: null, commit: 'c' };
@@ -94,7 +94,11 @@ async function runNextOperation(
   } as unknown as Deps;
   const requester = { requestId: 'next', by: 'alice' };
   const request = { app: APP, kind, ...requester, isMasterLost, signal };
-  const ended = operate(deps, { ...request, emit: () => undefined }, async () => void calls.push('begins'));
+  const ended = runOperation(
+    deps,
+    { ...request, emit: () => undefined },
+    async () => void calls.push('begins'),
+  );
   const error = await ended.then(
     () => undefined,
     ({ code, message }: CoveyError) => `${code}: ${message}`,

@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { lockKey } from '../../../../src/app/keys.ts';
 import type { RollbackRequest__Output } from '../../../../src/generated/covey/v1/RollbackRequest.ts';
-import { askToLook } from '../../../../src/handlers/apps/follow.ts';
-import { rollback } from '../../../../src/handlers/apps/rollback.ts';
+import { requestBranchCheck } from '../../../../src/handlers/apps/follow.ts';
+import { rollbackHandler } from '../../../../src/handlers/apps/rollback.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
-import { runSchedule } from '../../../../src/peer/schedule/schedule.ts';
+import { runScheduler } from '../../../../src/peer/schedule/schedule.ts';
 import { kv, useConsul } from '../../../support/one-consul.ts';
 import { useStore } from '../../../support/one-store.ts';
 import { followedApp, web } from './following.ts';
@@ -49,12 +49,12 @@ it("the scheduled job waits for the app's lock, and then deploys the newest of s
   const holder = { operation: 'restore', node: 'n3', since: '', requestId: 'r' };
   const lock = await app.app.deps.acquire(lockKey(name), holder, { ...call, wait: false });
   const volumes = createWatched<void>(undefined);
-  const running = runSchedule({ kinds: [app.kind], view, volumes, kv, logger }, stopping.signal);
+  const running = runScheduler({ kinds: [app.kind], view, volumes, kv, logger }, stopping.signal);
   try {
     await app.follow();
     await app.push('second');
     const newest = await app.push('third');
-    for (let at = 0; at < 20; at++) await askToLook(kv, name, call.signal);
+    for (let at = 0; at < 20; at++) await requestBranchCheck(kv, name, call.signal);
     await lock.release();
     await expect.poll(async () => (await app.record()).commit, { timeout: 50_000 }).toBe(newest);
   } finally {
@@ -127,7 +127,7 @@ it('a rollback stays in place until there is a new commit', async () => {
   await expectDeployed(second);
   const request = { app: name, to: '', from: '', requestId: '', codeOnly: false, dataOnly: false };
   const rollbackRequest = { ...request, wait: false, planOnly: false } as RollbackRequest__Output;
-  await Array.fromAsync(rollback(app.app.deps)(rollbackRequest, call));
+  await Array.fromAsync(rollbackHandler(app.app.deps)(rollbackRequest, call));
   await expectDeployed(first);
   await app.look();
   await expectDeployed(first);

@@ -1,29 +1,29 @@
 import { appendFile, mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { onTestFinished } from 'vitest';
-import { readPeople, recognise } from '../../../../src/access/recognise.ts';
+import { authenticateCaller, parseAccessData } from '../../../../src/access/recognise.ts';
 import { parseFollow } from '../../../../src/app/follow.ts';
 import { parseOperations } from '../../../../src/app/history.ts';
 import { MAINTENANCE_PREFIX, OPERATIONS_PREFIX } from '../../../../src/app/keys.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
-import { readApp, type View } from '../../../../src/cluster/view.ts';
+import { type ClusterView, readApp } from '../../../../src/cluster/view.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
 import type { FollowRequest__Output } from '../../../../src/generated/covey/v1/FollowRequest.ts';
-import { makeGit } from '../../../../src/git/git.ts';
-import { guard } from '../../../../src/handlers/access/guard.ts';
-import { deploy } from '../../../../src/handlers/apps/deploy/handler.ts';
-import { follow } from '../../../../src/handlers/apps/follow.ts';
-import { run } from '../../../../src/lib/command.ts';
+import { createGit } from '../../../../src/git/git.ts';
+import { guardClusterHandlers } from '../../../../src/handlers/access/guard.ts';
+import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
+import { followHandler } from '../../../../src/handlers/apps/follow.ts';
+import { runCommand } from '../../../../src/lib/command.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
-import { createFollows } from '../../../../src/peer/follow/follows.ts';
-import { looks } from '../../../../src/peer/follow/looks.ts';
-import type { ReportFailure } from '../../../../src/peer/follow/reports.ts';
-import type { Handlers } from '../../../../src/rpc/handler.ts';
+import { createFollowWatcher } from '../../../../src/peer/follow/follows.ts';
+import { branchPollJobs } from '../../../../src/peer/follow/looks.ts';
+import type { CommitStatusFailure } from '../../../../src/peer/follow/reports.ts';
+import type { RpcHandlers } from '../../../../src/rpc/handler.ts';
 import { clusterMethods } from '../../../../src/rpc/proto.ts';
-import { memoryOf } from '../../../support/memory.ts';
+import { fakeMemory } from '../../../support/memory.ts';
 import { kv } from '../../../support/one-consul.ts';
-import { beside } from '../../../support/one-store.ts';
+import { pathOutsideStore } from '../../../support/one-store.ts';
 import { call, cluster, name, REPO } from './rollback-cluster.ts';
 
 const tenant = { role: 'tenant', limits: { repositories: ['git.example.com/*'] } };
@@ -40,11 +40,11 @@ export async function followedApp() {
   for (const key of ['app/', 'covey/', MAINTENANCE_PREFIX])
     for (const { key: each } of await kv.list(key)) await kv.remove(each);
   const app = cluster();
-  const folder = beside('followed');
+  const folder = pathOutsideStore('followed');
   await mkdir(folder);
   const git = async (...args: string[]) => {
     const identity = ['-c', 'user.name=a', '-c', 'user.email=a@example.com'];
-    return (await run('git', [...identity, ...args], { cwd: folder })).stdout.trim();
+    return (await runCommand('git', [...identity, ...args], { cwd: folder })).stdout.trim();
   };
   await git('init', '-q', '-b', 'master');
   const config = `${folder}.gitconfig`;
@@ -54,25 +54,29 @@ export async function followedApp() {
   const containers: (typeof web)[] = [{ ...web }];
   const told: string[][] = [];
   /** How the git server responds to a commit status. */
-  const server: { failure?: ReportFailure | undefined; onStatus?: () => void } = {};
+  const server: { failure?: CommitStatusFailure | undefined; onStatus?: () => void } = {};
   const logger = createLogger({ level: 'silent' });
   const stopping = new AbortController();
   onTestFinished(() => stopping.abort());
-  const follows = createFollows({ kv, changed: createWatched<void>(undefined), logger });
+  const follows = createFollowWatcher({ kv, changed: createWatched<void>(undefined), logger });
   void follows.run(stopping.signal);
-  const Cluster = guard({ Deploy: deploy(app.deps) } as unknown as Handlers['Cluster'], {
-    kv,
-    memory: memoryOf({}),
-    methods: clusterMethods,
-  });
-  const kind = looks({
+  const Cluster = guardClusterHandlers(
+    { Deploy: deployHandler(app.deps) } as unknown as RpcHandlers['Cluster'],
+    {
+      kv,
+      memory: fakeMemory({}),
+      methods: clusterMethods,
+    },
+  );
+  const kind = branchPollJobs({
     node: 'n1',
     kv,
     follows,
     logger,
-    git: makeGit({ allowFile: true, env: { GIT_CONFIG_GLOBAL: config } }),
+    git: createGit({ allowFile: true, env: { GIT_CONFIG_GLOBAL: config } }),
     engine: { containers: async () => containers as unknown as Container[] },
-    recognise: (credentials) => recognise(readPeople({ users, tokens: {} }), credentials, Date.now()),
+    recognise: (credentials) =>
+      authenticateCaller(parseAccessData({ users, tokens: {} }), credentials, Date.now()),
     deploy: Cluster.Deploy,
     sendStatus: async (_, { commit, state, text }) => {
       told.push([commit, state, text]);
@@ -82,7 +86,7 @@ export async function followedApp() {
   });
   const record = async () => parseRecord(name, (await kv.get(`app/${name}`))?.value ?? '');
   const kept = async () => parseFollow(name, (await kv.get(`covey/follow/${name}`))?.value ?? '');
-  const view = async (): Promise<View> => {
+  const view = async (): Promise<ClusterView> => {
     const apps = (await kv.list('app/')).map(({ key, value, modifyIndex }) =>
       readApp(key.slice('app/'.length), value, modifyIndex),
     );
@@ -109,7 +113,7 @@ export async function followedApp() {
       app.world.head = await git('rev-parse', 'HEAD');
       return app.world.head;
     },
-    deploy: (caller = call.caller as Parameters<Handlers['Cluster']['Deploy']>[1]['caller']) => {
+    deploy: (caller = call.caller as Parameters<RpcHandlers['Cluster']['Deploy']>[1]['caller']) => {
       const request = { repo: REPO, branch: 'master', master: 'n1', slave: 'n2', requestId: '' };
       const flags = {
         update: false,
@@ -136,7 +140,7 @@ export async function followedApp() {
         ...overrides,
       };
       const context = { ...call, caller: caller as typeof call.caller };
-      const reply = await follow({ ...app.deps, port: 7700 })(request, context);
+      const reply = await followHandler({ ...app.deps, port: 7700 })(request, context);
       const { asked: since = 0 } = request.off ? {} : await kept();
       for await (const all of follows.changes(call.signal)) if ((all.get(name)?.asked ?? 0) === since) break;
       return reply;

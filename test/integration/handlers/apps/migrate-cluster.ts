@@ -3,22 +3,22 @@ import path from 'node:path';
 import { projectOf } from '../../../../src/app/identity.ts';
 import type { Kv } from '../../../../src/consul/kv.ts';
 import { createLocks } from '../../../../src/consul/lock.ts';
-import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
+import { PINNED_FILE } from '../../../../src/docker/compose/sealed.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
-import { operate } from '../../../../src/engine/operations/operation.ts';
+import { runOperation } from '../../../../src/engine/operations/operation.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import type { MigrateRequest__Output } from '../../../../src/generated/covey/v1/MigrateRequest.ts';
-import { migrate } from '../../../../src/handlers/apps/migrate.ts';
+import { migrateHandler } from '../../../../src/handlers/apps/migrate.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { snapshotSubvolume } from '../../../../src/volumes/btrfs.ts';
-import { openStore, type Store } from '../../../../src/volumes/store.ts';
+import { openVolumeStore, type VolumeStore } from '../../../../src/volumes/store.ts';
 import type { TestConsul } from '../../../support/consul.ts';
 import { fakePeers } from '../../../support/peers.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { actionsWith } from '../../../support/steps.ts';
-import { mortal } from '../mortal.ts';
+import { mortalCoordinator } from '../mortal.ts';
 
 export const PROD = 'shop_prod.ddb14';
 export const QUALIF = 'shop_qualif.ddb14';
@@ -27,9 +27,9 @@ export const data = { prod: 'shopprodddb14_data', qualif: 'shopqualifddb14_data'
 export const config = { prod: 'shopprodddb14_config', qualif: 'shopqualifddb14_config' };
 const call = { signal: new AbortController().signal, caller: { name: 'alice', role: 'operator' } } as const;
 
-export const row = (store: Store, volume: string) =>
+export const row = (store: VolumeStore, volume: string) =>
   readFile(path.join(store.volumePath(volume), 'row'), 'utf8');
-export const kept = (store: Store, name: string) =>
+export const snapshotRow = (store: VolumeStore, name: string) =>
   readFile(path.join(store.snapshotPath(name), 'row'), 'utf8');
 
 /** Returns a request's reference to an app by name. */
@@ -51,12 +51,12 @@ export const after = { ...before, qualif: ['prod', 'qualif'] };
  */
 export async function stage(kv: Kv, disk: string, folder: string) {
   const root = path.join(disk, folder);
-  const stores = new Map<string, Store>();
+  const stores = new Map<string, VolumeStore>();
   for (const node of ['n1', 'n2', 'n4']) {
     await mkdir(path.join(root, node), { recursive: true });
-    stores.set(node, await openStore(path.join(root, node)));
+    stores.set(node, await openVolumeStore(path.join(root, node)));
   }
-  const of = (node: string) => stores.get(node) as Store;
+  const of = (node: string) => stores.get(node) as VolumeStore;
   const fill = async (node: string, volume: string, text: string) => {
     await of(node).create(volume);
     await writeFile(path.join(of(node).volumePath(volume), 'row'), text);
@@ -75,7 +75,7 @@ export async function stage(kv: Kv, disk: string, folder: string) {
   const release = path.join(deployRoot, `${QUALIF}-id`);
   for (const app of [PROD, QUALIF]) {
     await mkdir(path.join(deployRoot, `${app}-id`), { recursive: true });
-    await writeFile(path.join(deployRoot, `${app}-id`, SEALED_FILE), '{}');
+    await writeFile(path.join(deployRoot, `${app}-id`, PINNED_FILE), '{}');
   }
   await writeFile(path.join(release, 'post_migrate.sh'), 'printf "<%s>" "$@" > said\n');
   await writeFile(path.join(release, 'update.sh'), 'cat said > both; printf "<%s>" "$@" >> both\n');
@@ -112,7 +112,7 @@ export function cluster(consul: TestConsul, kv: Kv, { of, deployRoot }: Stage, o
     ['shopprodddb14', 'running'],
     ['shopqualifddb14', 'running'],
   ]);
-  const coordinator = mortal(kv, dies);
+  const coordinator = mortalCoordinator(kv, dies);
   const did: string[] = [];
   const actionsOf = (node: string) => {
     const containers = async ({ project = '' }: { project?: string; volume?: string }) => {
@@ -219,14 +219,14 @@ export function cluster(consul: TestConsul, kv: Kv, { of, deployRoot }: Stage, o
     did,
     states,
     migrate: (overrides: Partial<MigrateRequest__Output> = {}) =>
-      Array.fromAsync(migrate(deps)({ ...defaults, requestId: '', ...overrides }, call)),
+      Array.fromAsync(migrateHandler(deps)({ ...defaults, requestId: '', ...overrides }, call)),
     /** Recovers the interrupted operation, as another peer or the start of a failover would. */
     recover: async ({ isMasterLost = false } = {}) => {
       coordinator.life.dead = false;
       const kind = isMasterLost ? 'deploy' : 'recover';
       const background = { by: 'n3', emit: () => undefined, signal: call.signal };
       const request = { app: QUALIF, kind, requestId: 'next', isMasterLost, ...background } as const;
-      await operate(deps, request, async () => undefined);
+      await runOperation(deps, request, async () => undefined);
     },
   };
 }

@@ -8,12 +8,12 @@ import {
   cluster,
   config,
   data,
-  kept,
   MAINTENANCE,
   name,
   PROD,
   QUALIF,
   row,
+  snapshotRow,
   stage,
 } from './migrate-cluster.ts';
 
@@ -53,8 +53,8 @@ describe('a migration', () => {
     const outcome = (await migrate({ requestId: 'one' })).at(-1)?.outcome;
     expect(await currentState()).toEqual(after);
     expect(outcome?.snapshots).toEqual([expect.stringMatching(/^shopqualifddb14_data@.*@\+before-migrate$/)]);
-    expect(await kept(staged.of('n2'), outcome?.snapshots?.[0] ?? '')).toBe('qualif');
-    expect(await kept(staged.of('n4'), await newest('n4'))).toBe('prod');
+    expect(await snapshotRow(staged.of('n2'), outcome?.snapshots?.[0] ?? '')).toBe('qualif');
+    expect(await snapshotRow(staged.of('n4'), await newest('n4'))).toBe('prod');
     expect(await newest('n4')).toBe(await newest('n2'));
     expect(await staged.said()).toBe(
       '<-R><https://h/shop><-B><prod><-r><https://h/shop><-b><qualif><-r><https://h/shop><-b><qualif>',
@@ -175,7 +175,7 @@ describe('a failed migration', () => {
       await migrate().catch(() => undefined); // a failure after the commit is only a warning
       await recover();
       expect(await currentState()).toEqual(after);
-      expect(await kept(staged.of('n4'), await newest('n4'))).toBe('prod');
+      expect(await snapshotRow(staged.of('n4'), await newest('n4'))).toBe('prod');
     },
   );
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { deploy } from '../../../../src/handlers/apps/deploy/handler.ts';
+import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
 import { useConsul } from '../../../support/one-consul.ts';
 import { useStore } from '../../../support/one-store.ts';
 import { followedApp } from './following.ts';
@@ -33,7 +33,7 @@ it.each([
   followed.app.world.fails = `start@${master}`;
   const request = { repo: REPO, branch: 'master', master, slave: 'n2', requestId: '', trial: null };
   const flags = { update: false, wait: false, planOnly: false, fromReplica: false, newestImages: false };
-  const progress = deploy(followed.app.deps)({ ...request, ...flags, sameCommit }, call);
+  const progress = deployHandler(followed.app.deps)({ ...request, ...flags, sameCommit }, call);
   const error = await Array.fromAsync(progress).catch((thrown) => thrown);
   expect(error).toMatchObject({ code: 'failed', message: expect.stringContaining('web exited with 3') });
   expect(`${error.hint}`.includes('add `--same-commit`')).toBe(isNamed);

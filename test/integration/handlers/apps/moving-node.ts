@@ -1,19 +1,19 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { Release } from '../../../../src/app/release.ts';
-import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
+import { PINNED_FILE } from '../../../../src/docker/compose/sealed.ts';
 import type { Container, Engine } from '../../../../src/docker/engine.ts';
 import type { NodeActions } from '../../../../src/engine/actions/table.ts';
 import { openFences } from '../../../../src/engine/guards/fences.ts';
-import { createTurns } from '../../../../src/engine/guards/turns.ts';
+import { createStepTurns } from '../../../../src/engine/guards/turns.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import type { StepEvent } from '../../../../src/generated/covey/v1/StepEvent.ts';
-import { runStep, undoStep } from '../../../../src/handlers/operations/run-step.ts';
+import { runStepHandler, undoStepHandler } from '../../../../src/handlers/operations/run-step.ts';
 import { NODE_ARCHITECTURE } from '../../../../src/lib/architecture.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
-import { exists } from '../../../../src/lib/files.ts';
+import { pathExists } from '../../../../src/lib/files.ts';
 import { snapshotSubvolume } from '../../../../src/volumes/btrfs.ts';
-import { openStore, type Store } from '../../../../src/volumes/store.ts';
+import { openVolumeStore, type VolumeStore } from '../../../../src/volumes/store.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { actionsWith } from '../../../support/steps.ts';
 
@@ -25,7 +25,7 @@ export interface App {
 }
 
 /** A coordinator's request to run or undo a step on a node. */
-export interface Asked {
+export interface StepCall {
   action: Action;
   /** Set to undo the step instead of running it. */
   undo?: { result: unknown };
@@ -36,7 +36,7 @@ export interface Asked {
 
 /** A node with a real volume store, the real steps and a fake Docker. */
 export interface Machine {
-  store: Store;
+  store: VolumeStore;
   isOff: boolean;
   /** The state of the app's container, or '' if there is none. */
   state: '' | 'created' | 'running' | 'exited';
@@ -46,7 +46,7 @@ export interface Machine {
   compose: { config(): Promise<unknown> };
   /** This node's deploy root. It replaces the common path in the actions of a plan. */
   root: string;
-  perform(call: Asked): Promise<unknown>;
+  perform(call: StepCall): Promise<unknown>;
 }
 
 /** Steps that are skipped, because they need the proxies, git or health checks. */
@@ -64,7 +64,7 @@ export async function openMachine(
   const home = path.join(disk, node);
   const root = path.join(home, 'deploy');
   await mkdir(root, { recursive: true });
-  const store = await openStore(home);
+  const store = await openVolumeStore(home);
   let folder = '';
 
   const assertOn = () => {
@@ -142,7 +142,7 @@ export async function openMachine(
     const other = others(to);
     if (other.isOff) throw new CoveyError('unavailable', `${to} is off`);
     const target = other.store.snapshotPath(sent);
-    if (!(await exists(target)))
+    if (!(await pathExists(target)))
       await snapshotSubvolume(store.snapshotPath(sent), target, { readonly: true });
     return { snapshot: sent, bytes: 1 };
   };
@@ -167,7 +167,7 @@ export async function openMachine(
       assertOn();
       if (action.kind === 'fetch') {
         await mkdir(path.join(action.folder, '.git'), { recursive: true });
-        await writeFile(path.join(action.folder, SEALED_FILE), 'shop-web');
+        await writeFile(path.join(action.folder, PINNED_FILE), 'shop-web');
         return { commit: 'a' };
       }
       if (action.kind === 'inspect') return release(app);
@@ -185,7 +185,7 @@ export async function openMachine(
     actions,
     fences: await openFences(state),
     faults: { reach: async () => undefined },
-    turns: createTurns(),
+    turns: createStepTurns(),
     watch: () => undefined,
   };
 
@@ -204,7 +204,7 @@ export async function openMachine(
       const request = { app: name, fence, operationId: 'o', action: text, result };
       const call = { signal, caller: { name: by, role: 'peer' } } as const;
       let last: StepEvent | undefined;
-      for await (const event of (undo ? undoStep : runStep)(steps)(request, call)) last = event;
+      for await (const event of (undo ? undoStepHandler : runStepHandler)(steps)(request, call)) last = event;
       return last?.result ? JSON.parse(last.result) : undefined;
     },
   };

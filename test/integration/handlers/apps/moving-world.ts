@@ -7,24 +7,24 @@ import { JOURNAL_PREFIX, OPERATIONS_PREFIX } from '../../../../src/app/keys.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
 import type { Kv } from '../../../../src/consul/kv.ts';
 import type { AcquireLock } from '../../../../src/consul/lock.ts';
-import { operate } from '../../../../src/engine/operations/operation.ts';
+import { runOperation } from '../../../../src/engine/operations/operation.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import type { DeployRequest__Output } from '../../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Random } from '../../../../src/gossip/gossip.ts';
-import { deploy } from '../../../../src/handlers/apps/deploy/handler.ts';
-import { leave } from '../../../../src/handlers/apps/leave.ts';
+import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
+import { removeLeftovers } from '../../../../src/handlers/apps/leave.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { restore } from '../../../../src/handlers/volumes/restore.ts';
-import { snapshotsHere } from '../../../../src/handlers/volumes/snapshots.ts';
+import { restoreSnapshotsHandler } from '../../../../src/handlers/volumes/restore.ts';
+import { nodeSnapshotsHandler } from '../../../../src/handlers/volumes/snapshots.ts';
 import { asCoveyError, CoveyError } from '../../../../src/lib/errors.ts';
-import { readIfThere } from '../../../../src/lib/files.ts';
+import { readIfExists } from '../../../../src/lib/files.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { askBeforeStart } from '../../../../src/peer/reconcile/look.ts';
+import { queryStartPreconditions } from '../../../../src/peer/reconcile/look.ts';
 import { fakePeers } from '../../../support/peers.ts';
-import { plainKv } from '../../../support/plain-kv.ts';
-import { mortal } from '../mortal.ts';
-import { type Asked, type Machine, openMachine } from './moving-node.ts';
+import { fakeKv } from '../../../support/plain-kv.ts';
+import { mortalCoordinator } from '../mortal.ts';
+import { type Machine, openMachine, type StepCall } from './moving-node.ts';
 
 const REPO = 'https://git.example.com/hosting/shop';
 const { name, project } = identify(REPO, 'master');
@@ -35,7 +35,7 @@ const { signal } = new AbortController();
 const call = { signal, caller: { name: 'alice', role: 'operator' } } as const;
 
 /** A fault that occurs once, at the `at`-th event on any node or coordinator. */
-export interface Mishap {
+export interface InjectedFault {
   at: number;
   what:
     | {
@@ -57,9 +57,9 @@ export interface Mishap {
  * Simulates one app on three nodes with the real handlers, steps and volume stores. Consul, Docker,
  * git and the proxies are fakes. At each event, a client writes a row if the app is reachable.
  */
-export async function movingWorld(disk: string, random: Random, trace: (line: string) => void) {
+export async function simulateMoves(disk: string, random: Random, trace: (line: string) => void) {
   const common = path.join(disk, 'deploy');
-  const kv = plainKv();
+  const kv = fakeKv();
   const machines = new Map<string, Machine>();
   const of = (node: string) => machines.get(node) as Machine;
   const app = { name, project, volume: VOLUME };
@@ -68,9 +68,9 @@ export async function movingWorld(disk: string, random: Random, trace: (line: st
   let acknowledged: string[] = [];
   let written = 0;
   let twice: string[] = [];
-  let faults: Mishap[] = [];
+  let faults: InjectedFault[] = [];
   let count = 0;
-  let coordinator = mortal(kv);
+  let coordinator = mortalCoordinator(kv);
   let fence = 0;
   let losesResponse = false;
   /** Steps that are still running after their coordinator has died. */
@@ -82,7 +82,7 @@ export async function movingWorld(disk: string, random: Random, trace: (line: st
   };
   const journal = () => kv.entries.get(`${JOURNAL_PREFIX}${name}`);
   const rowsIn = async (folder: string) =>
-    ((await readIfThere(path.join(folder, 'rows'))) ?? '').split('\n').filter(Boolean);
+    ((await readIfExists(path.join(folder, 'rows'))) ?? '').split('\n').filter(Boolean);
 
   /** Writes a row on the record's master, unless the app is stopped or requests are held. */
   async function writeRow(): Promise<void> {
@@ -125,7 +125,7 @@ export async function movingWorld(disk: string, random: Random, trace: (line: st
     return end;
   }
 
-  async function callNode(node: string, what: string, request: Omit<Asked, 'signal'>, until: AbortSignal) {
+  async function callNode(node: string, what: string, request: Omit<StepCall, 'signal'>, until: AbortSignal) {
     const { life } = coordinator;
     const end = await onEvent(what);
     const gone = new AbortController();
@@ -144,7 +144,7 @@ export async function movingWorld(disk: string, random: Random, trace: (line: st
 
   /** Creates the dependencies of a peer that becomes the current coordinator. */
   function newCoordinator(node: Node): Deps {
-    const own = mortal(kv);
+    const own = mortalCoordinator(kv);
     coordinator = own;
     const acquire: AcquireLock = async (key) => {
       fence += 1;
@@ -180,7 +180,10 @@ export async function movingWorld(disk: string, random: Random, trace: (line: st
         Observe: (on: string) => Promise.reject(new CoveyError('unavailable', `${on} is off`)),
         Hello: async () => ({ architecture: 'amd64' }),
         Snapshots: async (on, request) =>
-          snapshotsHere(of(on))({ project, volumes: [], images: [], origins: false, ...request }, call),
+          nodeSnapshotsHandler(of(on))(
+            { project, volumes: [], images: [], origins: false, ...request },
+            call,
+          ),
       }),
       deployRoot: common,
       vault: { list: async () => new Map() },
@@ -207,8 +210,8 @@ export async function movingWorld(disk: string, random: Random, trace: (line: st
     const { store, compose, root } = of(now.master);
     const locks = { holder: async () => undefined };
     const deps = { node: now.master, deployRoot: root, locks, kv, lease: { covers: () => false } };
-    const fakes = { ...deps, store, compose } as unknown as Parameters<typeof askBeforeStart>[0];
-    const { isToBeUndone, lost } = await askBeforeStart(fakes, { name, record: now }, signal);
+    const fakes = { ...deps, store, compose } as unknown as Parameters<typeof queryStartPreconditions>[0];
+    const { isToBeUndone, lost } = await queryStartPreconditions(fakes, { name, record: now }, signal);
     if (lost !== undefined) trace(`does not start: ${lost}`);
     if (!isToBeUndone && lost === undefined) of(now.master).state = 'running';
   }
@@ -217,7 +220,7 @@ export async function movingWorld(disk: string, random: Random, trace: (line: st
     steps: () => count,
     written: () => written,
     record,
-    place: (planned: readonly Mishap[]) => {
+    place: (planned: readonly InjectedFault[]) => {
       faults = planned.map((each) => ({ ...each, at: each.at + count }));
     },
     turnOff,
@@ -232,12 +235,14 @@ export async function movingWorld(disk: string, random: Random, trace: (line: st
       const request = { repo: REPO, branch: 'master', master, slave, requestId: '', fromReplica };
       const flags = { update: false, wait: true, planOnly: false, sameCommit: false };
       const fullRequest = { ...request, ...flags } as DeployRequest__Output;
-      return attempt(Array.fromAsync(deploy(newCoordinator(pick(NODES)))(fullRequest, call)));
+      return attempt(Array.fromAsync(deployHandler(newCoordinator(pick(NODES)))(fullRequest, call)));
     },
     restore: () => {
       const selection = { volumes: [], at: '', snapshots: [], to: '', fromBackup: false, master: '' };
       const fullRequest = { app: name, ...selection, wait: true, planOnly: false };
-      return attempt(Array.fromAsync(restore(newCoordinator(pick(NODES)))(fullRequest, call)));
+      return attempt(
+        Array.fromAsync(restoreSnapshotsHandler(newCoordinator(pick(NODES)))(fullRequest, call)),
+      );
     },
     /**
      * Recovers interrupted operations, powers all nodes on, and runs each node's reconciliation.
@@ -249,7 +254,9 @@ export async function movingWorld(disk: string, random: Random, trace: (line: st
       for (let tries = 0; journal() !== undefined; tries += 1) {
         if (tries === 60) throw new Error(`it never ends: ${errors.slice(-3).join('\n')}`);
         const fullRequest = { ...base, ...background, requestId: `r${tries}` };
-        errors.push(await attempt(operate(newCoordinator(pick(NODES)), fullRequest, async () => undefined)));
+        errors.push(
+          await attempt(runOperation(newCoordinator(pick(NODES)), fullRequest, async () => undefined)),
+        );
         await attempt(onEvent('time')); // time passes even if recovery made no progress
         await startOnMaster();
       }
@@ -259,7 +266,9 @@ export async function movingWorld(disk: string, random: Random, trace: (line: st
       for (const node of NODES) of(node).isOff = false;
       for (const node of NODES) {
         const problem =
-          node === record()?.master ? undefined : await attempt(leave(newCoordinator(node), name, signal));
+          node === record()?.master
+            ? undefined
+            : await attempt(removeLeftovers(newCoordinator(node), name, signal));
         if (problem !== undefined) throw new Error(`${node} does not leave the app: ${problem}`);
       }
       await startOnMaster();

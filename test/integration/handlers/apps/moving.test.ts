@@ -1,9 +1,9 @@
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { seeded } from '../../../support/gossip-simulation.ts';
+import { seededRandom } from '../../../support/gossip-simulation.ts';
 import { disk, useDisk } from '../../../support/one-disk.ts';
-import { type Mishap, movingWorld, NODES } from './moving-world.ts';
+import { type InjectedFault, NODES, simulateMoves } from './moving-world.ts';
 
 /** `npm test` has time for only a few rounds. Set `COVEY_MOVES` for a longer run. */
 const ROUNDS = Number(process.env.COVEY_MOVES ?? 10);
@@ -16,15 +16,15 @@ it('an app loses no row and never runs twice under random faults during moves, r
 }, async () => {
   const folder = path.join(disk.path, 'world');
   await mkdir(folder);
-  let random = seeded(SEED);
+  let random = seededRandom(SEED);
   let trace: string[] = [];
-  const world = await movingWorld(
+  const world = await simulateMoves(
     folder,
     () => random(),
     (line) => void trace.push(line),
   );
   const pick = <T>(all: readonly T[]): T => all[Math.floor(random() * all.length)] as T;
-  const randomFault = (): Mishap => {
+  const randomFault = (): InjectedFault => {
     const at = 1 + Math.floor(random() * 60);
     const kind = random();
     if (kind < 0.4) return { at, what: { dies: pick(['unheard', 'given up', 'goes on'] as const) } };
@@ -35,7 +35,7 @@ it('an app loses no row and never runs twice under random faults during moves, r
   expect(await world.deploy('n1', 'n2')).toBeUndefined();
   let done = 0;
   for (let round = 1; round <= ROUNDS; round += 1) {
-    random = seeded(SEED * 1_000_003 + round);
+    random = seededRandom(SEED * 1_000_003 + round);
     trace = [];
     const { master: old, slave } = world.record() ?? {};
     const master = pick(NODES);

@@ -6,8 +6,8 @@ import { type PastRelease, parseReleases } from '../../../../src/app/releases.ts
 import type { DeployRequest__Output } from '../../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import type { RollbackRequest__Output } from '../../../../src/generated/covey/v1/RollbackRequest.ts';
-import { deploy } from '../../../../src/handlers/apps/deploy/handler.ts';
-import { rollback } from '../../../../src/handlers/apps/rollback.ts';
+import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
+import { rollbackHandler } from '../../../../src/handlers/apps/rollback.ts';
 import { kv, useConsul } from '../../../support/one-consul.ts';
 import { store, useStore } from '../../../support/one-store.ts';
 import { call, cluster, name, REPO } from './rollback-cluster.ts';
@@ -24,11 +24,14 @@ export const redeploy = (head: string, requestId: string) => {
     requestId,
   } as DeployRequest__Output;
   return Array.fromAsync(
-    deploy(app.deps)({ ...request, update: false, wait: false, planOnly: false, fromReplica: false }, call),
+    deployHandler(app.deps)(
+      { ...request, update: false, wait: false, planOnly: false, fromReplica: false },
+      call,
+    ),
   );
 };
 
-export const back = (overrides: Partial<RollbackRequest__Output> = {}) => {
+export const rollBack = (overrides: Partial<RollbackRequest__Output> = {}) => {
   const request = {
     app: name,
     to: '',
@@ -39,7 +42,7 @@ export const back = (overrides: Partial<RollbackRequest__Output> = {}) => {
     from: '',
     requestId: '',
   };
-  return Array.fromAsync(rollback(app.deps)({ ...request, ...overrides }, call));
+  return Array.fromAsync(rollbackHandler(app.deps)({ ...request, ...overrides }, call));
 };
 
 export const warningsOf = (messages: Progress[]) => messages.flatMap(({ plan }) => plan?.warnings ?? []);
@@ -55,7 +58,7 @@ export const journal = () => kv.get(`covey/journal/${name}`);
  * Returns what clients get: the commit of the record, the commit of the running image, and the
  * data.
  */
-export const met = async () => [await commit(), app.world.running.slice(0, 1), await read('db')];
+export const servedState = async () => [await commit(), app.world.running.slice(0, 1), await read('db')];
 
 /**
  * Before each test, sets up an app that has run commit `a` and then `b`, each with its own data.

@@ -4,7 +4,7 @@ import { formatReleases } from '../../../../src/app/releases.ts';
 import { NODE_ARCHITECTURE } from '../../../../src/lib/architecture.ts';
 import { kv } from '../../../support/one-consul.ts';
 import { fakePeers } from '../../../support/peers.ts';
-import { app, back, redeploy, releasesOf, useReleases } from './rollback-app.ts';
+import { app, redeploy, releasesOf, rollBack, useReleases } from './rollback-app.ts';
 import { name } from './rollback-cluster.ts';
 
 useReleases();
@@ -33,14 +33,14 @@ it.each([
   ['has left the cluster', 'removed'],
 ])('a rollback keeps an emulated image if the node that ran it %s', async (_name, node) => {
   const pinned = await storeFirstRelease(node);
-  await back({ codeOnly: true });
+  await rollBack({ codeOnly: true });
   expect(app.world.running).toBe(pinned);
   expect((await releasesOf()).at(-1)?.images.architecture).toBe(NODE_ARCHITECTURE);
 });
 
 it('a rollback rebuilds an image that ran on a node of another architecture', async () => {
   const pinned = await storeFirstRelease('n3');
-  await back({ codeOnly: true });
+  await rollBack({ codeOnly: true });
   expect(app.world.running).toMatch(/^a-built-/);
   expect(app.world.running).not.toBe(pinned);
 });
@@ -50,7 +50,7 @@ it('a deploy stores the architecture of older releases for a rollback after thei
   await redeploy('b', 'third');
   const members = await app.deps.members();
   app.deps.members = async () => members.filter((member) => member.name !== 'n3');
-  await back({ to: 'first', codeOnly: true });
+  await rollBack({ to: 'first', codeOnly: true });
   expect(app.world.running).toMatch(/^a-built-/);
   expect(app.world.running).not.toBe(pinned);
 });

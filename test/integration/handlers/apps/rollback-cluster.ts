@@ -3,18 +3,18 @@ import path from 'node:path';
 import { identify } from '../../../../src/app/identity.ts';
 import type { Release } from '../../../../src/app/release.ts';
 import { createLocks } from '../../../../src/consul/lock.ts';
-import { SEALED_FILE, type Seal } from '../../../../src/docker/compose/sealed.ts';
+import { PINNED_FILE, type PinOptions } from '../../../../src/docker/compose/sealed.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
-import { deploymentsOf } from '../../../../src/docker/folder.ts';
+import { listReleaseDirs } from '../../../../src/docker/folder.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
-import { putAwayOf } from '../../../../src/git/put-away.ts';
+import { listArchivedReleases } from '../../../../src/git/put-away.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { snapshotsHere } from '../../../../src/handlers/volumes/snapshots.ts';
+import { nodeSnapshotsHandler } from '../../../../src/handlers/volumes/snapshots.ts';
 import { NODE_ARCHITECTURE } from '../../../../src/lib/architecture.ts';
-import { run } from '../../../../src/lib/command.ts';
+import { runCommand } from '../../../../src/lib/command.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
-import { exists, readIfThere } from '../../../../src/lib/files.ts';
+import { pathExists, readIfExists } from '../../../../src/lib/files.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { APP_KEY_PREFIXES } from '../../../support/app-keys.ts';
 import { consul, kv } from '../../../support/one-consul.ts';
@@ -22,7 +22,7 @@ import { store } from '../../../support/one-store.ts';
 import { fakePeers } from '../../../support/peers.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { actionsWith } from '../../../support/steps.ts';
-import { mortal } from '../mortal.ts';
+import { mortalCoordinator } from '../mortal.ts';
 
 export const REPO = 'https://git.example.com/hosting/shop';
 const identity = identify(REPO, 'master');
@@ -38,7 +38,7 @@ export const call = {
  * make it fail or die. Docker and git are fakes.
  */
 export function cluster() {
-  const coordinator = mortal(kv);
+  const coordinator = mortalCoordinator(kv);
   const world = {
     head: 'a',
     /** Maps image names to IDs. */
@@ -107,7 +107,7 @@ export function cluster() {
   /**
    * Returns the image name with which a release starts, or undefined if the release is not pinned.
    */
-  const pinnedImageOf = (dir: string) => readIfThere(path.join(dir, SEALED_FILE));
+  const pinnedImageOf = (dir: string) => readIfExists(path.join(dir, PINNED_FILE));
   /** The directory of the running release. */
   let folder = '';
   let builds = 0;
@@ -124,8 +124,8 @@ export function cluster() {
         world.images.set(alias('web'), `sha256:${inspected}-built-${++builds}`);
         return { web: {} };
       },
-      seal: async (dir: string, _project: string, { images }: Seal) =>
-        writeFile(path.join(dir, SEALED_FILE), images.web ?? ''),
+      seal: async (dir: string, _project: string, { images }: PinOptions) =>
+        writeFile(path.join(dir, PINNED_FILE), images.web ?? ''),
       up: async (dir: string) => {
         const image = world.images.get((await pinnedImageOf(dir)) ?? '');
         if (image === undefined) throw new CoveyError('failed', `${dir} has no image to start`);
@@ -151,13 +151,16 @@ export function cluster() {
   /** Behaves like the real `fetch` step, but the directories contain only `.git`. */
   const fetch = async ({ folder, commit, from, release, ran }: Extract<Action, { kind: 'fetch' }>) => {
     const requested = commit || world.head;
-    const directories = [...(await deploymentsOf(store.root, name)), ...(await putAwayOf(store.root, name))];
+    const directories = [
+      ...(await listReleaseDirs(store.root, name)),
+      ...(await listArchivedReleases(store.root, name)),
+    ];
     const has = (directory: string) => directories.some((each) => path.basename(each) === directory);
     const isHere = ran?.commit === requested && ran.nodes.includes('n1') && has(ran.release);
     if (world.isGitAway && from === '' && !isHere) throw new CoveyError('unavailable', 'git is away');
     if (release !== undefined && !has(release)) throw new CoveyError('not-found', `no ${release}`);
-    if (await exists(folder)) return { commit: requested };
-    const git = async (...args: string[]) => (await run('git', args, { cwd: folder })).stdout;
+    if (await pathExists(folder)) return { commit: requested };
+    const git = async (...args: string[]) => (await runCommand('git', args, { cwd: folder })).stdout;
     await mkdir(folder);
     await git('init', '-q');
     await git(
@@ -207,9 +210,9 @@ export function cluster() {
       Hello: async () => ({ architecture: NODE_ARCHITECTURE }),
       Snapshots: async (node, request) => {
         const fullRequest = { images: [], ...request } as unknown as Parameters<
-          ReturnType<typeof snapshotsHere>
+          ReturnType<typeof nodeSnapshotsHandler>
         >[0];
-        const held = await snapshotsHere({ store, engine })(fullRequest, call);
+        const held = await nodeSnapshotsHandler({ store, engine })(fullRequest, call);
         const lacks = (name: string) => node === 'n1' && world.lacks !== '' && name.startsWith(world.lacks);
         return { ...held, snapshots: (held.snapshots ?? []).filter((name) => !lacks(name)) };
       },

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { RELEASES_PREFIX } from '../../../../src/app/keys.ts';
 import type { RollbackRequest__Output } from '../../../../src/generated/covey/v1/RollbackRequest.ts';
-import { destroy } from '../../../../src/handlers/apps/destroy.ts';
+import { destroyHandler } from '../../../../src/handlers/apps/destroy.ts';
 import { kv } from '../../../support/one-consul.ts';
-import { app, back, journal, met, redeploy, releasesOf, useReleases } from './rollback-app.ts';
+import { app, journal, redeploy, releasesOf, rollBack, servedState, useReleases } from './rollback-app.ts';
 import { call, name, REPO } from './rollback-cluster.ts';
 
 useReleases();
@@ -32,15 +32,15 @@ describe('a rollback is rejected and changes nothing', () => {
   ];
   it.each(refusals)('if %s', async (_, setUp, request, error) => {
     await setUp();
-    await expect(back(request)).rejects.toMatchObject(error);
-    expect([await met(), await journal()]).toEqual([['b', 'b', 'b'], undefined]);
+    await expect(rollBack(request)).rejects.toMatchObject(error);
+    expect([await servedState(), await journal()]).toEqual([['b', 'b', 'b'], undefined]);
   });
 
   it('for the data of a release that has no snapshot of any current volume', async () => {
     const [first, ...rest] = await releasesOf();
     const without = { ...first, ended: { at: 1, snapshots: {} } };
     await kv.put(`${RELEASES_PREFIX}${name}`, JSON.stringify({ releases: [without, ...rest] }));
-    await expect(back({ dataOnly: true })).rejects.toMatchObject({
+    await expect(rollBack({ dataOnly: true })).rejects.toMatchObject({
       message: `Release first has no snapshot of any current volume of ${name}.`,
     });
   });
@@ -53,7 +53,7 @@ it('a deploy replaces an unreadable list of releases, and a destroy removes the 
   expect((await releasesOf()).map(({ record }) => record.deploy_id)).toEqual(['second', 'third']);
   const request = { repo: REPO, branch: 'master', wait: false, planOnly: false, requestId: '', lost: false };
   app.world.running = '';
-  await Array.fromAsync(destroy(app.deps)(request, call));
+  await Array.fromAsync(destroyHandler(app.deps)(request, call));
   expect(await kv.get(`${RELEASES_PREFIX}${name}`)).toBeUndefined();
   expect(app.world.images.size).toBe(0);
 });

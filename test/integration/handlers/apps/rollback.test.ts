@@ -4,20 +4,20 @@ import { describe, expect, it } from 'vitest';
 import { parseOperations } from '../../../../src/app/history.ts';
 import { OPERATIONS_PREFIX, RELEASES_PREFIX } from '../../../../src/app/keys.ts';
 import { formatReleases } from '../../../../src/app/releases.ts';
-import { deploymentsOf } from '../../../../src/docker/folder.ts';
-import { operate } from '../../../../src/engine/operations/operation.ts';
-import { putAwayOf } from '../../../../src/git/put-away.ts';
-import { releases } from '../../../../src/handlers/releases/releases.ts';
+import { listReleaseDirs } from '../../../../src/docker/folder.ts';
+import { runOperation } from '../../../../src/engine/operations/operation.ts';
+import { listArchivedReleases } from '../../../../src/git/put-away.ts';
+import { releasesHandler } from '../../../../src/handlers/releases/releases.ts';
 import { kv } from '../../../support/one-consul.ts';
 import { store } from '../../../support/one-store.ts';
 import {
   app,
-  back,
   journal,
-  met,
   read,
   redeploy,
   releasesOf,
+  rollBack,
+  servedState,
   useReleases,
   warningsOf,
 } from './rollback-app.ts';
@@ -32,8 +32,8 @@ describe('a rollback', () => {
       ['first', false],
       ['second', true],
     ]);
-    await back();
-    expect([await met(), await read('old'), await store.exists(app.full('new'))]).toEqual([
+    await rollBack();
+    expect([await servedState(), await read('old'), await store.exists(app.full('new'))]).toEqual([
       ['a', 'a', 'a'],
       'a',
       false,
@@ -43,8 +43,8 @@ describe('a rollback', () => {
     // The newest snapshot has the restored data too, because a failover would start from it.
     const newest = await store.newest(app.full('db'));
     expect(await readFile(path.join(store.snapshotPath(newest?.name ?? ''), 'row'), 'utf8')).toBe('a');
-    await back();
-    expect([await met(), await read('new'), await store.exists(app.full('old'))]).toEqual([
+    await rollBack();
+    expect([await servedState(), await read('new'), await store.exists(app.full('old'))]).toEqual([
       ['b', 'b', 'b'],
       'b',
       false,
@@ -53,20 +53,20 @@ describe('a rollback', () => {
   });
 
   it('does nothing if its request ID is repeated', async () => {
-    await back({ requestId: 'third' });
+    await rollBack({ requestId: 'third' });
     const generation = (await kv.get(`app/${name}`))?.modifyIndex;
-    expect(await back({ requestId: 'third' })).toEqual([
+    expect(await rollBack({ requestId: 'third' })).toEqual([
       { outcome: expect.objectContaining({ deployId: 'third', generation }) },
     ]);
-    expect([await met(), (await releasesOf()).length]).toEqual([['a', 'a', 'a'], 3]);
+    expect([await servedState(), (await releasesOf()).length]).toEqual([['a', 'a', 'a'], 3]);
   });
 
   it('changes nothing in a dry run, and the list of releases shows their snapshots and images', async () => {
-    const messages = await back({ planOnly: true });
+    const messages = await rollBack({ planOnly: true });
     expect(messages.at(-1)?.plan).toMatchObject({ operation: 'rollback', target: 'first', from: 'second' });
     expect(warningsOf(messages).join('\n')).toContain('The app loses the writes since');
-    expect(await met()).toEqual(['b', 'b', 'b']);
-    const { releases: rows = [] } = await releases(app.deps)({ app: name }, call);
+    expect(await servedState()).toEqual(['b', 'b', 'b']);
+    const { releases: rows = [] } = await releasesHandler(app.deps)({ app: name }, call);
     expect(rows.map(({ deployId, missing, hasImages }) => [deployId, missing, hasImages])).toEqual([
       ['first', [], true],
       ['second', [], true],
@@ -81,52 +81,56 @@ describe('a rollback', () => {
       record: { ...first.record, commit: second.record.commit, master: 'elsewhere' },
     };
     await kv.put(`${RELEASES_PREFIX}${name}`, formatReleases([moved, second]));
-    const { releases: rows = [] } = await releases(app.deps)({ app: name }, call);
+    const { releases: rows = [] } = await releasesHandler(app.deps)({ app: name }, call);
     expect(rows.map(({ movedTo }) => movedTo)).toEqual([second.record.master, '']);
-    await expect(back({ planOnly: true })).rejects.toMatchObject({ code: 'not-found' });
+    await expect(rollBack({ planOnly: true })).rejects.toMatchObject({ code: 'not-found' });
   });
 
   it('of the code only preserves the data, and one of the data only preserves the code', async () => {
-    await back({ codeOnly: true });
-    expect(await met()).toEqual(['a', 'a', 'b']);
-    await back({ dataOnly: true, to: 'first' });
-    expect(await met()).toEqual(['a', 'a', 'a']);
+    await rollBack({ codeOnly: true });
+    expect(await servedState()).toEqual(['a', 'a', 'b']);
+    await rollBack({ dataOnly: true, to: 'first' });
+    expect(await servedState()).toEqual(['a', 'a', 'a']);
     expect(await releasesOf()).toHaveLength(3);
   });
 
   it('to any retained release works without the git server', async () => {
     await redeploy('c', 'third');
     app.world.isGitAway = true;
-    await back({ to: 'first' });
-    expect(await met()).toEqual(['a', 'a', 'a']);
-    await back({ to: 'third', codeOnly: true });
-    await back({ to: 'second' });
-    expect(await met()).toEqual(['b', 'b', 'b']);
+    await rollBack({ to: 'first' });
+    expect(await servedState()).toEqual(['a', 'a', 'a']);
+    await rollBack({ to: 'third', codeOnly: true });
+    await rollBack({ to: 'second' });
+    expect(await servedState()).toEqual(['b', 'b', 'b']);
     // Only the git data of the other commits is retained.
-    expect(await deploymentsOf(store.root, name)).toHaveLength(1);
-    expect(await putAwayOf(store.root, name)).toHaveLength(2);
+    expect(await listReleaseDirs(store.root, name)).toHaveLength(1);
+    expect(await listArchivedReleases(store.root, name)).toHaveLength(2);
   });
 
   it('reports where the files that the release wrote into its directory are now', async () => {
-    const [ran = ''] = await deploymentsOf(store.root, name);
+    const [ran = ''] = await listReleaseDirs(store.root, name);
     await writeFile(path.join(ran, 'photo'), 'p');
     const savedPath = path.join(store.root, '.written', path.basename(ran));
-    const warnings = (await back()).flatMap(({ warning = '' }) => warning);
+    const warnings = (await rollBack()).flatMap(({ warning = '' }) => warning);
     expect(warnings.join('\n')).toContain(`are now in ${savedPath}.`);
     expect(await readdir(savedPath)).toEqual(['photo']);
   });
 
   it('rebuilds images that no longer exist', async () => {
     app.world.images.clear();
-    expect(warningsOf(await back()).join()).toContain('built again');
-    expect(await met()).toEqual(['a', 'a', 'a']);
+    expect(warningsOf(await rollBack()).join()).toContain('built again');
+    expect(await servedState()).toEqual(['a', 'a', 'a']);
   });
 
   it.each(['build@n1', 'restore@n1', 'health@n1'])('that fails at %s is undone', async (fails) => {
     const before = await releasesOf();
     app.world.fails = fails;
-    await expect(back()).rejects.toThrow('The operation was undone.');
-    expect([await met(), await read('new'), await releasesOf()]).toEqual([['b', 'b', 'b'], 'b', before]);
+    await expect(rollBack()).rejects.toThrow('The operation was undone.');
+    expect([await servedState(), await read('new'), await releasesOf()]).toEqual([
+      ['b', 'b', 'b'],
+      'b',
+      before,
+    ]);
   });
 
   it.each([
@@ -137,12 +141,12 @@ describe('a rollback', () => {
     ['end:promote@n1', 'a'],
   ])('whose coordinator dies at %s is recovered by the next one, and commit %s runs', async (dies, runs) => {
     app.life.dies = dies;
-    await back().catch(() => undefined); // a failure after the commit is only a warning
+    await rollBack().catch(() => undefined); // a failure after the commit is only a warning
     app.life.dead = false;
     const request = { app: name, kind: 'recover', requestId: 'next', wait: true } as const;
     const background = { by: 'n3', signal: call.signal, emit: () => undefined };
-    await operate(app.deps, { ...request, ...background }, async () => undefined);
-    expect([await met(), await journal()]).toEqual([[runs, runs, runs], undefined]);
+    await runOperation(app.deps, { ...request, ...background }, async () => undefined);
+    expect([await servedState(), await journal()]).toEqual([[runs, runs, runs], undefined]);
     expect((await releasesOf()).at(-1)).toMatchObject({ record: { commit: runs }, ended: null });
     const history = await kv.get(`${OPERATIONS_PREFIX}${name}`);
     expect(parseOperations('', history?.value ?? '').at(-1)).toMatchObject({

@@ -1,30 +1,30 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { limitsSchema, networkOf, type Tenant } from '../../../../src/access/people.ts';
+import { limitsSchema, type Tenant, tenantNetworkOf } from '../../../../src/access/people.ts';
 import { identify } from '../../../../src/app/identity.ts';
 import { APP_PREFIX } from '../../../../src/app/keys.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
 import { loadRecords } from '../../../../src/cluster/records.ts';
-import type { View } from '../../../../src/cluster/view.ts';
-import { makeCompose } from '../../../../src/docker/compose/compose.ts';
-import { type Container, makeEngine } from '../../../../src/docker/engine.ts';
+import type { ClusterView } from '../../../../src/cluster/view.ts';
+import { createCompose } from '../../../../src/docker/compose/compose.ts';
+import { type Container, createDockerEngine } from '../../../../src/docker/engine.ts';
 import { joinObservers } from '../../../../src/engine/operations/log.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import type { DeployRequest__Output } from '../../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
-import { makeGit } from '../../../../src/git/git.ts';
-import { deploy } from '../../../../src/handlers/apps/deploy/handler.ts';
+import { createGit } from '../../../../src/git/git.ts';
+import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { run } from '../../../../src/lib/command.ts';
+import { runCommand } from '../../../../src/lib/command.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
 import { createTenantNetworks } from '../../../../src/peer/tenants/networks.ts';
-import { createTenants } from '../../../../src/peer/tenants/tenants.ts';
-import { buildx, dockerTools, giveTools, TINY_IMAGE } from '../../../support/docker-tools.ts';
-import { beside, store, useStore } from '../../../support/one-store.ts';
+import { createNodeTenants } from '../../../../src/peer/tenants/tenants.ts';
+import { buildx, dockerTools, linkTenantPlugins, TINY_IMAGE } from '../../../support/docker-tools.ts';
+import { pathOutsideStore, store, useStore } from '../../../support/one-store.ts';
 import { fakePeers } from '../../../support/peers.ts';
-import { plainKv } from '../../../support/plain-kv.ts';
+import { fakeKv } from '../../../support/plain-kv.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { actionsWith } from '../../../support/steps.ts';
 
@@ -41,7 +41,7 @@ const { name, project } = identify(REPO, 'master');
 const { signal } = new AbortController();
 // The local Docker may be too old for tenant builds, so fake its version. strict-build.test.ts uses
 // a newer one.
-const engine = { ...makeEngine(), version: async () => ({ version: '26.1.5', api: '1.45' }) };
+const engine = { ...createDockerEngine(), version: async () => ({ version: '26.1.5', api: '1.45' }) };
 const stack = new AsyncDisposableStack();
 let dockerConfig: string;
 let builder: string;
@@ -49,9 +49,9 @@ let builder: string;
 beforeAll(async () => {
   ({ dockerConfig } = await dockerTools());
   builder = await buildx();
-  await giveTools(dockerConfig, anna.name);
-  await run('docker', ['run', '--detach', '--name', caddy, TINY_IMAGE, '/bin/sleep', '3600']);
-  stack.defer(() => engine.removeNetwork(networkOf(anna.name)));
+  await linkTenantPlugins(dockerConfig, anna.name);
+  await runCommand('docker', ['run', '--detach', '--name', caddy, TINY_IMAGE, '/bin/sleep', '3600']);
+  stack.defer(() => engine.removeNetwork(tenantNetworkOf(anna.name)));
   stack.defer(() => engine.removeContainer(caddy, { force: true }));
   stack.defer(async () => {
     for (const { id } of await engine.containers({ project }))
@@ -69,9 +69,9 @@ afterAll(() => stack.disposeAsync());
 async function openRepository(folder: string) {
   await mkdir(folder);
   const git = (...args: string[]) =>
-    run('git', ['-c', 'user.name=a', '-c', 'user.email=a@example.com', ...args], { cwd: folder });
+    runCommand('git', ['-c', 'user.name=a', '-c', 'user.email=a@example.com', ...args], { cwd: folder });
   await git('init', '-q', '-b', 'master');
-  await run('docker', ['export', '--output', path.join(folder, 'root.tar'), caddy]);
+  await runCommand('docker', ['export', '--output', path.join(folder, 'root.tar'), caddy]);
   const config = `${folder}.gitconfig`;
   await writeFile(config, `[url "file://${folder}"]\n\tinsteadOf = ${REPO}\n`);
   return {
@@ -87,14 +87,14 @@ async function openRepository(folder: string) {
 
 /** Creates one node with the real steps, Docker and git. Consul and the proxies are fakes. */
 function openNode(gitConfig: string) {
-  const kv = plainKv();
+  const kv = fakeKv();
   kv.write(`covey/users/${anna.name}`, JSON.stringify({ role: 'tenant', limits }));
   const logger = createLogger({ level: 'silent' });
   const networks = createTenantNetworks({ engine, caddy, port: 9, logger });
   const view = () => {
     const entries = [...kv.entries.values()].filter(({ key }) => key === `${APP_PREFIX}${name}`);
     const record = entries.map(({ value }) => ({ name, index: 1, record: parseRecord(name, value) }));
-    return { apps: record } as unknown as View;
+    return { apps: record } as unknown as ClusterView;
   };
   const containers = createWatched<readonly Container[]>([]);
   const done: string[] = [];
@@ -105,9 +105,9 @@ function openNode(gitConfig: string) {
     driver: 'ours',
     dockerConfig,
     caddyContainer: caddy,
-    git: makeGit({ allowFile: true, env: { GIT_CONFIG_GLOBAL: gitConfig } }),
-    compose: makeCompose({ dockerConfig, joinNetwork: networks.join, buildx: builder }),
-    tenants: createTenants({ kv, view, containers, engine, networks, logger }),
+    git: createGit({ allowFile: true, env: { GIT_CONFIG_GLOBAL: gitConfig } }),
+    compose: createCompose({ dockerConfig, joinNetwork: networks.join, buildx: builder }),
+    tenants: createNodeTenants({ kv, view, containers, engine, networks, logger }),
     registration: {
       registered: async () => [],
       register: async () => undefined,
@@ -173,7 +173,8 @@ function openNode(gitConfig: string) {
         tenant,
       } as const;
       const progress: Progress[] = [];
-      for await (const each of deploy(deps)(request, { signal, caller })) progress.push(each as Progress);
+      for await (const each of deployHandler(deps)(request, { signal, caller }))
+        progress.push(each as Progress);
       return [...done];
     },
   };
@@ -190,11 +191,11 @@ ${more}networks: {cluster_default: {external: true}, back: {}}
 `;
 
 it("a tenant's app stays within its limits when the tenant or an operator redeploys it", async () => {
-  const repository = await openRepository(beside('repository'));
-  stack.defer(() => rm(beside('repository'), { recursive: true, force: true }));
+  const repository = await openRepository(pathOutsideStore('repository'));
+  stack.defer(() => rm(pathOutsideStore('repository'), { recursive: true, force: true }));
   const node = openNode(repository.config);
   const readScriptOutput = async () =>
-    (await run('docker', ['exec', `${project}-web-1`, 'cat', '/made'])).stdout;
+    (await runCommand('docker', ['exec', `${project}-web-1`, 'cat', '/made'])).stdout;
   const expectWithinLimits = async () => {
     const containers = await engine.containers({ project });
     expect(containers.map(({ service: of, state }) => `${of} ${state}`).toSorted()).toEqual([
@@ -202,8 +203,8 @@ it("a tenant's app stays within its limits when the tenant or an operator redepl
       'worker running',
     ]);
     for (const { id, service: of, networks } of containers) {
-      expect(Object.keys(networks)).toEqual([of === 'web' ? networkOf(anna.name) : `${project}_back`]);
-      const { stdout } = await run('docker', ['inspect', '--format', '{{.HostConfig.Memory}}', id]);
+      expect(Object.keys(networks)).toEqual([of === 'web' ? tenantNetworkOf(anna.name) : `${project}_back`]);
+      const { stdout } = await runCommand('docker', ['inspect', '--format', '{{.HostConfig.Memory}}', id]);
       expect(stdout).toBe(`${2 ** 29}`);
     }
   };

@@ -2,8 +2,8 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { identify } from '../../../../src/app/identity.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
-import { backupsOf } from '../../../../src/backups/backup.ts';
-import { type Contents, createContents } from '../../../../src/backups/contents.ts';
+import { appBackupsOf } from '../../../../src/backups/backup.ts';
+import { type BackupContents, createBackupContents } from '../../../../src/backups/contents.ts';
 import { createRestic } from '../../../../src/backups/restic.ts';
 import { clusterTag, createBackupStore } from '../../../../src/backups/store.ts';
 import type { AcquireLock } from '../../../../src/consul/lock.ts';
@@ -11,19 +11,19 @@ import type { Performer } from '../../../../src/engine/runner.ts';
 import type { DeployRequest__Output } from '../../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import type { RestoreRequest__Output } from '../../../../src/generated/covey/v1/RestoreRequest.ts';
-import { deploy } from '../../../../src/handlers/apps/deploy/handler.ts';
-import { backup } from '../../../../src/handlers/backups/backup.ts';
-import { loadBackup, saveBackup } from '../../../../src/handlers/backups/here.ts';
-import { restoreFromAny } from '../../../../src/handlers/backups/restore.ts';
+import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
+import { backupHandler } from '../../../../src/handlers/backups/backup.ts';
+import { loadBackupHandler, saveBackupHandler } from '../../../../src/handlers/backups/here.ts';
+import { restoreHandler } from '../../../../src/handlers/backups/restore.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { snapshotsHere } from '../../../../src/handlers/volumes/snapshots.ts';
-import { run } from '../../../../src/lib/command.ts';
+import { nodeSnapshotsHandler } from '../../../../src/handlers/volumes/snapshots.ts';
+import { runCommand } from '../../../../src/lib/command.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { newKey, type SecretKey } from '../../../../src/secrets/cipher.ts';
+import { generateSecretKey, type SecretKey } from '../../../../src/secrets/cipher.ts';
 import { createVault } from '../../../../src/secrets/vault.ts';
 import { disk } from '../../../support/one-disk.ts';
 import { fakePeers, receivedEvents } from '../../../support/peers.ts';
-import { plainKv } from '../../../support/plain-kv.ts';
+import { fakeKv } from '../../../support/plain-kv.ts';
 import { installRestic } from '../../../support/restic.ts';
 import { type Machine, openMachine } from '../apps/moving-node.ts';
 
@@ -44,11 +44,11 @@ export const MEMORY = `/dev/shm/covey-test-${process.pid}`;
  * Deploys an app on two nodes with real volume stores, restic, handlers and steps. Consul, Docker,
  * git and the proxies are fakes.
  */
-export async function backupCluster({ memory = MEMORY } = {}) {
+export async function createBackupCluster({ memory = MEMORY } = {}) {
   await installRestic();
   const home = join(disk.path, `backups${++count}`);
   const common = join(home, 'deploy');
-  const kv = plainKv();
+  const kv = fakeKv();
   const registry = { has: async () => false, pull: async () => undefined };
   const machines = new Map<string, Machine>();
   const of = (node: string) => machines.get(node) as Machine;
@@ -56,14 +56,14 @@ export async function backupCluster({ memory = MEMORY } = {}) {
   const keys = {
     of: async (fingerprint: string) => ring.get(fingerprint) as SecretKey,
     make: async () => {
-      const key = newKey();
+      const key = generateSecretKey();
       ring.set(key.fingerprint, key);
       return key;
     },
     spread: async () => [],
   };
   const vault = createVault({ node: 'n1', kv, keys });
-  const contents = new Map<string, Contents>();
+  const contents = new Map<string, BackupContents>();
   const sent: string[] = [];
   /** `meanwhile` is called after a backup has been downloaded. */
   const world = { meanwhile: () => {} };
@@ -76,7 +76,7 @@ export async function backupCluster({ memory = MEMORY } = {}) {
     const certificates = { certificates: async () => [], keep: async () => 'kept' as const };
     const { store, engine, root: deployRoot } = machine;
     const base = { node, kv, vault, store, engine, deployRoot, memory, registry, doubt: () => null };
-    const nodeContents = createContents({ ...base, certificates, restic, backupStore: where });
+    const nodeContents = createBackupContents({ ...base, certificates, restic, backupStore: where });
     contents.set(node, {
       load: async (backupRef, options) => {
         const loaded = await nodeContents.load(backupRef, options);
@@ -120,22 +120,29 @@ export async function backupCluster({ memory = MEMORY } = {}) {
     performerFor: performer,
     peer: fakePeers({
       Snapshots: async (node: string, query: object) =>
-        snapshotsHere(of(node))(
+        nodeSnapshotsHandler(of(node))(
           { project, volumes: [], images: [], origins: false, ...query } as Parameters<
-            ReturnType<typeof snapshotsHere>
+            ReturnType<typeof nodeSnapshotsHandler>
           >[0],
           call,
         ),
       SaveBackup: (node, request, options) =>
-        receivedEvents(saveBackup(contents.get(node) as Contents)(request as never, { ...call, ...options })),
+        receivedEvents(
+          saveBackupHandler(contents.get(node) as BackupContents)(request as never, { ...call, ...options }),
+        ),
       LoadBackup: (node, request, options) =>
-        receivedEvents(loadBackup(contents.get(node) as Contents)(request as never, { ...call, ...options })),
+        receivedEvents(
+          loadBackupHandler(contents.get(node) as BackupContents)(request as never, { ...call, ...options }),
+        ),
     }),
     backups: {
       ...where,
       list: async (app: string) => {
         const { settings, repository } = await where.open(signal);
-        return backupsOf(await restic.list(repository, signal, `${app},${clusterTag(settings)}`), settings);
+        return appBackupsOf(
+          await restic.list(repository, signal, `${app},${clusterTag(settings)}`),
+          settings,
+        );
       },
     },
     deployRoot: common,
@@ -155,7 +162,7 @@ export async function backupCluster({ memory = MEMORY } = {}) {
     fromReplica: false,
   };
   const flags = { update: false, wait: true, planOnly: false, sameCommit: false };
-  await Array.fromAsync(deploy(deps)({ ...request, ...flags } as DeployRequest__Output, call));
+  await Array.fromAsync(deployHandler(deps)({ ...request, ...flags } as DeployRequest__Output, call));
   did.length = 0;
 
   const row = (node = 'n1') => join(of(node).store.volumePath(VOLUME), 'row');
@@ -193,11 +200,11 @@ export async function backupCluster({ memory = MEMORY } = {}) {
         'alice',
         signal,
       ),
-    backup: (): Promise<Progress[]> => Array.fromAsync(backup(deps)({ app: name, wait: false }, call)),
+    backup: (): Promise<Progress[]> => Array.fromAsync(backupHandler(deps)({ app: name, wait: false }, call)),
     restore: (overrides: Partial<RestoreRequest__Output> = {}): Promise<Progress[]> => {
       const selection = { volumes: [], at: '', snapshots: [], to: '', fromBackup: true, master: '' };
       const fullRequest = { app: name, ...selection, wait: false, planOnly: false, ...overrides };
-      return Array.fromAsync(restoreFromAny(deps)(fullRequest, call));
+      return Array.fromAsync(restoreHandler(deps)(fullRequest, call));
     },
     /** Removes everything that covey has of the app, as if its nodes were new. */
     lose: async () => {
@@ -207,13 +214,13 @@ export async function backupCluster({ memory = MEMORY } = {}) {
         of(node).state = '';
         await store.remove(VOLUME);
         for (const snapshot of await store.snapshots(VOLUME)) await store.removeSnapshot(snapshot.name);
-        await run('find', [of(node).root, '-mindepth', '1', '-delete']);
+        await runCommand('find', [of(node).root, '-mindepth', '1', '-delete']);
       }
     },
     /** Runs restic directly, with only the repository and its password. */
     alone: async (...args: string[]) => {
       const env = { RESTIC_REPOSITORY: url, RESTIC_PASSWORD: PASSWORD };
-      return (await run('restic', [...args, '--no-cache'], { env })).stdout;
+      return (await runCommand('restic', [...args, '--no-cache'], { env })).stdout;
     },
   };
 }

@@ -1,23 +1,23 @@
 import { readdir, readFile, rename, rm } from 'node:fs/promises';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
-import { knownBackups } from '../../../../src/backups/last.ts';
-import { run } from '../../../../src/lib/command.ts';
+import { parseBackupState } from '../../../../src/backups/last.ts';
+import { runCommand } from '../../../../src/lib/command.ts';
 import { disk, useDisk } from '../../../support/one-disk.ts';
-import { APP, backupCluster, MEMORY, VOLUME } from './backup-cluster.ts';
+import { APP, createBackupCluster, MEMORY, VOLUME } from './backup-cluster.ts';
 
 useDisk();
 afterAll(() => rm(MEMORY, { recursive: true, force: true }));
 
 const { signal } = new AbortController();
-let cluster: Awaited<ReturnType<typeof backupCluster>>;
+let cluster: Awaited<ReturnType<typeof createBackupCluster>>;
 
 beforeEach(async () => {
-  cluster = await backupCluster();
+  cluster = await createBackupCluster();
   await cluster.write('first');
   await cluster.vault.set({ app: APP, name: 'key' }, Buffer.from('secret value'), 'alice', signal);
 });
 
-const lastBackups = () => knownBackups([...cluster.kv.entries.values()]).last.get(APP);
+const lastBackups = () => parseBackupState([...cluster.kv.entries.values()]).last.get(APP);
 
 describe('a backup', () => {
   it('is uploaded by the slave, contains everything that the app needs, and leaves no files behind', async () => {
@@ -67,7 +67,7 @@ describe('a backup', () => {
   });
 
   it('fails if secrets would be written to disk', async () => {
-    const other = await backupCluster({ memory: disk.path });
+    const other = await createBackupCluster({ memory: disk.path });
     await other.set();
     await expect(other.backup()).rejects.toThrow(
       'is not an in-memory file system, so secrets would be written to disk.',
@@ -103,7 +103,7 @@ describe('an app with backup settings', () => {
     const cwd = of('n1').store.volumePath(VOLUME);
     of('n1').exec = async ([shell = '', ...args]) => {
       ran.push(args.at(-1) ?? '');
-      return (await run(shell, args, { cwd, accept: [0, 1] })).exitCode;
+      return (await runCommand(shell, args, { cwd, accept: [0, 1] })).exitCode;
     };
     await set();
   });

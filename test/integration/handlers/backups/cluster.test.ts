@@ -3,17 +3,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createClusterBackups } from '../../../../src/backups/cluster-data.ts';
-import { knownBackups } from '../../../../src/backups/last.ts';
+import { parseBackupState } from '../../../../src/backups/last.ts';
 import { createRestic } from '../../../../src/backups/restic.ts';
 import { createBackupStore } from '../../../../src/backups/store.ts';
-import { backupCluster, restoreCluster } from '../../../../src/handlers/backups/cluster.ts';
+import { backupClusterHandler, restoreClusterHandler } from '../../../../src/handlers/backups/cluster.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { run } from '../../../../src/lib/command.ts';
+import { runCommand } from '../../../../src/lib/command.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { newKey } from '../../../../src/secrets/cipher.ts';
+import { generateSecretKey } from '../../../../src/secrets/cipher.ts';
 import { createVault } from '../../../../src/secrets/vault.ts';
-import { plainKv } from '../../../support/plain-kv.ts';
+import { fakeKv } from '../../../support/plain-kv.ts';
 import { installRestic } from '../../../support/restic.ts';
 import { MEMORY } from './backup-cluster.ts';
 
@@ -36,8 +36,8 @@ afterAll(async () => {
 
 /** Creates a cluster with its own Consul and secrets key, and the real restic. */
 async function cluster(url: string, more: object = {}) {
-  const kv = plainKv();
-  const key = newKey();
+  const kv = fakeKv();
+  const key = generateSecretKey();
   const of = async (fingerprint: string) => {
     if (fingerprint === key.fingerprint) return key;
     throw new CoveyError('unavailable', 'no node has that key');
@@ -47,7 +47,15 @@ async function cluster(url: string, more: object = {}) {
   const where = createBackupStore({ node: 'n1', kv, vault, restic, workDir });
   const clock = { doubt: null as string | null };
   const doubt = () => clock.doubt;
-  const own = createClusterBackups({ node: 'n1', kv, vault, restic, backupStore: where, memory: MEMORY, doubt });
+  const own = createClusterBackups({
+    node: 'n1',
+    kv,
+    vault,
+    restic,
+    backupStore: where,
+    memory: MEMORY,
+    doubt,
+  });
   const backups = { ...where, own };
   const change = {
     password: PASSWORD,
@@ -66,9 +74,9 @@ async function cluster(url: string, more: object = {}) {
     vault,
     own,
     clock,
-    backup: () => backupCluster(deps)({}, call),
+    backup: () => backupClusterHandler(deps)({}, call),
     restore: async (overrides: Partial<typeof defaults> = {}) =>
-      restoreCluster(deps)({ ...defaults, ...overrides }, call),
+      restoreClusterHandler(deps)({ ...defaults, ...overrides }, call),
     value: async (at: typeof KEY) => {
       const stored = await vault.find(at, signal);
       return stored && (await vault.open(at, stored, signal)).toString();
@@ -122,7 +130,7 @@ describe("a backup of Consul's data", () => {
     expect(JSON.parse(entries.get('covey/follow/shop_master.ddb14')?.value ?? '')).not.toHaveProperty(
       'webhook',
     );
-    expect(knownBackups([...entries.values()]).every).toBe(86_400_000);
+    expect(parseBackupState([...entries.values()]).every).toBe(86_400_000);
     expect(await readdir(`${MEMORY}/covey-backups`)).not.toContain('covey');
   });
 
@@ -179,12 +187,14 @@ describe("a backup of Consul's data", () => {
 
   it('has a tag that no app can have, and its digest is recorded', async () => {
     await old.backup();
-    const recorded = knownBackups([...old.kv.entries.values()]).last.get('covey')?.good;
+    const recorded = parseBackupState([...old.kv.entries.values()]).last.get('covey')?.good;
     expect(recorded).toMatchObject({ node: 'n1', digest: await old.own.digest(signal) });
     old.kv.write('covey/users/bob', anna);
     expect(await old.own.digest(signal)).not.toBe(recorded?.digest);
     const env = { RESTIC_REPOSITORY: url, RESTIC_PASSWORD: PASSWORD };
-    const { stdout } = await run('restic', ['snapshots', '--json', '--no-cache', '--no-lock'], { env });
+    const { stdout } = await runCommand('restic', ['snapshots', '--json', '--no-cache', '--no-lock'], {
+      env,
+    });
     const tags = (JSON.parse(stdout) as { tags: string[] }[]).map((each) => each.tags.join());
     // restic stores times to the second, so backups within one second may be listed in any order.
     expect(tags.toSorted()).toEqual([

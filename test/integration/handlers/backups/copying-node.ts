@@ -1,17 +1,17 @@
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
-import { COPY } from '../../../../src/docker/compose/copy.ts';
-import { readSealed } from '../../../../src/docker/compose/release-files.ts';
+import { COPY_PROJECT } from '../../../../src/docker/compose/copy.ts';
+import { readPinnedModel } from '../../../../src/docker/compose/release-files.ts';
 import type { Container, Engine } from '../../../../src/docker/engine.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { createProofs } from '../../../../src/peer/proofs/proofs.ts';
+import { createBackupVerifier } from '../../../../src/peer/proofs/proofs.ts';
 import { createSecretFiles } from '../../../../src/peer/secrets/files.ts';
 import { listen } from '../../backups/stores.ts';
 import type { Machine } from '../apps/moving-node.ts';
-import type { backupCluster } from './backup-cluster.ts';
+import type { createBackupCluster } from './backup-cluster.ts';
 
-type Cluster = Awaited<ReturnType<typeof backupCluster>>;
+type Cluster = Awaited<ReturnType<typeof createBackupCluster>>;
 
 interface Sealed {
   volumes: { data: { driver_opts: { device: string } } };
@@ -38,7 +38,11 @@ async function switchableServer() {
  * Sets up backup verification on a node with a fake Docker. A started copy is a server on `port`
  * whose page title is the row in the copy's volume.
  */
-export async function copyingNode(node: string, { store, root }: Machine, { where, restic, vault }: Cluster) {
+export async function verifyingNode(
+  node: string,
+  { store, root }: Machine,
+  { where, restic, vault }: Cluster,
+) {
   const [copy, live] = [await switchableServer(), await switchableServer()];
   const { port } = copy;
   const logger = createLogger({ level: 'silent' });
@@ -66,21 +70,26 @@ export async function copyingNode(node: string, { store, root }: Machine, { wher
     logs: async () => docker.fault,
   } as unknown as Engine;
   const up = async (folder: string) => {
-    const read = (await readSealed(folder)) as Sealed;
+    const read = (await readPinnedModel(folder)) as Sealed;
     const { device } = read.volumes.data.driver_opts;
-    docker.secret = await readFile(`${secrets.folder}/${COPY}/0-0-444/key`, 'utf8');
+    docker.secret = await readFile(`${secrets.folder}/${COPY_PROJECT}/0-0-444/key`, 'utf8');
     if (docker.fault === '')
       copy.text = async () => `<title>${await readFile(join(device, 'row'), 'utf8')}</title>`;
     const status = docker.fault === '' ? { state: 'running', exitCode: 0 } : { state: 'exited', exitCode: 1 };
     const base = {
       id: 'c',
-      name: `${COPY}-web-1`,
-      project: COPY,
+      name: `${COPY_PROJECT}-web-1`,
+      project: COPY_PROJECT,
       service: 'web',
       number: 1,
       health: 'none',
     };
-    const rest = { networks: { [COPY]: '127.0.0.1' }, mounts: [], restarts: 0, startedAt: new Date() };
+    const rest = {
+      networks: { [COPY_PROJECT]: '127.0.0.1' },
+      mounts: [],
+      restarts: 0,
+      startedAt: new Date(),
+    };
     docker.containers = [{ ...base, ...status, ...rest, oneOff: false } as unknown as Container];
     docker.meanwhile();
   };
@@ -94,7 +103,7 @@ export async function copyingNode(node: string, { store, root }: Machine, { wher
     logger,
     hasContainers: async () => false,
   });
-  const proofs = createProofs({
+  const proofs = createBackupVerifier({
     node,
     deployRoot: root,
     engine,
@@ -103,7 +112,7 @@ export async function copyingNode(node: string, { store, root }: Machine, { wher
     backupStore: where,
     secrets,
     logger,
-    compose: { up } as unknown as Parameters<typeof createProofs>[0]['compose'],
+    compose: { up } as unknown as Parameters<typeof createBackupVerifier>[0]['compose'],
     regainImage: async () => false,
     health: { timeout: 10_000, steady: 0 },
     edge: { address: '127.0.0.1', http: live.port, https: live.port },

@@ -1,41 +1,41 @@
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { deployFolder } from '../../../../src/app/record.ts';
-import { knownBackups } from '../../../../src/backups/last.ts';
-import { noteProof } from '../../../../src/backups/proofs.ts';
-import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
+import { deployDirectory } from '../../../../src/app/record.ts';
+import { parseBackupState } from '../../../../src/backups/last.ts';
+import { recordVerificationOutcome } from '../../../../src/backups/proofs.ts';
+import { PINNED_FILE } from '../../../../src/docker/compose/sealed.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
-import { tryBackup } from '../../../../src/handlers/backups/here.ts';
-import { proveBackup } from '../../../../src/handlers/backups/prove.ts';
+import { tryBackupHandler } from '../../../../src/handlers/backups/here.ts';
+import { proveBackupHandler } from '../../../../src/handlers/backups/prove.ts';
 import { createSubvolume } from '../../../../src/volumes/btrfs.ts';
 import { useDisk } from '../../../support/one-disk.ts';
 import { fakePeers, receivedEvents } from '../../../support/peers.ts';
-import { APP, backupCluster, VOLUME } from './backup-cluster.ts';
-import { copyingNode } from './copying-node.ts';
+import { APP, createBackupCluster, VOLUME } from './backup-cluster.ts';
+import { verifyingNode } from './copying-node.ts';
 
 useDisk();
 
 const { signal } = new AbortController();
 const call = { signal, caller: { name: 'alice', role: 'operator' } } as const;
-let cluster: Awaited<ReturnType<typeof backupCluster>>;
-let node: Awaited<ReturnType<typeof copyingNode>>;
+let cluster: Awaited<ReturnType<typeof createBackupCluster>>;
+let node: Awaited<ReturnType<typeof verifyingNode>>;
 /** The nodes on which a test restore was requested. */
 let triedNodes: string[];
 
 beforeEach(async () => {
-  cluster = await backupCluster();
+  cluster = await createBackupCluster();
   const { of, kv, vault, deps } = cluster;
   await cluster.write('first');
   await vault.set({ app: APP, name: 'key' }, Buffer.from('secret value'), 'alice', signal);
-  node = await copyingNode('n2', of('n2'), cluster);
+  node = await verifyingNode('n2', of('n2'), cluster);
   triedNodes = [];
   deps.peer = fakePeers(
     {
       TryBackup: (name, { app = '', id = '' }, options) => {
         triedNodes.push(name);
         return receivedEvents(
-          tryBackup(node.verify)({ app, id }, { ...options, caller: { name: 'n1', role: 'peer' } }),
+          tryBackupHandler(node.verify)({ app, id }, { ...options, caller: { name: 'n1', role: 'peer' } }),
         );
       },
     },
@@ -49,7 +49,7 @@ beforeEach(async () => {
     urls: 'http://shop.lab',
   };
   kv.write(`app/${APP}`, JSON.stringify(record));
-  const folder = deployFolder(of('n2').root, APP, record as Parameters<typeof deployFolder>[2]);
+  const folder = deployDirectory(of('n2').root, APP, record as Parameters<typeof deployDirectory>[2]);
   const file = `${node.folder}/${VOLUME.replace(/_data$/, '')}/0-0-444/key`;
   const secret = { path: file, name: 'key', uid: 0, gid: 0, mode: 0o444, optional: false };
   const sealed = {
@@ -58,15 +58,15 @@ beforeEach(async () => {
     'x-covey-secrets': { files: [secret], secrets: {}, services: {} },
   };
   await mkdir(folder, { recursive: true });
-  await writeFile(join(folder, SEALED_FILE), JSON.stringify(sealed));
+  await writeFile(join(folder, PINNED_FILE), JSON.stringify(sealed));
   await writeFile(join(folder, 'compose.yaml'), 'services: {}');
   await cluster.set({ keep: '1m:2m' });
 });
 afterEach(() => rm(node.folder, { recursive: true, force: true }));
 
 const verify = (): Promise<Progress[]> =>
-  Array.fromAsync(proveBackup(cluster.deps)({ app: APP, wait: false }, call));
-const verificationState = () => knownBackups([...cluster.kv.entries.values()]).proofs.get(APP);
+  Array.fromAsync(proveBackupHandler(cluster.deps)({ app: APP, wait: false }, call));
+const verificationState = () => parseBackupState([...cluster.kv.entries.values()]).proofs.get(APP);
 
 /** Asserts that the copy has left no container, volume or secret file. */
 async function expectNothingLeft() {
@@ -109,7 +109,10 @@ describe('a backup verification', () => {
     await cluster.backup();
     const stop = new AbortController();
     node.docker.meanwhile = () => stop.abort();
-    const stream = proveBackup(cluster.deps)({ app: APP, wait: false }, { ...call, signal: stop.signal });
+    const stream = proveBackupHandler(cluster.deps)(
+      { app: APP, wait: false },
+      { ...call, signal: stop.signal },
+    );
     await expect(Array.fromAsync(stream)).rejects.toThrow();
     expect(verificationState()).toBeUndefined();
     await expectNothingLeft();
@@ -140,7 +143,7 @@ describe('a backup verification', () => {
     await cluster.backup();
     await expect(verify()).rejects.toThrow(`The backup of ${APP} does not contain the secret key.`);
     const record = cluster.record();
-    if (record) await rm(deployFolder(cluster.of('n2').root, APP, record), { recursive: true });
+    if (record) await rm(deployDirectory(cluster.of('n2').root, APP, record), { recursive: true });
     await cluster.backup();
     await expect(verify()).rejects.toThrow(
       `The backup of ${APP} does not contain a release that can be started.`,
@@ -165,7 +168,7 @@ it('the last verified backup never expires', async () => {
     await cluster.alone('backup', '/etc/hostname', ...old);
   }
   const verified = { node: 'n2', took: 1, found: '', warnings: [], at: Date.parse('2019-01-01T00:00:00Z') };
-  await noteProof(cluster.kv, APP, verified);
+  await recordVerificationOutcome(cluster.kv, APP, verified);
   await cluster.backup();
   const remaining = JSON.parse(await cluster.alone('snapshots', '--json', '--tag', APP));
   const hosts = remaining.map(({ hostname }: { hostname: string }) => hostname);

@@ -3,7 +3,7 @@ import { afterAll, expect, it } from 'vitest';
 import { RELEASES_PREFIX } from '../../../../src/app/keys.ts';
 import { useDisk } from '../../../support/one-disk.ts';
 import { fakePeers } from '../../../support/peers.ts';
-import { APP, backupCluster, MEMORY } from './backup-cluster.ts';
+import { APP, createBackupCluster, MEMORY } from './backup-cluster.ts';
 
 useDisk();
 afterAll(() => rm(MEMORY, { recursive: true, force: true }));
@@ -12,7 +12,7 @@ it.each([
   ['stored in the backup', { architecture: 's390x' }, 's390x'],
   ['of the former master if the backup has none', {}, 'arm64'],
 ])('a restore compares images with the architecture %s', async (_name, stored, expected) => {
-  const { kv, deps, of, record, set, backup, lose, restore } = await backupCluster();
+  const { kv, deps, of, record, set, backup, lose, restore } = await createBackupCluster();
   const images = { node: 'n1', ids: { 'shop-web': 'sha256:a' }, ...stored };
   kv.write(
     `${RELEASES_PREFIX}${APP}`,

@@ -2,33 +2,33 @@ import { randomBytes } from 'node:crypto';
 import { glob, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeEach, expect, it } from 'vitest';
-import { knownBackups } from '../../../../src/backups/last.ts';
-import { createRetention } from '../../../../src/backups/retention.ts';
+import { parseBackupState } from '../../../../src/backups/last.ts';
+import { createBackupRetention } from '../../../../src/backups/retention.ts';
 import { createUpkeep } from '../../../../src/backups/upkeep.ts';
 import type { UpkeepTask } from '../../../../src/backups/upkeep-state.ts';
 import { backupProblems } from '../../../../src/handlers/backups/problems.ts';
-import { run } from '../../../../src/lib/command.ts';
+import { runCommand } from '../../../../src/lib/command.ts';
 import { useDisk } from '../../../support/one-disk.ts';
 import { fillUp, mountSmallDisk, signal } from '../../backups/stores.ts';
-import { APP, backupCluster, MEMORY } from './backup-cluster.ts';
+import { APP, createBackupCluster, MEMORY } from './backup-cluster.ts';
 
 useDisk();
 afterAll(() => rm(MEMORY, { recursive: true, force: true }));
 
-let cluster: Awaited<ReturnType<typeof backupCluster>>;
+let cluster: Awaited<ReturnType<typeof createBackupCluster>>;
 
 beforeEach(async () => {
-  cluster = await backupCluster();
+  cluster = await createBackupCluster();
   await mountSmallDisk(cluster.url, '8M');
   await cluster.write('first');
   await cluster.set({ keep: 'off' });
 });
 
-const backupState = () => knownBackups([...cluster.kv.entries.values()]);
+const backupState = () => parseBackupState([...cluster.kv.entries.values()]);
 
 function upkeep(task: UpkeepTask): Promise<boolean> {
   const { kv, restic, where, deps } = cluster;
-  const retention = createRetention({ kv, restic, backupStore: where, doubt: () => null });
+  const retention = createBackupRetention({ kv, restic, backupStore: where, doubt: () => null });
   return createUpkeep({ node: 'n1', kv, restic, backupStore: where, retention })(task, deps.acquire, signal);
 }
 
@@ -36,7 +36,7 @@ function upkeep(task: UpkeepTask): Promise<boolean> {
 async function addOldBackup(app: string, year: number, megabytes = 0): Promise<void> {
   const { cluster: id } = (await cluster.where.open(signal)).settings;
   const args = ['backup', '--stdin', '--no-cache', '--time', `${year}-01-01 00:00:00`];
-  await run('restic', [...args, '--tag', `${app},cluster:${id}`], {
+  await runCommand('restic', [...args, '--tag', `${app},cluster:${id}`], {
     env: { RESTIC_REPOSITORY: cluster.url, RESTIC_PASSWORD: 'correct horse battery' },
     input: randomBytes(megabytes * 1_000_000 + 1),
   });
@@ -69,12 +69,12 @@ it('applies a changed retention at once, and keeps the backups of apps that are 
 it('reports a missing pack as a problem, and clears it when the repository is intact again', async () => {
   await cluster.backup();
   const [pack = ''] = await Array.fromAsync(glob('data/*/*', { cwd: cluster.url }));
-  await run('mv', [join(cluster.url, pack), join(cluster.url, 'aside')]);
+  await runCommand('mv', [join(cluster.url, pack), join(cluster.url, 'aside')]);
   await expect(upkeep('check')).rejects.toMatchObject({ code: 'failed' });
   expect(backupProblems(backupState(), [], Date.now())).toMatchObject([
     { reason: 'backup-check-failed', message: expect.stringMatching(/pack \w+: does not exist/) },
   ]);
-  await run('mv', [join(cluster.url, 'aside'), join(cluster.url, pack)]);
+  await runCommand('mv', [join(cluster.url, 'aside'), join(cluster.url, pack)]);
   expect(await upkeep('check')).toBe(false);
   await cluster.set({ url: '', every: '1d' });
   expect(await upkeep('check')).toBe(true);
@@ -85,7 +85,7 @@ it('adopts a read-only store and restores a lost app from it', async () => {
   await cluster.backup();
   await cluster.lose();
   cluster.kv.entries.delete('covey/backup-store');
-  await run('mount', ['-o', 'remount,ro', cluster.url]);
+  await runCommand('mount', ['-o', 'remount,ro', cluster.url]);
   const { warnings } = await cluster.set({ adopt: true });
   expect(warnings).toEqual([expect.stringContaining('Backups can be restored, but a test write failed: ')]);
   await cluster.restore({ master: 'n1' });

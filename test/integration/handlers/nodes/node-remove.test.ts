@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createKv } from '../../../../src/consul/kv.ts';
-import { createMembers, type Member } from '../../../../src/consul/members.ts';
+import { createConsulMembers, type Member } from '../../../../src/consul/members.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { forgetHere, removeNode } from '../../../../src/handlers/nodes/leave.ts';
+import { forgetHandler, removeNodeHandler } from '../../../../src/handlers/nodes/leave.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { createChannels } from '../../../../src/rpc/channels.ts';
+import { createPeerChannels } from '../../../../src/rpc/channels.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
 import { createPeerClients } from '../../../../src/rpc/peer-client.ts';
 import { startConsul, type TestConsul, until } from '../../../support/consul.ts';
@@ -19,7 +19,7 @@ const call: CallContext = {
 const servers = new Map<string, TestConsul>();
 /** The port of each node's peer. */
 const ports = new Map<string, number>();
-const channels = createChannels({ tls: undefined });
+const channels = createPeerChannels({ tls: undefined });
 const cleanup = createCleanup();
 beforeAll(async () => {
   for (const node of NAMES) {
@@ -28,7 +28,7 @@ beforeAll(async () => {
   }
   for (const node of NAMES) {
     await until(async () => (await listAt(node)).length === 4, 30_000);
-    const served = await startServer(undefined, { Peer: { Forget: forgetHere(removalDeps(node)) } });
+    const served = await startServer(undefined, { Peer: { Forget: forgetHandler(removalDeps(node)) } });
     cleanup.add(() => served.stop(0));
     ports.set(node, served.port);
   }
@@ -40,12 +40,12 @@ afterAll(async () => {
 });
 
 const consulOf = (node: string) => servers.get(node) as TestConsul;
-const listAt = (node: string): Promise<Member[]> => createMembers(consulOf(node).client).list();
+const listAt = (node: string): Promise<Member[]> => createConsulMembers(consulOf(node).client).list();
 const stateAt = async (node: string) => (await listAt(node)).find(({ name }) => name === 'node4')?.state;
 
 /** Returns the dependencies with which a node's peer removes another node. */
 function removalDeps(node: string) {
-  const members = createMembers(consulOf(node).client);
+  const members = createConsulMembers(consulOf(node).client);
   return {
     members: () => members.list(),
     membership: { remove: members.forceLeave } as Deps['membership'],
@@ -53,7 +53,7 @@ function removalDeps(node: string) {
 }
 
 const removeAt = (node: string) =>
-  removeNode({
+  removeNodeHandler({
     ...removalDeps(node),
     node,
     kv: createKv(consulOf(node).client),
@@ -64,7 +64,7 @@ const removeAt = (node: string) =>
   } as unknown as Deps)({ node: 'node4' }, call);
 
 it('removes a departed node from every member list, even if the agents have synchronized since it left', async () => {
-  await createMembers(consulOf('node4').client).leave();
+  await createConsulMembers(consulOf('node4').client).leave();
   for (const node of ['node1', 'node2', 'node3'])
     await until(async () => (await stateAt(node)) === 'left', 30_000);
   // Synchronizes the member lists of node2 and node3, as Consul does every 30 s. Both then ignore

@@ -3,15 +3,25 @@ import { APP_PREFIX } from '../../../../src/app/keys.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
 import type { Kv } from '../../../../src/consul/kv.ts';
 import { createLocks } from '../../../../src/consul/lock.ts';
-import { type Operation, operate } from '../../../../src/engine/operations/operation.ts';
+import { type AppOperation, runOperation } from '../../../../src/engine/operations/operation.ts';
 import type { OperationRequest } from '../../../../src/engine/operations/request.ts';
 import type { Plan, Step } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { consul, kv } from '../../../support/one-consul.ts';
-import { mortal } from '../mortal.ts';
-import { APP, given, history, KEY, logger, moved, record, signal, useHistory } from './one-history.ts';
+import { mortalCoordinator } from '../mortal.ts';
+import {
+  APP,
+  KEY,
+  logger,
+  moved,
+  readHistory,
+  record,
+  signal,
+  storeAppOnN1,
+  useHistory,
+} from './one-history.ts';
 
 useHistory();
 
@@ -33,7 +43,7 @@ const plan: Plan = {
  */
 function cluster() {
   const world = { fails: () => {}, away: false, unwritable: false };
-  const coordinator = mortal(kv);
+  const coordinator = mortalCoordinator(kv);
   const performer: Performer = {
     run: async () => world.fails(),
     undo: async () => {
@@ -61,10 +71,10 @@ function cluster() {
     }) as unknown as Deps;
   const run = (
     overrides: Partial<OperationRequest>,
-    body: (operation: Operation) => Promise<void>,
+    body: (operation: AppOperation) => Promise<void>,
     node = 'n3',
   ) =>
-    operate(
+    runOperation(
       depsOf(node),
       {
         app: APP,
@@ -78,7 +88,7 @@ function cluster() {
       body,
     );
   /** Moves the app from its current master to n2. */
-  const move = async (operation: Operation) => {
+  const move = async (operation: AppOperation) => {
     const found = await kv.get(`${APP_PREFIX}${APP}`);
     const existing = found && {
       name: APP,
@@ -99,10 +109,10 @@ const common = { operation: 'deploy', id: 'r', by: 'alice', coordinator: 'n3' };
 
 describe('the history entry of an operation', () => {
   it('has the user, the kind, the times and the old and new nodes after a success', async () => {
-    await given();
+    await storeAppOnN1();
     const before = Date.now();
     await cluster().deploy();
-    const [entry, ...others] = await history();
+    const [entry, ...others] = await readHistory();
     const generation = (await kv.get(`${APP_PREFIX}${APP}`))?.modifyIndex;
     expect(entry).toEqual({
       ...common,
@@ -120,7 +130,7 @@ describe('the history entry of an operation', () => {
 
   it('has no previous nodes for a new app, and marks a failover as such', async () => {
     await cluster().deploy({ isTakeover: true });
-    const [entry] = await history();
+    const [entry] = await readHistory();
     expect(entry).toMatchObject({ to: moved.to, takeover: true });
     expect(entry).not.toHaveProperty('from');
   });
@@ -128,7 +138,7 @@ describe('the history entry of an operation', () => {
   it('has the error if the operation fails before it has a plan', async () => {
     const refused = () => Promise.reject(new CoveyError('conflict', 'The address is taken.'));
     await expect(cluster().deploy({}, refused)).rejects.toThrow('The address is taken.');
-    expect(await history()).toMatchObject([
+    expect(await readHistory()).toMatchObject([
       {
         ...common,
         outcome: 'failed',
@@ -139,7 +149,7 @@ describe('the history entry of an operation', () => {
   });
 
   it('is "failed" after a failure and "cancelled" after a cancellation', async () => {
-    await given();
+    await storeAppOnN1();
     const { world, deploy } = cluster();
     world.fails = () => {
       throw new CoveyError('failed', 'web exited with 3');
@@ -148,41 +158,41 @@ describe('the history entry of an operation', () => {
     const controller = new AbortController();
     world.fails = () => controller.abort(new CoveyError('cancelled', 'The caller is gone'));
     await expect(deploy({ requestId: 's', signal: controller.signal })).rejects.toThrow('is gone');
-    expect(await history()).toMatchObject([
+    expect(await readHistory()).toMatchObject([
       { ...common, ...moved, outcome: 'failed', pending: false, error: { code: 'failed' } },
       { ...common, ...moved, id: 's', outcome: 'cancelled', pending: false },
     ]);
   });
 
   it('is pending after an incomplete undo, until another node completes the undo', async () => {
-    await given();
+    await storeAppOnN1();
     const { world, deploy, recover } = cluster();
     world.away = true;
     world.fails = () => {
       throw new CoveyError('failed', 'web exited with 3');
     };
     await expect(deploy()).rejects.toThrow('The undo is incomplete and will be retried.');
-    expect(await history()).toMatchObject([{ ...common, outcome: 'failed', pending: true }]);
+    expect(await readHistory()).toMatchObject([{ ...common, outcome: 'failed', pending: true }]);
     world.away = false;
     await recover();
     const error = { code: 'failed', message: expect.stringContaining('web exited with 3') };
-    expect(await history()).toMatchObject([
+    expect(await readHistory()).toMatchObject([
       { ...common, ...moved, outcome: 'failed', pending: false, endedBy: 'n4', error },
     ]);
   });
 
   it('is written with the original user by the recovering node if the coordinator dies', async () => {
-    await given();
+    await storeAppOnN1();
     const { world, life, deploy, recover } = cluster();
     world.fails = () => {
       life.dead = true;
     };
     await expect(deploy()).rejects.toThrow('dead');
-    expect(await history()).toEqual([]);
+    expect(await readHistory()).toEqual([]);
     life.dead = false;
     await recover();
     const message = 'The coordinator n3 was lost before the operation finished.';
-    expect(await history()).toMatchObject([
+    expect(await readHistory()).toMatchObject([
       { ...common, ...moved, outcome: 'failed', endedBy: 'n4', error: { code: 'unavailable', message } },
     ]);
   });
@@ -197,7 +207,7 @@ describe('the history entry of an operation', () => {
   });
 
   it('does not fail the operation if the history cannot be read or written', async () => {
-    await given();
+    await storeAppOnN1();
     const { world, deploy } = cluster();
     world.unwritable = true;
     await deploy();
@@ -205,7 +215,7 @@ describe('the history entry of an operation', () => {
     world.unwritable = false;
     await kv.put(KEY, '{');
     await deploy({ requestId: 's' });
-    expect(await history()).toMatchObject([{ id: 's', outcome: 'done' }]);
+    expect(await readHistory()).toMatchObject([{ id: 's', outcome: 'done' }]);
     expect(await createLocks(consul.client).holder(`lock/app/${APP}`)).toBeUndefined();
   });
 });

@@ -2,22 +2,33 @@ import { describe, expect, it } from 'vitest';
 import { type PastOperation, withOperation } from '../../../../src/app/history.ts';
 import { APP_PREFIX, OPERATIONS_PREFIX } from '../../../../src/app/keys.ts';
 import { createLocks } from '../../../../src/consul/lock.ts';
-import { forgetOldHistories, noteOperation } from '../../../../src/engine/operations/log.ts';
-import { maintenance } from '../../../../src/handlers/apps/maintenance.ts';
+import { removeOldHistories, updateHistory } from '../../../../src/engine/operations/log.ts';
+import { maintenanceHandler } from '../../../../src/handlers/apps/maintenance.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { history as createHistoryHandler } from '../../../../src/handlers/status/history.ts';
+import { historyHandler } from '../../../../src/handlers/status/history.ts';
 import { consul, kv } from '../../../support/one-consul.ts';
-import { APP, ended, given, history, logger, moved, signal, useHistory } from './one-history.ts';
+import {
+  APP,
+  finishedDeploy,
+  logger,
+  moved,
+  readHistory,
+  signal,
+  storeAppOnN1,
+  useHistory,
+} from './one-history.ts';
 
 useHistory();
 
 describe('the stored history', () => {
   const note = (id: string, overrides: object = {}) =>
-    noteOperation({ kv, logger, app: APP, ...overrides }, (before) => withOperation(before, ended(id)));
+    updateHistory({ kv, logger, app: APP, ...overrides }, (before) =>
+      withOperation(before, finishedDeploy(id)),
+    );
 
   it('loses no entry if several are written concurrently', async () => {
     expect(await Promise.all(['a', 'b', 'c'].map((id) => note(id)))).toContain(true);
-    expect((await history()).map(({ id }) => id).sort()).toEqual([...'abc']);
+    expect((await readHistory()).map(({ id }) => id).sort()).toEqual([...'abc']);
   });
 
   it('is not written by a coordinator that has lost the lock', async () => {
@@ -30,15 +41,15 @@ describe('the stored history', () => {
     await kv.remove(`lock/app/${APP}`);
     await note('b', { guard: lock.guard });
     await lock.release();
-    expect((await history()).map(({ id }) => id)).toEqual(['a']);
+    expect((await readHistory()).map(({ id }) => id)).toEqual(['a']);
   });
 
   it('is retained for existing apps and for the 50 most recent destroyed apps', async () => {
     await kv.put(`${APP_PREFIX}old`, '{}');
     for (const app of ['old', ...Array.from({ length: 52 }, (_, index) => `gone${index}`)])
-      await noteOperation({ kv, logger, app }, () => [ended(app)]);
+      await updateHistory({ kv, logger, app }, () => [finishedDeploy(app)]);
     expect(await note('a')).toBe(true);
-    await forgetOldHistories({ kv, logger });
+    await removeOldHistories({ kv, logger });
     const remaining = (await kv.list(OPERATIONS_PREFIX)).map(({ key }) =>
       key.slice(OPERATIONS_PREFIX.length),
     );
@@ -49,11 +60,11 @@ describe('the stored history', () => {
   });
 
   it('records turning maintenance on and off, but not a call that changes nothing', async () => {
-    await given();
-    const set = maintenance({ kv, logger, node: 'n1' } as unknown as Deps);
+    await storeAppOnN1();
+    const set = maintenanceHandler({ kv, logger, node: 'n1' } as unknown as Deps);
     const call = { signal, caller: { name: 'bob', role: 'operator' } } as const;
     for (const on of [false, true, true, false]) await set({ app: APP, on }, call);
-    expect(await history()).toMatchObject([
+    expect(await readHistory()).toMatchObject([
       { operation: 'maintenance on', by: 'bob', coordinator: 'n1', outcome: 'done' },
       { operation: 'maintenance off', by: 'bob', coordinator: 'n1', outcome: 'done' },
     ]);
@@ -61,14 +72,18 @@ describe('the stored history', () => {
 });
 describe('the History call', () => {
   const callHistory = (app: string, limit = 0) =>
-    createHistoryHandler({ kv })({ app, limit }, { signal, caller: { name: 'bob', role: 'operator' } });
+    historyHandler({ kv })({ app, limit }, { signal, caller: { name: 'bob', role: 'operator' } });
   const store = (app: string, ...operations: PastOperation[]) =>
-    noteOperation({ kv, logger, app }, () => operations);
+    updateHistory({ kv, logger, app }, () => operations);
 
   it("returns one app's operations or the newest of all apps, and reports an unreadable history", async () => {
     const error = { code: 'failed', message: 'no' };
-    await store(APP, ended('a', 1, { ...moved, generation: 7 }), ended('c', 3, { outcome: 'failed', error }));
-    await store('gone', ended('b', 2));
+    await store(
+      APP,
+      finishedDeploy('a', 1, { ...moved, generation: 7 }),
+      finishedDeploy('c', 3, { outcome: 'failed', error }),
+    );
+    await store('gone', finishedDeploy('b', 2));
     await kv.put(`${OPERATIONS_PREFIX}bad`, '{');
     const one = await callHistory(APP);
     expect(one.operations).toMatchObject([
@@ -95,7 +110,7 @@ describe('the History call', () => {
   });
 
   it('returns nothing for an app without operations, and rejects an unknown app or an invalid limit', async () => {
-    await given();
+    await storeAppOnN1();
     expect(await callHistory(APP)).toEqual({ operations: [], problems: [], details: [] });
     await expect(callHistory('nope')).rejects.toMatchObject({
       code: 'not-found',

@@ -15,7 +15,7 @@ export const KEY = `${OPERATIONS_PREFIX}${APP}`;
 export const logger = createLogger({ level: 'silent' });
 export const signal = new AbortController().signal;
 
-export const history = async (app = APP): Promise<PastOperation[]> => {
+export const readHistory = async (app = APP): Promise<PastOperation[]> => {
   const found = await kv.get(`${OPERATIONS_PREFIX}${app}`, { consistent: true });
   return found ? parseOperations(found.key, found.value) : [];
 };
@@ -25,7 +25,7 @@ export const record = (master: string, slave: string | null) =>
   parseRecord(APP, JSON.stringify({ repo_url: 'r', branch: 'm', master, slave, commit: `c-${master}` }));
 
 /** Stores a record that places the app on n1. */
-export const given = () => kv.put(`${APP_PREFIX}${APP}`, JSON.stringify({ ...record('n1', null) }));
+export const storeAppOnN1 = () => kv.put(`${APP_PREFIX}${APP}`, JSON.stringify({ ...record('n1', null) }));
 /** The history fields of the app's move to n2. */
 export const moved = {
   from: { master: 'n1', slave: null },
@@ -34,7 +34,11 @@ export const moved = {
 };
 
 /** Returns the history entry of a successful deploy. */
-export const ended = (id: string, at = 2, overrides: Partial<PastOperation> = {}): PastOperation => ({
+export const finishedDeploy = (
+  id: string,
+  at = 2,
+  overrides: Partial<PastOperation> = {},
+): PastOperation => ({
   id,
   operation: 'deploy',
   by: 'alice',

@@ -4,15 +4,19 @@ import { beforeEach } from 'vitest';
 import { JOURNAL_PREFIX } from '../../../../src/app/keys.ts';
 import { createLocks } from '../../../../src/consul/lock.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
-import { operate } from '../../../../src/engine/operations/operation.ts';
+import { runOperation } from '../../../../src/engine/operations/operation.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import type { CloneRequest__Output } from '../../../../src/generated/covey/v1/CloneRequest.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import type { RestoreRequest__Output } from '../../../../src/generated/covey/v1/RestoreRequest.ts';
 import type { SnapshotRequest__Output } from '../../../../src/generated/covey/v1/SnapshotRequest.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { clone, restore, snapshot } from '../../../../src/handlers/volumes/restore.ts';
-import { snapshotsHere } from '../../../../src/handlers/volumes/snapshots.ts';
+import {
+  cloneHandler,
+  restoreSnapshotsHandler,
+  snapshotHandler,
+} from '../../../../src/handlers/volumes/restore.ts';
+import { nodeSnapshotsHandler } from '../../../../src/handlers/volumes/snapshots.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { consul, kv, useConsul } from '../../../support/one-consul.ts';
@@ -20,7 +24,7 @@ import { store, useStore } from '../../../support/one-store.ts';
 import { fakePeers } from '../../../support/peers.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { actionsWith } from '../../../support/steps.ts';
-import { mortal } from '../mortal.ts';
+import { mortalCoordinator } from '../mortal.ts';
 
 export const APP = 'shop_master.ddb14';
 export const DB = 'shopmasterddb14_db';
@@ -28,7 +32,7 @@ const call = { signal: new AbortController().signal, caller: { name: 'alice', ro
 export const file = (volume = DB) => path.join(store.volumePath(volume), 'row');
 export const write = (text: string) => writeFile(file(), text);
 export const read = (volume?: string) => readFile(file(volume), 'utf8');
-export const inSnapshot = (name: string) => readFile(path.join(store.snapshotPath(name), 'row'), 'utf8');
+export const readSnapshot = (name: string) => readFile(path.join(store.snapshotPath(name), 'row'), 'utf8');
 export const journal = () => kv.get(`${JOURNAL_PREFIX}${APP}`);
 
 /**
@@ -37,7 +41,7 @@ export const journal = () => kv.get(`${JOURNAL_PREFIX}${APP}`);
  */
 export function cluster({ dies = '', fails = '', slave = 'alive', meanwhile = async () => {} } = {}) {
   let state = 'running';
-  const coordinator = mortal(kv, dies);
+  const coordinator = mortalCoordinator(kv, dies);
   const did: string[] = [];
   const sent: string[] = [];
   const others: string[] = [];
@@ -119,8 +123,11 @@ export function cluster({ dies = '', fails = '', slave = 'alive', meanwhile = as
     performerFor: () => performer,
     peer: fakePeers({
       Snapshots: (_, query) =>
-        snapshotsHere({ store, engine: { hasImage: async () => true, pulledAs: async () => undefined } })(
-          { images: [], ...query } as unknown as Parameters<ReturnType<typeof snapshotsHere>>[0],
+        nodeSnapshotsHandler({
+          store,
+          engine: { hasImage: async () => true, pulledAs: async () => undefined },
+        })(
+          { images: [], ...query } as unknown as Parameters<ReturnType<typeof nodeSnapshotsHandler>>[0],
           call,
         ),
     }),
@@ -142,11 +149,11 @@ export function cluster({ dies = '', fails = '', slave = 'alive', meanwhile = as
     others,
     state: () => state,
     restore: (overrides: Partial<RestoreRequest__Output> = {}) =>
-      Array.fromAsync(restore(deps)({ ...defaults, ...overrides }, call)),
+      Array.fromAsync(restoreSnapshotsHandler(deps)({ ...defaults, ...overrides }, call)),
     snapshot: (overrides: Partial<SnapshotRequest__Output> = {}) =>
-      Array.fromAsync(snapshot(deps)({ ...defaults, stop: false, ...overrides }, call)),
+      Array.fromAsync(snapshotHandler(deps)({ ...defaults, stop: false, ...overrides }, call)),
     clone: (overrides: Partial<CloneRequest__Output> = {}) =>
-      Array.fromAsync(clone(deps)({ ...defaults, volume: 'db', ...overrides }, call)),
+      Array.fromAsync(cloneHandler(deps)({ ...defaults, volume: 'db', ...overrides }, call)),
     /** Runs the recovery of the interrupted operation, as another peer would. */
     recover: async () => {
       coordinator.life.dead = false;
@@ -156,7 +163,11 @@ export function cluster({ dies = '', fails = '', slave = 'alive', meanwhile = as
         requestId: 'next',
         by: 'n3',
       } as const;
-      await operate(deps, { ...request, signal: call.signal, emit: () => undefined }, async () => undefined);
+      await runOperation(
+        deps,
+        { ...request, signal: call.signal, emit: () => undefined },
+        async () => undefined,
+      );
     },
     /** Starts the app, as the master's peer does if it restarts and finds nothing running. */
     boot: up,

@@ -9,11 +9,11 @@ import {
   cluster,
   DB,
   file,
-  inSnapshot,
   journal,
   newest,
   outcomeOf,
   read,
+  readSnapshot,
   useCluster,
   write,
 } from './restore-cluster.ts';
@@ -35,18 +35,18 @@ describe('a restore', () => {
     expect([await read(), state(), await newest()]).toEqual(['good+started', 'running', good]);
     expect(outcome?.snapshots).toEqual([expect.stringMatching(/@\+before-restore$/)]);
     const [saved = ''] = outcome?.snapshots ?? [];
-    expect(await inSnapshot(saved)).toBe('bad');
+    expect(await readSnapshot(saved)).toBe('bad');
     expect(sent).toEqual([`${good} to n2`]);
     expect(await journal()).toBeUndefined();
     expect(did.filter((id) => id.startsWith('undo'))).toEqual([]);
     const again = outcomeOf(await restore())?.snapshots ?? [];
     expect(await read()).toBe('good+started');
-    expect(await inSnapshot(again[0] ?? '')).toBe('good+started');
+    expect(await readSnapshot(again[0] ?? '')).toBe('good+started');
     // No state is saved in two snapshots.
     expect((await store.snapshots(DB)).map(({ name }) => name)).toEqual([good, saved, ...again]);
     await restore({ snapshots: [saved] });
     expect(await read()).toBe('bad+started');
-    expect(await inSnapshot((await newest()) ?? '')).toBe('bad');
+    expect(await readSnapshot((await newest()) ?? '')).toBe('bad');
   });
 
   it('of an older snapshot makes its data the newest snapshot and sends that to the slave', async () => {
@@ -54,7 +54,7 @@ describe('a restore', () => {
     const { restore, sent } = cluster();
     await restore({ snapshots: [good] });
     const now = (await newest()) ?? '';
-    expect([await read(), await inSnapshot(now)]).toEqual(['good+started', 'good']);
+    expect([await read(), await readSnapshot(now)]).toEqual(['good+started', 'good']);
     expect([good, later]).not.toContain(now);
     expect(sent).toEqual([`${now} to n2`]);
     await restore({ volumes: ['db'] });
@@ -84,7 +84,7 @@ describe('a restore', () => {
     const { restore, did, state } = cluster({ fails: 'health@n1' });
     const failure = await restore().catch((thrown: Error) => thrown);
     const undone = (await store.snapshots(DB)).find(({ mark }) => mark === 'undone')?.name ?? '';
-    expect(await inSnapshot(undone)).toBe('good+started');
+    expect(await readSnapshot(undone)).toBe('good+started');
     const undoMessage = `The operation was undone. n1 saved volume ${DB} before the undo. To get that data back, run \`covey restore ${APP} --snapshot ${undone}\`.`;
     expect(failure).toMatchObject({
       message: expect.stringMatching(
@@ -142,7 +142,7 @@ describe('a restore', () => {
       expect(await journal()).toBeDefined();
       await recover();
       const now = (await newest()) ?? '';
-      expect([await read(), await inSnapshot(now), await journal()]).toEqual([
+      expect([await read(), await readSnapshot(now), await journal()]).toEqual([
         'good+started',
         'good',
         undefined,
@@ -187,7 +187,7 @@ describe('a restore', () => {
     await writeFile(file('rescue'), 'changed');
     const outcome = outcomeOf(await restore({ to: 'rescue' }));
     expect([await read('rescue'), await read()]).toEqual(['good', 'bad']);
-    expect(await inSnapshot(outcome?.snapshots?.[0] ?? '')).toBe('changed');
+    expect(await readSnapshot(outcome?.snapshots?.[0] ?? '')).toBe('changed');
     expect(did).not.toContain('stop@n1');
     others.push('psql');
     await expect(restore({ to: 'rescue' })).rejects.toMatchObject({

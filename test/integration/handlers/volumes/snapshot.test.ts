@@ -5,11 +5,11 @@ import {
   cluster,
   DB,
   file,
-  inSnapshot,
   journal,
   newest,
   outcomeOf,
   read,
+  readSnapshot,
   useCluster,
   write,
 } from './restore-cluster.ts';
@@ -25,7 +25,7 @@ describe('a snapshot', () => {
   it('is taken while the app runs, and its name is returned', async () => {
     const { snapshot, did } = cluster();
     const created = outcomeOf(await snapshot({ volumes: ['db'] }))?.snapshots ?? [];
-    expect([await inSnapshot(created[0] ?? ''), await newest()]).toEqual(['now', created[0]]);
+    expect([await readSnapshot(created[0] ?? ''), await newest()]).toEqual(['now', created[0]]);
     expect(did).toEqual(['survey@n1', 'keep@n1']);
     expect(await journal()).toBeUndefined();
   });

@@ -2,17 +2,20 @@ import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { certificates, internalRoot } from '../../../../src/handlers/nodes/certificates.ts';
+import { certificatesHandler, internalRootHandler } from '../../../../src/handlers/nodes/certificates.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { createCertificateTaker, createGivers } from '../../../../src/peer/certificates/givers.ts';
+import {
+  createCertificateClient,
+  createCertificateFetcher,
+} from '../../../../src/peer/certificates/givers.ts';
 import type { SiteCertificate } from '../../../../src/proxy/certificates/names.ts';
 import { type CaddyStorage, openCaddyStorage } from '../../../../src/proxy/certificates/storage.ts';
-import { createChannels } from '../../../../src/rpc/channels.ts';
-import { connect } from '../../../../src/rpc/connection.ts';
-import type { Handlers } from '../../../../src/rpc/handler.ts';
+import { createPeerChannels } from '../../../../src/rpc/channels.ts';
+import { connectToPeer } from '../../../../src/rpc/connection.ts';
+import type { RpcHandlers } from '../../../../src/rpc/handler.ts';
 import { peerMethods } from '../../../../src/rpc/proto.ts';
 import type { TlsMaterial } from '../../../../src/rpc/tls.ts';
-import { type Authority, makeAuthority } from '../../../support/certificates.ts';
+import { createSiteCa, type SiteCa } from '../../../support/certificates.ts';
 import { createCertificates, createCleanup, startServer } from '../support.ts';
 
 const HOSTS = ['a.example.com', 'b.example.com'];
@@ -21,12 +24,12 @@ let tls: Awaited<ReturnType<typeof createCertificates>>;
 let sourceTls: TlsMaterial;
 let targetTls: TlsMaterial;
 let operator: TlsMaterial;
-let ca: Authority;
+let ca: SiteCa;
 beforeAll(async () => {
   tls = await createCertificates();
   [sourceTls, targetTls] = [await tls.of('giver'), await tls.of('taker')];
   operator = await tls.of('alice', 'operator');
-  ca = await makeAuthority();
+  ca = await createSiteCa();
 });
 afterAll(() => tls.remove());
 const cleanup = createCleanup();
@@ -52,7 +55,7 @@ async function startSourceNode({
   material: serverTls = sourceTls,
   own: clientTls = targetTls,
 }: {
-  more?: Partial<Handlers['Peer']>;
+  more?: Partial<RpcHandlers['Peer']>;
   material?: TlsMaterial | 'plaintext';
   own?: TlsMaterial;
 } = {}) {
@@ -60,14 +63,18 @@ async function startSourceNode({
   const logger = createLogger({ level: 'trace' }, { write: (line: string) => void logLines.push(line) });
   const encrypted = serverTls !== 'plaintext';
   const deps = { storage: sourceStorage, encrypted };
-  const Peer = { Certificates: certificates(deps), InternalRoot: internalRoot(deps), ...overrides };
+  const Peer = {
+    Certificates: certificatesHandler(deps),
+    InternalRoot: internalRootHandler(deps),
+    ...overrides,
+  };
   const server = await startServer(encrypted ? serverTls : undefined, { Peer }, { logger });
   cleanup.add(() => server.stop(0));
-  const channels = createChannels({ tls: encrypted ? clientTls : undefined });
+  const channels = createPeerChannels({ tls: encrypted ? clientTls : undefined });
   cleanup.add(() => channels.close());
   const address = async (node: string) => (node === 'giver' ? '127.0.0.1' : undefined);
-  const sources = createGivers({ channels, port: server.port, address });
-  const fetchCertificates = createCertificateTaker({ storage: targetStorage, client: sources });
+  const sources = createCertificateClient({ channels, port: server.port, address });
+  const fetchCertificates = createCertificateFetcher({ storage: targetStorage, client: sources });
   return {
     port: server.port,
     givers: sources,
@@ -129,13 +136,13 @@ describe('fetching the internal root CA', () => {
     await sourceStorage.installRoot(ca.root);
     const { givers: sources, said: logLines } = await startSourceNode();
     expect(await sources.root('giver', ca.root.fingerprint, signal)).toEqual(ca.root);
-    const other = (await makeAuthority()).root.fingerprint;
+    const other = (await createSiteCa()).root.fingerprint;
     await expect(sources.root('giver', other, signal)).rejects.toMatchObject({ code: 'not-found' });
     expect(logLines.join('')).not.toMatch(/PRIVATE|redacted/);
   });
 
   it('rejects a root with another fingerprint or a mismatched key', async () => {
-    const { root } = await makeAuthority();
+    const { root } = await createSiteCa();
     const { givers: sources } = await startSourceNode({
       more: { InternalRoot: async () => ({ ...ca.root, key: root.key }) },
     });
@@ -153,7 +160,7 @@ describe('private keys', () => {
     await sourceStorage.store(await ca.certificate('a.example.com'));
     await sourceStorage.installRoot(ca.root);
     const { port } = await startSourceNode();
-    const connection = connect({ host: '127.0.0.1', port, name: 'giver' }, { tls: operator });
+    const connection = connectToPeer({ host: '127.0.0.1', port, name: 'giver' }, { tls: operator });
     cleanup.add(() => connection.close());
     const { fingerprint } = ca.root;
     await expect(connection.call(peerMethods.InternalRoot, { fingerprint })).rejects.toMatchObject({

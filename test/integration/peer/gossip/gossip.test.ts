@@ -1,9 +1,9 @@
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
-import type { Member, Members } from '../../../../src/consul/members.ts';
-import { gossip as gossipHandler } from '../../../../src/handlers/nodes/node.ts';
+import type { ConsulMembers, Member } from '../../../../src/consul/members.ts';
+import { gossipHandler } from '../../../../src/handlers/nodes/node.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
 import { createNodeGossip, type NodeGossip } from '../../../../src/peer/gossip/gossip.ts';
-import { createChannels } from '../../../../src/rpc/channels.ts';
+import { createPeerChannels } from '../../../../src/rpc/channels.ts';
 import { peerMethods } from '../../../../src/rpc/proto.ts';
 import type { TlsMaterial } from '../../../../src/rpc/tls.ts';
 import { createCertificates, createCleanup, logger, startServer } from '../support.ts';
@@ -27,7 +27,7 @@ const addressOf = (name: string) => `127.0.0.${NAMES.indexOf(name) + 1}`;
 function createConsul() {
   let members: Member[] = [];
   let changed = Promise.withResolvers<void>();
-  const watch: Members['watch'] = async function* (signal, { onError, onRecover } = {}) {
+  const watch: ConsulMembers['watch'] = async function* (signal, { onError, onRecover } = {}) {
     const aborted = new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()));
     while (!signal.aborted) {
       const next = changed.promise;
@@ -56,11 +56,15 @@ function createConsul() {
 type Consul = ReturnType<typeof createConsul>;
 
 async function startNode(name: string, consul: Consul, port: number, round?: number) {
-  const channels = createChannels({ tls: tls.get(name) });
+  const channels = createPeerChannels({ tls: tls.get(name) });
   let receive: NodeGossip['handleRequest'] | undefined;
   const server = await startServer(
     tls.get(name),
-    { Peer: { Gossip: gossipHandler({ hear: (request) => (receive as NodeGossip['handleRequest'])(request) }) } },
+    {
+      Peer: {
+        Gossip: gossipHandler({ hear: (request) => (receive as NodeGossip['handleRequest'])(request) }),
+      },
+    },
     { config: { listen: { host: addressOf(name), port }, insecure: false } },
   );
   const gossip = createNodeGossip({
@@ -98,11 +102,7 @@ const publishedValue = (observer: Pick<NodeGossip, 'states'>, node: string, key:
     ?.entries.find((entry) => entry.key === key)?.value;
 
 /** Publishes one container as the node's only container. */
-function publishContainer(
-  { publish }: Pick<NodeGossip, 'publish'>,
-  name: string,
-  health = 'healthy',
-): void {
+function publishContainer({ publish }: Pick<NodeGossip, 'publish'>, name: string, health = 'healthy'): void {
   const fields = { app: 'shop', service: 'web', name, state: 'running', health, restarts: 0 };
   const fact = { ...fields, down: false, oneOff: false };
   publish('container', new Map([[name, fact]]));
@@ -206,7 +206,7 @@ test('keeps gossiping without Consul, using the addresses that nodes have publis
 test('rejects a malformed gossip message', async () => {
   const consul = createConsul();
   const node = await startNode('node1', consul, 0);
-  const channels = createChannels({ tls: tls.get('node2') });
+  const channels = createPeerChannels({ tls: tls.get('node2') });
   cleanup.add(() => channels.close());
   const peer = channels.to({ name: 'node1', address: '127.0.0.1', port: node.port });
   const stamp = { node: 'node2', incarnation: 1, version: 1, floor: 0, goneAt: 0 };
@@ -220,7 +220,7 @@ test('rejects a malformed gossip message', async () => {
 
 test('denies gossip from an operator', async () => {
   const node = await startNode('node1', createConsul(), 0);
-  const channels = createChannels({ tls: await certificates.of('alice', 'operator') });
+  const channels = createPeerChannels({ tls: await certificates.of('alice', 'operator') });
   cleanup.add(() => channels.close());
   const peer = channels.to({ name: 'node1', address: '127.0.0.1', port: node.port });
   await expect(peer.call(peerMethods.Gossip, { syn: { stamps: [], whole: true } })).rejects.toMatchObject({

@@ -3,14 +3,14 @@ import { connect, createServer, type Socket } from 'node:net';
 import { afterAll, afterEach, beforeAll } from 'vitest';
 import { startImageTransfers } from '../../../../src/peer/images/images.ts';
 import type { TlsMaterial } from '../../../../src/rpc/tls.ts';
-import { type OwnEngine, startOwnEngine } from '../../../support/engines.ts';
+import { startTestEngine, type TestEngine } from '../../../support/engines.ts';
 import { createCertificates, createCleanup, logger, startServer } from '../support.ts';
 
 export const cleanup = createCleanup();
 let certificates: Awaited<ReturnType<typeof createCertificates>>;
 export let operator: TlsMaterial;
 
-type Store = Parameters<typeof startOwnEngine>[0];
+type Store = Parameters<typeof startTestEngine>[0];
 
 /** The port of all nodes. Each node has its own loopback address. */
 let port = 0;
@@ -18,7 +18,7 @@ let port = 0;
 const addresses = new Map<string, string>();
 
 /** A node that has only a Docker Engine and image transfers. */
-export interface ImageNode extends OwnEngine {
+export interface ImageNode extends TestEngine {
   name: string;
   fetchImages(
     from: string,
@@ -28,13 +28,13 @@ export interface ImageNode extends OwnEngine {
 }
 
 /** Starts the image transfers for an engine, with the given certificate. */
-export function transfersOf(testEngine: OwnEngine, tls: TlsMaterial) {
+export function transfersOf(testEngine: TestEngine, tls: TlsMaterial) {
   const address = async (node: string) => addresses.get(node);
   return startImageTransfers({ engine: testEngine.engine, port, address, tls, logger });
 }
 
 async function startNode(name: string, store: Store): Promise<ImageNode> {
-  const testEngine = await startOwnEngine(store);
+  const testEngine = await startTestEngine(store);
   const tls = await certificates.of(name);
   const host = `127.0.0.${addresses.size + 2}`;
   const transfers = transfersOf(testEngine, tls);
@@ -64,7 +64,7 @@ async function startNode(name: string, store: Store): Promise<ImageNode> {
  * Routes connections to a node through a proxy that closes them all after the node has sent `bytes`
  * bytes.
  */
-export async function cutAfter(node: string, bytes: number): Promise<void> {
+export async function disconnectAfter(node: string, bytes: number): Promise<void> {
   const target = addresses.get(node) as string;
   const host = '127.0.0.99';
   const sockets = new Set<Socket>();

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { CoveyError } from '../../../../src/lib/errors.ts';
-import { cleanup, cutAfter, type ImageNode, operator, transfersOf, useNodes } from './image-nodes.ts';
+import { cleanup, disconnectAfter, type ImageNode, operator, transfersOf, useNodes } from './image-nodes.ts';
 
 const nodes = useNodes({ one: 'graph', two: 'graph', three: 'containerd' });
 
@@ -92,7 +92,7 @@ describe('an interrupted image transfer', () => {
     const { one, two } = nodes;
     const name = await buildReleaseImage(one, 'cut', [randomText(30 * MB)]);
     // The complete image is 15 MB when compressed.
-    await cutAfter('one', 10 * MB);
+    await disconnectAfter('one', 10 * MB);
     await expect(two.fetchImages('one', [name])).rejects.toMatchObject({ code: 'unavailable' });
     expect(await two.engine.imageId(name)).toBeUndefined();
     await cleanup.run();
@@ -111,7 +111,9 @@ describe('an image transfer fails', () => {
       code: 'not-found',
       message: `one: Image ${missing} does not exist on the sending node.`,
     });
-    await expect(two.fetchImages('one', ['covey-test/shop:latest'])).rejects.toMatchObject({ code: 'invalid' });
+    await expect(two.fetchImages('one', ['covey-test/shop:latest'])).rejects.toMatchObject({
+      code: 'invalid',
+    });
     await expect(two.fetchImages('nobody', [missing])).rejects.toMatchObject({ code: 'not-found' });
     const { signal } = new AbortController();
     const asOperator = transfersOf(two, operator).take('one', [missing], { signal, report: () => undefined });

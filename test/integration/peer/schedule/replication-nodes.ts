@@ -3,25 +3,25 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, vi } from 'vitest';
 import { type AppRecord, formatRecord, parseRecord } from '../../../../src/app/record.ts';
-import { type View, viewOf } from '../../../../src/cluster/view.ts';
+import { type ClusterView, viewOf } from '../../../../src/cluster/view.ts';
 import { loadConfig } from '../../../../src/config/load.ts';
 import { createKv, type Kv } from '../../../../src/consul/kv.ts';
 import { createLocks, type Locks } from '../../../../src/consul/lock.ts';
 import { openFences } from '../../../../src/engine/guards/fences.ts';
-import { run } from '../../../../src/lib/command.ts';
+import { runCommand } from '../../../../src/lib/command.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
-import { replications } from '../../../../src/peer/schedule/replication.ts';
-import { runSchedule } from '../../../../src/peer/schedule/schedule.ts';
-import { startTransfers, type Transfers } from '../../../../src/peer/transfers/transfers.ts';
+import { replicationJobs } from '../../../../src/peer/schedule/replication.ts';
+import { runScheduler } from '../../../../src/peer/schedule/schedule.ts';
+import { startVolumeTransfers, type VolumeTransfers } from '../../../../src/peer/transfers/transfers.ts';
 import type { TlsMaterial } from '../../../../src/rpc/tls.ts';
-import { openReplicas, type Replicas } from '../../../../src/volumes/replicas.ts';
-import { openStore, type Store } from '../../../../src/volumes/store.ts';
+import { openReplicationStates, type ReplicationStates } from '../../../../src/volumes/replicas.ts';
+import { openVolumeStore, type VolumeStore } from '../../../../src/volumes/store.ts';
 import { type BtrfsMount, makeBtrfs } from '../../../support/btrfs.ts';
 import { startConsul, type TestConsul } from '../../../support/consul.ts';
 import { createCertificates, createCleanup, logger, startServer } from '../support.ts';
 
 export const MB = 1024 * 1024;
-export const patient = { timeout: 20_000 };
+export const POLL_OPTIONS = { timeout: 20_000 };
 let disks: BtrfsMount[];
 let consul: TestConsul;
 let kv: Kv;
@@ -32,8 +32,8 @@ let count = 0;
 export const cleanup = createCleanup();
 
 interface Slave {
-  store: Store;
-  transfers: Transfers;
+  store: VolumeStore;
+  transfers: VolumeTransfers;
   port: number;
   stop(): Promise<void>;
 }
@@ -68,8 +68,8 @@ async function openVolumes(node: 'node1' | 'node2', root: string, port: number) 
   await mkdir(root, { recursive: true });
   const state = await mkdtemp(path.join(tmpdir(), 'covey-state-'));
   cleanup.add(() => rm(state, { recursive: true, force: true }));
-  const store = await openStore(root);
-  const transfers = await startTransfers({
+  const store = await openVolumeStore(root);
+  const transfers = await startVolumeTransfers({
     config: loadConfig({
       env: { COVEY_NODE: node, COVEY_STATE: state, COVEY_LISTEN_PORT: String(port) },
       readFile: () => undefined,
@@ -85,13 +85,13 @@ async function openVolumes(node: 'node1' | 'node2', root: string, port: number) 
 }
 
 /** Sets up a master with the volume `db`, its slave, and the app's record in Consul. */
-export async function setUp() {
+export async function setUpReplication() {
   const name = `shop${++count}`;
   const [masterRoot = '', slaveRoot = ''] = disks.map((disk) => path.join(disk.path, name));
   const slave = await startSlave(slaveRoot);
   const { store, transfers, state } = await openVolumes('node1', masterRoot, slave.port);
   await store.create('db');
-  await run('dd', ['if=/dev/urandom', `of=${store.volumePath('db')}/big`, 'bs=1M', 'count=8']);
+  await runCommand('dd', ['if=/dev/urandom', `of=${store.volumePath('db')}/big`, 'bs=1M', 'count=8']);
 
   const base = { repo_url: 'r', branch: 'b', master: 'node1', slave: 'node2', volumes: ['db'] };
   const schedules = [{ volume: 'db', replicate: '1s' }];
@@ -100,17 +100,17 @@ export async function setUp() {
     kv.put(`app/${name}`, formatRecord({ ...record, ...overrides }));
   await put();
   /** The master's view, which does not follow later changes in Consul. */
-  const view: View = viewOf({
+  const view: ClusterView = viewOf({
     apps: [{ key: `app/${name}`, value: formatRecord(record), modifyIndex: 1 }],
     maintenance: [],
     members: [],
   });
 
   const bytes: number[] = [];
-  async function start(): Promise<{ replicas: Replicas; stop: () => Promise<void> }> {
-    const replicas = await openReplicas(state, logger);
+  async function start(): Promise<{ replicas: ReplicationStates; stop: () => Promise<void> }> {
+    const replicas = await openReplicationStates(state, logger);
     const controller = new AbortController();
-    const kind = replications({
+    const kind = replicationJobs({
       node: 'node1',
       replicas,
       replicate: async (job, options) => {
@@ -120,10 +120,10 @@ export async function setUp() {
       },
       logger,
     });
-    const running = runSchedule(
+    const running = runScheduler(
       {
         kinds: [kind],
-        view: createWatched<View | undefined>(view),
+        view: createWatched<ClusterView | undefined>(view),
         volumes: createWatched<void>(undefined),
         kv,
         logger,
@@ -138,12 +138,13 @@ export async function setUp() {
     return { replicas, stop };
   }
   const write = (text: string) => writeFile(path.join(store.volumePath('db'), 'row'), text);
-  const snapshots = async (nodeStore: Store) =>
+  const snapshots = async (nodeStore: VolumeStore) =>
     (await nodeStore.snapshots('db')).map(({ name: snapshot }) => snapshot);
-  const row = async (nodeStore: Store) => {
+  const row = async (nodeStore: VolumeStore) => {
     const newest = await nodeStore.newest('db');
     return (
-      newest && (await run('cat', [`${nodeStore.snapshotPath(newest.name)}/row`], { accept: [0, 1] })).stdout
+      newest &&
+      (await runCommand('cat', [`${nodeStore.snapshotPath(newest.name)}/row`], { accept: [0, 1] })).stdout
     );
   };
   return { name, store, transfers, slave, second: slaveRoot, put, start, bytes, write, snapshots, row };

@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import type { Transfers } from '../../../../src/peer/transfers/transfers.ts';
+import type { VolumeTransfers } from '../../../../src/peer/transfers/transfers.ts';
 import { createPurger } from '../../../../src/volumes/purge.ts';
-import type { Replicas } from '../../../../src/volumes/replicas.ts';
-import type { Store } from '../../../../src/volumes/store.ts';
-import { MB, patient, setUp, useNodes } from './replication-nodes.ts';
+import type { ReplicationStates } from '../../../../src/volumes/replicas.ts';
+import type { VolumeStore } from '../../../../src/volumes/store.ts';
+import { MB, POLL_OPTIONS, setUpReplication, useNodes } from './replication-nodes.ts';
 
 useNodes();
 
 describe('purging snapshots on the master and the slave', () => {
   /** Purges with a retention so short that every snapshot that may be removed is removed. */
   const purge = async (
-    store: Store,
-    { pins, guard }: Transfers,
-    replicas: Pick<Replicas, 'snapshots'>,
+    store: VolumeStore,
+    { pins, guard }: VolumeTransfers,
+    replicas: Pick<ReplicationStates, 'snapshots'>,
     partner: string,
   ) => {
     const removed: string[] = [];
@@ -26,17 +26,17 @@ describe('purging snapshots on the master and the slave', () => {
   };
 
   it('keeps the parent of the next incremental transfer, even if newer snapshots exist', async () => {
-    const { store, transfers, slave, start, bytes, write, snapshots, row } = await setUp();
+    const { store, transfers, slave, start, bytes, write, snapshots, row } = await setUpReplication();
     const { replicas, stop } = await start();
-    await expect.poll(() => bytes, patient).toHaveLength(1);
+    await expect.poll(() => bytes, POLL_OPTIONS).toHaveLength(1);
     for (const text of ['two', 'three']) {
       await write(text);
-      await expect.poll(() => row(slave.store), patient).toBe(text);
+      await expect.poll(() => row(slave.store), POLL_OPTIONS).toBe(text);
     }
     // A snapshot reaches the slave shortly before both nodes unpin their previous common snapshot.
     const arrived = (await slave.store.newest('db'))?.name;
-    await expect.poll(() => transfers.pins.common('db', 'node2'), patient).toEqual([arrived]);
-    await expect.poll(() => slave.transfers.pins.common('db', 'node1'), patient).toEqual([arrived]);
+    await expect.poll(() => transfers.pins.common('db', 'node2'), POLL_OPTIONS).toEqual([arrived]);
+    await expect.poll(() => slave.transfers.pins.common('db', 'node1'), POLL_OPTIONS).toEqual([arrived]);
     await stop();
     const [common = ''] = transfers.pins.common('db', 'node2');
     // Both nodes get a snapshot that is newer than the common parent.
@@ -57,12 +57,12 @@ describe('purging snapshots on the master and the slave', () => {
 
     bytes.length = 0;
     await start();
-    await expect.poll(() => row(slave.store), patient).toBe('four');
+    await expect.poll(() => row(slave.store), POLL_OPTIONS).toBe('four');
     expect(Math.max(...bytes)).toBeLessThan(1 * MB);
   });
 
   it('removes nothing until the nodes have a snapshot in common', async () => {
-    const { store, transfers, write, snapshots } = await setUp();
+    const { store, transfers, write, snapshots } = await setUpReplication();
     await store.snapshot('db');
     await write('two');
     await store.snapshot('db');
@@ -82,7 +82,7 @@ describe('replicating a restored volume', () => {
    * Replicates a good state, snapshots a bad state without sending it, and restores the good state.
    */
   async function setUpRestoredVolume() {
-    const fixture = await setUp();
+    const fixture = await setUpReplication();
     const { name, store, transfers, write } = fixture;
     const job = { volume: 'db', to: 'node2', every: 3_600_000 };
     const replicate = (pending: { snapshot: string; at: number } | null) => {

@@ -3,13 +3,13 @@ import { access, mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
-import type { View } from '../../../../src/cluster/view.ts';
-import { type Compose, makeCompose } from '../../../../src/docker/compose/compose.ts';
-import { run } from '../../../../src/lib/command.ts';
+import type { ClusterView } from '../../../../src/cluster/view.ts';
+import { type Compose, createCompose } from '../../../../src/docker/compose/compose.ts';
+import { runCommand } from '../../../../src/lib/command.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { dockerTools, TINY_IMAGE } from '../../../support/docker-tools.ts';
 import { kv } from '../../../support/one-consul.ts';
-import { cleanup, said, startNode, useNodes } from './secret-nodes.ts';
+import { cleanup, logLines, startNode, useNodes } from './secret-nodes.ts';
 
 useNodes();
 
@@ -37,7 +37,7 @@ secrets:
   later: {external: true}
 `;
 
-const docker = (...args: string[]) => run('docker', args, { accept: [0, 1] });
+const docker = (...args: string[]) => runCommand('docker', args, { accept: [0, 1] });
 /** Returns the values that the container has printed. It reads two secret files at each start. */
 const logs = async () => (await docker('logs', container)).stdout.split('\n');
 const twice = (...values: string[]) => values.flatMap((value) => [value, value]);
@@ -56,7 +56,7 @@ it('a container reads its secrets, and their values appear in no state file, log
   const dir = join(root, `${project}-4f8d2c-1`);
   await mkdir(dir);
   await writeFile(join(dir, 'compose.yml'), composeFile('db-password'));
-  const nodeCompose: Compose = makeCompose({ dockerConfig, secrets: node.files });
+  const nodeCompose: Compose = createCompose({ dockerConfig, secrets: node.files });
   cleanup.add(() => nodeCompose.down(dir, project));
 
   const declared = await nodeCompose.config(dir, project);
@@ -119,7 +119,7 @@ it('a container reads its secrets, and their values appear in no state file, log
   );
   const config = JSON.stringify(await nodeCompose.config(dir, project));
   const consul = (await kv.list('')).map(({ value }) => value);
-  for (const text of [inspected, ...texts, config, ...consul, ...said])
+  for (const text of [inspected, ...texts, config, ...consul, ...logLines])
     for (const value of [FIRST, SECOND])
       for (const encoding of [value, Buffer.from(value).toString('base64').slice(0, 12)])
         expect(text).not.toContain(encoding);
@@ -128,7 +128,7 @@ it('a container reads its secrets, and their values appear in no state file, log
   // The secret files stay while the record names this node or a container exists here, and are
   // deleted afterwards.
   const viewWithMaster = (master: string) =>
-    ({ apps: [{ name: project, index: 1, record: { master } }] }) as unknown as View;
+    ({ apps: [{ name: project, index: 1, record: { master } }] }) as unknown as ClusterView;
   const exists = () =>
     access(secretsDirectory).then(
       () => true,

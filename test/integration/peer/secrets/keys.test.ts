@@ -2,12 +2,12 @@ import { randomBytes } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { secretKey } from '../../../../src/handlers/secrets/key.ts';
-import { connect } from '../../../../src/rpc/connection.ts';
+import { secretKeyHandler } from '../../../../src/handlers/secrets/key.ts';
+import { connectToPeer } from '../../../../src/rpc/connection.ts';
 import { peerMethods } from '../../../../src/rpc/proto.ts';
 import { kv } from '../../../support/one-consul.ts';
 import { startServer } from '../support.ts';
-import { certificates, cleanup, said, startNode, useNodes } from './secret-nodes.ts';
+import { certificates, cleanup, logLines, startNode, useNodes } from './secret-nodes.ts';
 
 useNodes();
 
@@ -48,7 +48,7 @@ it('the encryption key reaches all nodes, including a new one, but not operators
 
   const fingerprint = rotation.fingerprint;
   const alice = await certificates.of('alice', 'operator');
-  const connection = connect({ host: '127.0.0.1', port: one.port }, { tls: alice });
+  const connection = connectToPeer({ host: '127.0.0.1', port: one.port }, { tls: alice });
   cleanup.add(() => connection.close());
   const reply = connection.call(peerMethods.SecretKey, { fingerprint }, { signal });
   await expect(reply).rejects.toMatchObject({ code: 'denied' });
@@ -57,9 +57,9 @@ it('the encryption key reaches all nodes, including a new one, but not operators
   const inConsul = (await kv.list('')).map(({ key, value }) => `${key} ${value}`).join('\n');
   for (const sensitive of [...allKeys, VALUE.toString('base64').slice(100, 160)]) {
     expect(inConsul).not.toContain(sensitive);
-    expect(said.join('')).not.toContain(sensitive);
+    expect(logLines.join('')).not.toContain(sensitive);
   }
-  expect(said.join('')).toContain("Stored an encryption key for the cluster's secrets");
+  expect(logLines.join('')).toContain("Stored an encryption key for the cluster's secrets");
 
   // All nodes that have the key are gone.
   await three.leave();
@@ -74,9 +74,9 @@ it('the encryption key reaches all nodes, including a new one, but not operators
 
 it('does not send an encryption key without TLS', async () => {
   const keyStore = { encrypted: false, find: async () => undefined, take: async () => undefined };
-  const server = await startServer(undefined, { Peer: { SecretKey: secretKey(keyStore) } });
+  const server = await startServer(undefined, { Peer: { SecretKey: secretKeyHandler(keyStore) } });
   cleanup.add(() => server.stop(0));
-  const connection = connect({ host: '127.0.0.1', port: server.port }, { tls: undefined });
+  const connection = connectToPeer({ host: '127.0.0.1', port: server.port }, { tls: undefined });
   cleanup.add(() => connection.close());
   await expect(
     connection.call(peerMethods.SecretKey, { fingerprint: 'a' }, { signal }),

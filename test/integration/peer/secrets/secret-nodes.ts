@@ -2,14 +2,14 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
-import type { View } from '../../../../src/cluster/view.ts';
+import type { ClusterView } from '../../../../src/cluster/view.ts';
 import type { Member } from '../../../../src/consul/members.ts';
 import type { Container } from '../../../../src/docker/containers.ts';
-import { secretKey } from '../../../../src/handlers/secrets/key.ts';
+import { secretKeyHandler } from '../../../../src/handlers/secrets/key.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
-import { createSecrets, type Secrets } from '../../../../src/peer/secrets/secrets.ts';
-import { createChannels } from '../../../../src/rpc/channels.ts';
+import { createNodeSecrets, type NodeSecrets } from '../../../../src/peer/secrets/secrets.ts';
+import { createPeerChannels } from '../../../../src/rpc/channels.ts';
 import type { TlsMaterial } from '../../../../src/rpc/tls.ts';
 import { kv, useConsul } from '../../../support/one-consul.ts';
 import { createCertificates, createCleanup, startServer } from '../support.ts';
@@ -17,7 +17,7 @@ import { createCertificates, createCleanup, startServer } from '../support.ts';
 export let certificates: Awaited<ReturnType<typeof createCertificates>>;
 export const cleanup = createCleanup();
 /** The log lines of all nodes. */
-export const said: string[] = [];
+export const logLines: string[] = [];
 
 const members: Member[] = [];
 const ports = new Map<string, number>();
@@ -40,14 +40,14 @@ export function useNodes(): void {
   });
 }
 
-export interface SecretNode extends Secrets {
+export interface SecretNode extends NodeSecrets {
   tls: TlsMaterial;
   port: number;
   state: string;
   run: (signal: AbortSignal) => Promise<void>;
   /** The compose projects that have containers on this node. */
   running: Set<string>;
-  view: { now: View | undefined };
+  view: { now: ClusterView | undefined };
   changed: () => void;
   leave: () => Promise<void>;
 }
@@ -55,7 +55,7 @@ export interface SecretNode extends Secrets {
 /** Starts a node's real secrets service, which the other nodes reach over TLS. */
 export async function startNode(name: string, overrides: { kv?: typeof kv } = {}): Promise<SecretNode> {
   const tls = await certificates.of(name);
-  const channels = createChannels({ tls });
+  const channels = createPeerChannels({ tls });
   cleanup.add(() => channels.close());
   const state = join(disk, name);
   const run = join(memory, name);
@@ -63,8 +63,8 @@ export async function startNode(name: string, overrides: { kv?: typeof kv } = {}
   const running = new Set<string>();
   const changes = createWatched<void>(undefined);
   const view: SecretNode['view'] = { now: undefined };
-  const logger = createLogger({ level: 'trace' }, { write: (line: string) => void said.push(line) });
-  const secrets = createSecrets({
+  const logger = createLogger({ level: 'trace' }, { write: (line: string) => void logLines.push(line) });
+  const secrets = createNodeSecrets({
     config: { node: name, run, state },
     encrypted: true,
     kv: overrides.kv ?? kv,
@@ -79,7 +79,7 @@ export async function startNode(name: string, overrides: { kv?: typeof kv } = {}
     changes,
     logger,
   });
-  const server = await startServer(tls, { Peer: { SecretKey: secretKey(secrets.here) } }, { logger });
+  const server = await startServer(tls, { Peer: { SecretKey: secretKeyHandler(secrets.here) } }, { logger });
   const member = { name, address: '127.0.0.1', state: 'alive' } as Member;
   members.push(member);
   ports.set(name, server.port);

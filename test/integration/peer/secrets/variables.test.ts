@@ -3,10 +3,10 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { makeCompose } from '../../../../src/docker/compose/compose.ts';
-import { run } from '../../../../src/lib/command.ts';
+import { createCompose } from '../../../../src/docker/compose/compose.ts';
+import { runCommand } from '../../../../src/lib/command.ts';
 import { dockerTools, TINY_IMAGE } from '../../../support/docker-tools.ts';
-import { cleanup, said, startNode, useNodes } from './secret-nodes.ts';
+import { cleanup, logLines, startNode, useNodes } from './secret-nodes.ts';
 
 useNodes();
 
@@ -36,7 +36,7 @@ it('a variable without a value gets its secret verbatim, also with a manual `doc
     join(dir, 'compose.yml'),
     `services:\n  web:\n    ${web}\n    environment:\n      MODE: fast\n${unsetVariables}\n`,
   );
-  const compose = makeCompose({ dockerConfig, secrets: node.files });
+  const compose = createCompose({ dockerConfig, secrets: node.files });
   cleanup.add(() => compose.down(dir, project));
   for (const [name, value] of Object.entries(VALUES))
     await node.vault.set({ app: project, name }, Buffer.from(value), 'alice', signal);
@@ -48,7 +48,7 @@ it('a variable without a value gets its secret verbatim, also with a manual `doc
   expect(await compose.config(dir, project)).toEqual(declared);
 
   const inspect = async () => {
-    const { stdout } = await run('docker', ['inspect', `${project}-web-1`]);
+    const { stdout } = await runCommand('docker', ['inspect', `${project}-web-1`]);
     const [{ Id: id, Config }] = JSON.parse(stdout) as [{ Id: string; Config: { Env: string[] } }];
     return { id, env: Config.Env };
   };
@@ -56,7 +56,10 @@ it('a variable without a value gets its secret verbatim, also with a manual `doc
   const expected = Object.entries(VALUES).map(([name, value]) => `${name}=${value}`);
   expect(started.env).toEqual(expect.arrayContaining(['MODE=fast', ...expected]));
   expect(started.env.some((each) => each.startsWith('NOWHERE='))).toBe(false);
-  await run('docker', ['compose', 'up', '--detach'], { cwd: dir, env: { DOCKER_CONFIG: dockerConfig } });
+  await runCommand('docker', ['compose', 'up', '--detach'], {
+    cwd: dir,
+    env: { DOCKER_CONFIG: dockerConfig },
+  });
   expect(await inspect()).toEqual(started);
 
   // Start the service as an additional node of the app would, which has none of the secret files
@@ -67,10 +70,12 @@ it('a variable without a value gets its secret verbatim, also with a manual `doc
   expect((await inspect()).env).toEqual(expect.arrayContaining(expected));
 
   const pinnedCompose = await readFile(join(dir, 'covey.compose.yml'), 'utf8');
-  for (const text of [pinnedCompose, ...said]) expect(text).not.toContain(VALUES.PLAIN);
+  for (const text of [pinnedCompose, ...logLines]) expect(text).not.toContain(VALUES.PLAIN);
 
   await node.vault.set({ app: project, name: 'PLAIN' }, Buffer.from([0xff]), 'alice', signal);
-  await expect(node.files.findStored({ dir, project, owner: undefined }, ['PLAIN'], signal)).rejects.toMatchObject({
+  await expect(
+    node.files.findStored({ dir, project, owner: undefined }, ['PLAIN'], signal),
+  ).rejects.toMatchObject({
     code: 'invalid',
     message: 'The secret PLAIN cannot be used as an environment variable because its value is not text.',
   });

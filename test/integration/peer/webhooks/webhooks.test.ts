@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { loadConfig } from '../../../../src/config/load.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { signature } from '../../../../src/peer/webhooks/formats.ts';
-import { PATIENCE, type Patience } from '../../../../src/peer/webhooks/queue.ts';
-import { createWebhooks, readHooks } from '../../../../src/peer/webhooks/webhooks.ts';
-import { initCa, issue } from '../../../../src/rpc/ca.ts';
-import { livingMemory } from '../../../support/living-memory.ts';
+import { signWebhookBody } from '../../../../src/peer/webhooks/formats.ts';
+import { WEBHOOK_DELIVERY_LIMITS, type WebhookDeliveryLimits } from '../../../../src/peer/webhooks/queue.ts';
+import { createWebhooks, loadWebhooks } from '../../../../src/peer/webhooks/webhooks.ts';
+import { initCa, issueCertificate } from '../../../../src/rpc/ca.ts';
+import { mutableMemory } from '../../../support/living-memory.ts';
 import { createCleanup } from '../support.ts';
 import { startReceiver } from './receivers.ts';
 
@@ -28,16 +28,20 @@ async function createReceiver(...args: Parameters<typeof startReceiver>) {
 /** Starts a node's webhook sender with these settings. */
 async function startSender(
   settings: readonly object[],
-  options: { patience?: Partial<Patience>; name?: string } = {},
+  options: { patience?: Partial<WebhookDeliveryLimits>; name?: string } = {},
 ) {
   const { name = 'node1', patience: limits } = options;
   const lines: Record<string, unknown>[] = [];
   const logger = createLogger({ level: 'info' }, { write: (line) => lines.push(JSON.parse(line)) });
-  const memory = livingMemory({ nodes });
+  const memory = mutableMemory({ nodes });
   const env = { COVEY_WEBHOOKS: JSON.stringify(settings) };
   const { webhooks } = loadConfig({ env, readFile: () => undefined, hostname: name });
   const deps = { node: name, memory, logger };
-  const sender = createWebhooks(deps, await readHooks(webhooks), { ...PATIENCE, retryDelay: 5, ...limits });
+  const sender = createWebhooks(deps, await loadWebhooks(webhooks), {
+    ...WEBHOOK_DELIVERY_LIMITS,
+    retryDelay: 5,
+    ...limits,
+  });
   const stop = new AbortController();
   const running = sender.run(stop.signal);
   // The sender has observed the initial cluster state once all pending promise callbacks have run.
@@ -76,9 +80,9 @@ describe('a webhook receiver', () => {
       'content-type': 'application/json',
       'x-covey-kind': 'operation.failed',
       'x-covey-delivery': message.id,
-      'x-covey-signature': signature('geheim', body),
+      'x-covey-signature': signWebhookBody('geheim', body),
     });
-    expect(signature('key', 'The quick brown fox jumps over the lazy dog')).toBe(
+    expect(signWebhookBody('key', 'The quick brown fox jumps over the lazy dog')).toBe(
       'sha256=f7bc83f430538424b13298e6aa6fb143ef4d59a14946175997479dbc2d1a3cd8',
     );
   });
@@ -119,7 +123,7 @@ describe('a webhook receiver', () => {
     const dir = await mkdtemp(join(tmpdir(), 'covey-hook-'));
     cleanup.add(() => rm(dir, { recursive: true }));
     await initCa({ dir });
-    const { cert, key } = await issue({ name: 'hook', role: 'peer', dir, out: dir });
+    const { cert, key } = await issueCertificate({ name: 'hook', role: 'peer', dir, out: dir });
     const tls = { cert: await readFile(cert, 'utf8'), key: await readFile(key, 'utf8') };
     const { url, received, origin } = await createReceiver(undefined, tls);
     await writeFile(join(dir, 'secret'), 'geheim\n');
@@ -128,7 +132,9 @@ describe('a webhook receiver', () => {
     trusting.operation('r1');
     untrusting.operation('r2');
     await eventually(() => expect(idsOf(received)).toEqual(['r1']));
-    expect(received[0]?.headers['x-covey-signature']).toBe(signature('geheim', received[0]?.body ?? ''));
+    expect(received[0]?.headers['x-covey-signature']).toBe(
+      signWebhookBody('geheim', received[0]?.body ?? ''),
+    );
     await eventually(() =>
       expect(untrusting.lines).toMatchObject([
         { msg: expect.stringContaining(`Cannot reach the webhook ${origin}: `) },

@@ -6,7 +6,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { until } from '../../../../lab/run.ts';
 import { freePort } from '../../../support/free-port.ts';
-import { type Answers, type Case, type Names, rename, siteFolder, visitAll } from './corpus.ts';
+import {
+  type Case,
+  type CorpusResponses,
+  expandPlaceholders,
+  type Placeholders,
+  siteDir,
+  visitAll,
+} from './corpus.ts';
 import { startUpstreams } from './surroundings.ts';
 
 /**
@@ -14,17 +21,20 @@ import { startUpstreams } from './surroundings.ts';
  * @param binary the path of the Caddy 1 executable
  * @throws Error with Caddy's output if it rejects a CADDYFILE
  */
-export async function askCaddy1(binary: string, cases: readonly Case[]): Promise<Answers> {
+export async function runOnCaddy1(binary: string, cases: readonly Case[]): Promise<CorpusResponses> {
   const dir = await mkdtemp(join(tmpdir(), 'covey-caddy1-'));
   const upstreams = await startUpstreams('127.0.0.1');
   const port = await freePort();
   const served = join(dir, 'srv');
-  const names: Names = { ...upstreams.names, '/srv/site': join(served, 'site') };
-  await cp(siteFolder, join(served, 'site'), { recursive: true });
+  const names: Placeholders = { ...upstreams.names, '/srv/site': join(served, 'site') };
+  await cp(siteDir, join(served, 'site'), { recursive: true });
   // Caddy 1 serves its working directory for sites without a root.
   await mkdir(join(dir, 'empty'));
   const config = join(dir, 'Caddyfile');
-  await writeFile(config, cases.map(({ caddyfile }) => onLoopback(rename(caddyfile, names))).join('\n'));
+  await writeFile(
+    config,
+    cases.map(({ caddyfile }) => onLoopback(expandPlaceholders(caddyfile, names))).join('\n'),
+  );
   const options = ['-conf', config, '-http-port', `${port}`, '-https-port', `${await freePort()}`];
   const caddy = spawn(binary, [...options, '-disable-http-challenge', '-disable-tls-alpn-challenge'], {
     cwd: join(dir, 'empty'),
@@ -47,7 +57,7 @@ export async function askCaddy1(binary: string, cases: readonly Case[]): Promise
       }),
       exited.then(() => Promise.reject(new Error(`Caddy 1 ended: ${output}`))),
     ]);
-    const responses: Record<string, Answers[string]> = {};
+    const responses: Record<string, CorpusResponses[string]> = {};
     for (const each of cases) responses[each.name] = await visitAll(each, port, names);
     return responses;
   } finally {

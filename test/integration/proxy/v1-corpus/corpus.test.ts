@@ -11,15 +11,22 @@ import { renderCaddy } from '../../../../src/render/caddy.ts';
 import { readCaddyfile } from '../../../../src/render/caddyfile/app.ts';
 import { renderHaproxy } from '../../../../src/render/haproxy/config.ts';
 import { type Node, startNode } from '../support.ts';
-import { askCaddy1 } from './caddy1.ts';
-import { type Names, readAnswers, readCorpus, rename, siteFolder, visitAll } from './corpus.ts';
+import { runOnCaddy1 } from './caddy1.ts';
+import {
+  expandPlaceholders,
+  type Placeholders,
+  readCorpus,
+  readResponses,
+  siteDir,
+  visitAll,
+} from './corpus.ts';
 import { differences } from './differences.ts';
 import { startUpstreams } from './surroundings.ts';
 
 const signal = AbortSignal.timeout(900_000);
 const cases = await readCorpus();
 const served = cases.filter(({ refused }) => refused === undefined);
-const recorded = await readAnswers();
+const recorded = await readResponses();
 const binary = process.env.COVEY_CADDY1;
 
 it.each(cases.filter(({ refused }) => refused !== undefined))('rejects $name', ({ caddyfile, refused }) => {
@@ -35,7 +42,7 @@ it('has a recorded response for each request', () => {
 
 if (binary !== undefined) {
   it('the recorded responses match those of Caddy 1', async () => {
-    expect(await askCaddy1(binary, served)).toEqual(recorded);
+    expect(await runOnCaddy1(binary, served)).toEqual(recorded);
   });
 }
 
@@ -43,17 +50,17 @@ describe('covey responds like Caddy 1, apart from the documented differences', (
   let node: Node;
   let upstreams: Awaited<ReturnType<typeof startUpstreams>>;
   let port: number;
-  let names: Names;
+  let names: Placeholders;
 
   beforeAll(async () => {
     node = await startNode();
     upstreams = await startUpstreams();
-    await cp(siteFolder, join(node.pages, 'site'), { recursive: true });
+    await cp(siteDir, join(node.pages, 'site'), { recursive: true });
     names = upstreams.names;
     const apps = served.map(({ name, caddyfile }) => ({
       name: name.replace(/:.*/, ''),
       master: 'n1',
-      caddyfile: rename(caddyfile, names),
+      caddyfile: expandPlaceholders(caddyfile, names),
       maintenance: false,
     }));
     const config = renderHaproxy({ node: 'n1', members: [{ name: 'n1', address: '192.0.2.7' }], apps: [] });

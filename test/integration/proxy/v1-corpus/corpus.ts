@@ -2,19 +2,19 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { load } from 'js-yaml';
 import { z } from 'zod';
-import { get, type Visited } from '../visitors.ts';
+import { get, type HttpResponse } from '../visitors.ts';
 
 const casesDir = join(import.meta.dirname, 'cases');
 
 /** The directory that is served as /srv/site. */
-export const siteFolder = join(import.meta.dirname, 'site');
+export const siteDir = join(import.meta.dirname, 'site');
 
 const responsesFile = join(import.meta.dirname, 'answers.jsonl');
 
 /**
  * Maps the corpus's placeholders for upstreams and directories to their real values in this run.
  */
-export type Names = Readonly<Record<string, string>>;
+export type Placeholders = Readonly<Record<string, string>>;
 
 /** The schema of a case file. There is one file for each version 1 directive. */
 const caseFile = z.record(
@@ -52,27 +52,27 @@ export interface Case {
  * A normalized response. It omits the headers that vary between runs. If the body is an upstream's
  * description of the request, it is parsed.
  */
-export interface Answer {
+export interface CorpusResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: unknown;
 }
 
 /** Responses by case name, then by request. */
-export type Answers = Readonly<Record<string, Readonly<Record<string, Answer>>>>;
+export type CorpusResponses = Readonly<Record<string, Readonly<Record<string, CorpusResponse>>>>;
 
 /** Reads the recorded responses of Caddy 1.0.5. Each line is `[case, request, response]`. */
-export async function readAnswers(): Promise<Answers> {
-  const all: Record<string, Record<string, Answer>> = {};
+export async function readResponses(): Promise<CorpusResponses> {
+  const all: Record<string, Record<string, CorpusResponse>> = {};
   for (const line of (await readFile(responsesFile, 'utf8')).trimEnd().split('\n')) {
-    const [name, visit, response] = JSON.parse(line) as [string, string, Answer];
+    const [name, visit, response] = JSON.parse(line) as [string, string, CorpusResponse];
     all[name] = { ...all[name], [visit]: response };
   }
   return all;
 }
 
 /** Writes the responses in the format that `readResponses` reads. */
-export async function writeAnswers(responses: Answers): Promise<void> {
+export async function writeResponses(responses: CorpusResponses): Promise<void> {
   const lines = Object.entries(responses).flatMap(([name, visits]) =>
     Object.entries(visits).map((visit) => `${JSON.stringify([name, ...visit])}\n`),
   );
@@ -96,7 +96,7 @@ export async function readCorpus(): Promise<Case[]> {
 }
 
 /** Replaces the placeholders in a text with their real values. */
-export function rename(text: string, names: Names): string {
+export function expandPlaceholders(text: string, names: Placeholders): string {
   return Object.entries(names).reduce(
     (all, [name, real]) => all.replaceAll(new RegExp(`(?<!\\w)${name}(?!\\w)`, 'g'), () => real),
     text,
@@ -104,7 +104,7 @@ export function rename(text: string, names: Names): string {
 }
 
 /** Replaces the real values in a text with their placeholders. */
-function restorePlaceholders(text: string, names: Names): string {
+function restorePlaceholders(text: string, names: Placeholders): string {
   return Object.entries(names).reduce((all, [name, real]) => all.replaceAll(real, name), text);
 }
 
@@ -112,9 +112,9 @@ function restorePlaceholders(text: string, names: Names): string {
 export async function visitAll(
   { host, visits }: Case,
   port: number,
-  names: Names,
-): Promise<Record<string, Answer>> {
-  const responses: Record<string, Answer> = {};
+  names: Placeholders,
+): Promise<Record<string, CorpusResponse>> {
+  const responses: Record<string, CorpusResponse> = {};
   for (const visit of visits) {
     const [, method = 'GET', url = '/', more = ''] = /^(?:([A-Z]+) )?(\S+)(.*)$/s.exec(visit) ?? [];
     const { Body: size = '0', ...headers } = Object.fromEntries(
@@ -135,7 +135,11 @@ const volatileHeaders = new Set([
   ...['connection', 'keep-alive', 'transfer-encoding', 'content-length'],
 ]);
 
-function normalize({ status, headers, body }: Visited, url: string, names: Names): Answer {
+function normalize(
+  { status, headers, body }: HttpResponse,
+  url: string,
+  names: Placeholders,
+): CorpusResponse {
   const { location } = headers;
   // Compare the resolved URL, regardless of how it was written.
   if (location !== undefined) headers.location = new URL(String(location), url).href;

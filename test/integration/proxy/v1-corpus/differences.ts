@@ -1,4 +1,4 @@
-import type { Answer } from './corpus.ts';
+import type { CorpusResponse } from './corpus.ts';
 
 type Values = Readonly<Record<string, unknown>>;
 
@@ -24,7 +24,7 @@ const PHP_CONTENT_TYPE = 'application/x-php';
  * Returns the differences that a client or an upstream would notice. The list is empty if covey
  * behaves like version 1.
  */
-export function differences(before: Answer, now: Answer | undefined): string[] {
+export function differences(before: CorpusResponse, now: CorpusResponse | undefined): string[] {
   if (now === undefined) return ['no response'];
   const isRedirect = before.status >= 300 && before.status < 400;
   const isIgnored = (name: string) =>

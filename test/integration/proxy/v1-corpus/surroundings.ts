@@ -1,5 +1,5 @@
 import { fastcgiUpstream, httpUpstream, type Upstream } from '../upstream.ts';
-import type { Names } from './corpus.ts';
+import type { Placeholders } from './corpus.ts';
 
 /**
  * Starts the upstreams that the corpus calls ONE, TWO and PHP. Nothing listens at DOWN, and VISITOR
@@ -7,7 +7,7 @@ import type { Names } from './corpus.ts';
  * @param host the address at which Caddy reaches this machine. The default is the address that
  * containers use, which exists once a container runs.
  */
-export async function startUpstreams(host?: string): Promise<{ names: Names; close(): void }> {
+export async function startUpstreams(host?: string): Promise<{ names: Placeholders; close(): void }> {
   const all = await Promise.all([httpUpstream('one'), httpUpstream('two'), fastcgiUpstream()]);
   const addressOf = ({ address }: Upstream) =>
     host === undefined ? address : address.replace(/^[^:]*/, host);

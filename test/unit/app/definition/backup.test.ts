@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 import {
-  backupEvery,
-  backupOf,
-  pathsLeftOut,
+  backupIntervalMs,
+  excludedBackupPaths,
+  parseBackupSettings,
   volumesBackedUp,
 } from '../../../../src/app/definition/backup.ts';
-import { declaredBackup, takeoverOf } from '../../../../src/app/definition/takeover.ts';
+import { declaredBackup, parseTakeover } from '../../../../src/app/definition/takeover.ts';
 
 const volumes = [
   { short: 'db', full: 'shop_db', replicated: true },
@@ -14,7 +14,7 @@ const volumes = [
 ];
 const dump = { service: 'db', command: 'pg_dumpall > /dump/all.sql' };
 const read = (backup: object, services = ['web', 'db'], all = volumes) =>
-  backupOf(declaredBackup({ backup }), services, all);
+  parseBackupSettings(declaredBackup({ backup }), services, all);
 
 it('parses the interval, retention, exclusions and commands', () => {
   const before = { service: 'db', command: ['pg_dumpall', '--file', '/dump/all.sql'] };
@@ -30,11 +30,17 @@ it('parses the interval, retention, exclusions and commands', () => {
     after: { service: 'db', command: ['sh', '-c', dump.command] },
   });
   const record = { volumes: ['shop_db', 'shop_cache'], backup };
-  expect([volumesBackedUp(record), pathsLeftOut(record)]).toEqual([['shop_db'], ['shop_db/logs/**/*.old']]);
+  expect([volumesBackedUp(record), excludedBackupPaths(record)]).toEqual([
+    ['shop_db'],
+    ['shop_db/logs/**/*.old'],
+  ]);
 });
 
 it('has no settings and backs up all volumes if the compose file declares none', () => {
-  expect(backupOf(declaredBackup(undefined), ['web'], volumes)).toEqual({ backup: null, problems: [] });
+  expect(parseBackupSettings(declaredBackup(undefined), ['web'], volumes)).toEqual({
+    backup: null,
+    problems: [],
+  });
   expect(volumesBackedUp({ volumes: ['a'] })).toEqual(['a']);
 });
 
@@ -53,7 +59,7 @@ it.each<[string, object, string]>([
   ],
   ['an unknown key', { evry: '1d' }, 'Unrecognized key: "evry"'],
 ])('rejects %s', (_, backup, problem) => {
-  expect(takeoverOf({ backup }).problems).toEqual([expect.stringContaining(problem)]);
+  expect(parseTakeover({ backup }).problems).toEqual([expect.stringContaining(problem)]);
 });
 
 it.each<[string, object, string]>([
@@ -100,6 +106,6 @@ it.each([
 ])(
   'with app interval %s and cluster interval %i ms, the backup interval is %i ms',
   (every, clusterInterval, expected) => {
-    expect(backupEvery({ backup: { every } }, clusterInterval)).toBe(expected);
+    expect(backupIntervalMs({ backup: { every } }, clusterInterval)).toBe(expected);
   },
 );

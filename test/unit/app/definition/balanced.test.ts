@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import {
-  furtherNodes,
-  isBalancedWhole,
-  needsOf,
-  placeBalanced,
-  servicesOn,
+  additionalNodes,
+  balancedServicesOn,
+  isFullyBalanced,
+  releaseNeedsOf,
+  resolveBalancedNodes,
 } from '../../../../src/app/definition/balanced.ts';
-import { describeRelease, examineRelease } from '../../../../src/app/definition/describe.ts';
+import { describeRelease, tryDescribeRelease } from '../../../../src/app/definition/describe.ts';
 import { schedulesOf } from '../../../../src/app/definition/schedules.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
 
@@ -77,7 +77,7 @@ describe('covey.nodes', () => {
       db: member({ labels: { ...labels, 'covey.quorum': 'three' }, volumes: [] }),
       web: { labels: { 'covey.quorum': 'on' } },
     });
-    expect(examineRelease(invalid).problems).toEqual([
+    expect(tryDescribeRelease(invalid).problems).toEqual([
       'service db: `covey.quorum` must be "on" or "off", not "three"',
       'service web: `covey.quorum` requires `covey.nodes`, which lists the nodes of the members',
     ]);
@@ -86,8 +86,8 @@ describe('covey.nodes', () => {
   it('requires at least three nodes for a quorum service', () => {
     const members = ['n1', 'n2', 'n3'].map((name) => ({ name, state: 'alive' }));
     const spec = { services: ['db'], hosts: [], quorum: ['db'] };
-    expect(placeBalanced({ ...spec, nodes: 'all' }, 'n2', members)?.nodes).toEqual(['n2', 'n1', 'n3']);
-    expect(() => placeBalanced({ ...spec, nodes: ['n1', 'n2'] }, 'n1', members)).toThrow(
+    expect(resolveBalancedNodes({ ...spec, nodes: 'all' }, 'n2', members)?.nodes).toEqual(['n2', 'n1', 'n3']);
+    expect(() => resolveBalancedNodes({ ...spec, nodes: ['n1', 'n2'] }, 'n1', members)).toThrow(
       /`covey.quorum` of db requires at least 3 nodes, but the app would run only on n1 and n2/,
     );
   });
@@ -166,7 +166,7 @@ describe('covey.nodes', () => {
       '`covey.nodes` of api differs from that of web: use the same value in all services that have the label',
     ],
   ])('is rejected with %s', (_what, services, problem) => {
-    const { release, problems } = examineRelease(source(services));
+    const { release, problems } = tryDescribeRelease(source(services));
     expect(release).toBeUndefined();
     expect(problems).toEqual([expect.stringContaining(problem)]);
   });
@@ -186,15 +186,15 @@ describe('the nodes of a multi-node app', () => {
     [['node1'], ['node3', 'node1']],
     [['node3'], ['node3']],
   ])('resolve from %s to a list that starts with the master', (nodes, expected) => {
-    expect(placeBalanced(spec(nodes), 'node3', members)?.nodes).toEqual(expected);
+    expect(resolveBalancedNodes(spec(nodes), 'node3', members)?.nodes).toEqual(expected);
   });
 
   it('are null if the release requests none', () => {
-    expect(placeBalanced(undefined, 'node3', members)).toBeNull();
+    expect(resolveBalancedNodes(undefined, 'node3', members)).toBeNull();
   });
 
   it('must be members of the cluster', () => {
-    expect(() => placeBalanced(spec(['node1', 'node4', 'x']), 'node3', members)).toThrow(
+    expect(() => resolveBalancedNodes(spec(['node1', 'node4', 'x']), 'node3', members)).toThrow(
       'The label `covey.nodes` lists nodes that are not in the cluster: node4, x.',
     );
   });
@@ -210,21 +210,21 @@ describe('the nodes of a multi-node app', () => {
         balanced: { nodes: ['n1', 'n2'], services: ['web'], hosts: ['a.example.com'], later: 1 },
       }),
     );
-    expect(furtherNodes(record)).toEqual(['n2']);
-    expect(servicesOn('n2', record)).toEqual(['web']);
-    expect(servicesOn('n1', record)).toEqual([]);
-    expect(servicesOn('n3', record)).toEqual([]);
-    expect(isBalancedWhole(record)).toBe(true);
-    expect(isBalancedWhole({ ...record, domains: ['b.example.com'] })).toBe(false);
-    expect(isBalancedWhole({ ...record, balanced: null })).toBe(false);
-    expect(furtherNodes({ ...record, balanced: undefined })).toEqual([]);
+    expect(additionalNodes(record)).toEqual(['n2']);
+    expect(balancedServicesOn('n2', record)).toEqual(['web']);
+    expect(balancedServicesOn('n1', record)).toEqual([]);
+    expect(balancedServicesOn('n3', record)).toEqual([]);
+    expect(isFullyBalanced(record)).toBe(true);
+    expect(isFullyBalanced({ ...record, domains: ['b.example.com'] })).toBe(false);
+    expect(isFullyBalanced({ ...record, balanced: null })).toBe(false);
+    expect(additionalNodes({ ...record, balanced: undefined })).toEqual([]);
   });
 });
 
 const record = { master: 'n1', slave: 'n2', commit: 'c', balanced: null };
 const balanced = { nodes: ['n1', 'n2', 'n3'], services: ['web'], hosts: [] };
 
-it.each<[string, string, object, ReturnType<typeof needsOf>]>([
+it.each<[string, string, object, ReturnType<typeof releaseNeedsOf>]>([
   ['all images on the slave', 'n2', {}, { images: 'all', runs: [] }],
   ['the multi-node services on an additional node', 'n3', { balanced }, { images: ['web'], runs: ['web'] }],
   [
@@ -240,5 +240,5 @@ it.each<[string, string, object, ReturnType<typeof needsOf>]>([
   ['nothing if the original handler deployed the app', 'n2', { commit: undefined }, undefined],
   ['nothing if the commit is empty', 'n2', { commit: '', balanced }, undefined],
 ])('a record requires %s', (_what, node, more, expected) => {
-  expect(needsOf(node, { ...record, ...more })).toEqual(expected);
+  expect(releaseNeedsOf(node, { ...record, ...more })).toEqual(expected);
 });

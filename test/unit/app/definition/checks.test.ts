@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { checksOf, parseCheckUrls } from '../../../../src/app/definition/checks.ts';
+import { appChecksOf, parseCheckUrls } from '../../../../src/app/definition/checks.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
 
 describe('CONSUL_CHECK_URLS', () => {
@@ -73,6 +73,6 @@ describe('the checks of a record', () => {
     ],
     ['are empty if the fields are null', { check_urls: null, service_json: null }, [], ''],
   ])('%s', (_, more, urls, definition) => {
-    expect(checksOf(record(more))).toEqual({ urls, definition });
+    expect(appChecksOf(record(more))).toEqual({ urls, definition });
   });
 });

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { commonVolumes } from '../../../../src/app/definition/common-volumes.ts';
-import type { Volume } from '../../../../src/app/release.ts';
+import type { ReleaseVolume } from '../../../../src/app/release.ts';
 
 const NONMIGRABLE = 'com.github.mlfmonde.cluster.nonmigrable';
-const app = (project: string, volumes: Record<string, Partial<Volume>>) => ({
+const app = (project: string, volumes: Record<string, Partial<ReleaseVolume>>) => ({
   volumes: Object.entries(volumes).map(([short, more]) => ({
     short,
     full: `${project}_${short}`,

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { engineRequirements } from '../../../../src/app/definition/compose-keys.ts';
-import { examineRelease } from '../../../../src/app/definition/describe.ts';
+import { tryDescribeRelease } from '../../../../src/app/definition/describe.ts';
 
 const validate = (web: object, rest: object = {}, isOld = false) =>
-  examineRelease({
+  tryDescribeRelease({
     config: { name: 'foo', services: { web, vpn: {} }, ...rest },
     project: 'foo',
     commit: 'c',

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { cronOf, nextRun } from '../../../../src/app/definition/cron.ts';
-import { declaredByItself, takeoverOf } from '../../../../src/app/definition/takeover.ts';
+import { nextRun, parseCronJobs } from '../../../../src/app/definition/cron.ts';
+import { declaredAutomation, parseTakeover } from '../../../../src/app/definition/takeover.ts';
 
 const job = { schedule: '*/15 * * * *', command: 'php cron.php' };
 
 it('accepts a shell line or an argument list, and defaults to the only service', () => {
-  const declared = declaredByItself({
+  const declared = declaredAutomation({
     cron: { mail: job, index: { ...job, command: ['./index', '--all'], timezone: 'Europe/Paris' } },
   }).cron;
-  expect(cronOf(declared, ['web'])).toEqual({
+  expect(parseCronJobs(declared, ['web'])).toEqual({
     cron: [
       { ...job, name: 'mail', timezone: 'UTC', service: 'web', command: ['sh', '-c', 'php cron.php'] },
       { ...job, name: 'index', timezone: 'Europe/Paris', service: 'web', command: ['./index', '--all'] },
@@ -19,11 +19,11 @@ it('accepts a shell line or an argument list, and defaults to the only service',
 
 it('requires an existing `service` if the app has several', () => {
   const services = ['web', 'db'];
-  expect(cronOf(declaredByItself({ cron: { mail: job } }).cron, services).problems).toEqual([
+  expect(parseCronJobs(declaredAutomation({ cron: { mail: job } }).cron, services).problems).toEqual([
     'x-covey: cron.mail: `service` is required and must be one of web, db',
   ]);
   expect(
-    cronOf(declaredByItself({ cron: { mail: { ...job, service: 'wb' } } }).cron, services).problems,
+    parseCronJobs(declaredAutomation({ cron: { mail: { ...job, service: 'wb' } } }).cron, services).problems,
   ).toEqual(['x-covey: cron.mail: the compose file has no service wb']);
 });
 
@@ -65,12 +65,12 @@ it.each<[string, object, string]>([
   ],
   ['an empty command', { command: [] }, 'cron.mail.command: must be a shell command'],
 ])('rejects %s', (_, more, problem) => {
-  const { problems } = takeoverOf({ cron: { mail: { ...job, ...more } } });
+  const { problems } = parseTakeover({ cron: { mail: { ...job, ...more } } });
   expect(problems).toEqual([expect.stringContaining(`x-covey: ${problem}`)]);
 });
 
 it('rejects a job name with a space', () => {
-  const { problems } = cronOf(declaredByItself({ cron: { 'a mail': job } }).cron, ['web']);
+  const { problems } = parseCronJobs(declaredAutomation({ cron: { 'a mail': job } }).cron, ['web']);
   expect(problems).toEqual([
     'x-covey: cron.a mail: the name must consist of at most 40 letters, digits, ".", "_" and "-"',
   ]);
@@ -78,7 +78,7 @@ it('rejects a job name with a space', () => {
 
 it('rejects more than 20 jobs', () => {
   const many = Object.fromEntries(Array.from({ length: 21 }, (_, at) => [`c${at}`, job]));
-  expect(cronOf(declaredByItself({ cron: many }).cron, ['web']).problems).toEqual([
+  expect(parseCronJobs(declaredAutomation({ cron: many }).cron, ['web']).problems).toEqual([
     'x-covey: cron: an app can have at most 20 cron jobs',
   ]);
 });

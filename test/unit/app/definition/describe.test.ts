@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { describeRelease, type Source } from '../../../../src/app/definition/describe.ts';
+import { describeRelease, type ReleaseSource } from '../../../../src/app/definition/describe.ts';
 import type { CoveyError } from '../../../../src/lib/errors.ts';
 
 const DRIVER = 'anybox/buttervolume:latest';
@@ -10,7 +10,7 @@ type Service = Record<string, unknown>;
 const web = (more: Service = {}): Service => ({ networks: { cluster_default: null }, ...more });
 
 /** Describes a release from a model in the format of `docker compose config --format json`. */
-const read = (services: Record<string, Service>, rest: object = {}, source: Partial<Source> = {}) =>
+const read = (services: Record<string, Service>, rest: object = {}, source: Partial<ReleaseSource> = {}) =>
   describeRelease({
     config: { name: 'foo', services, networks, ...rest },
     project: 'foo',

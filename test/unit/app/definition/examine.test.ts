@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { appPorts, caddyfilesInV2, examine } from '../../../../src/app/definition/describe.ts';
+import { appPorts, caddyfilesInV2, validateRelease } from '../../../../src/app/definition/describe.ts';
 import { aWarning, warningTexts } from '../../../support/warnings.ts';
 
 const networks = { cluster_default: { name: 'cluster_default', external: true } };
@@ -8,7 +8,7 @@ const service = (environment: Record<string, string>) => ({
   environment,
 });
 const read = (services: Record<string, object>, more: object = {}) =>
-  examine(
+  validateRelease(
     {
       config: { services, networks, ...more },
       project: 'foo',

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { declaredFollow } from '../../../../src/app/definition/following.ts';
-import { declaredByItself, takeoverOf } from '../../../../src/app/definition/takeover.ts';
+import { declaredAutomation, parseTakeover } from '../../../../src/app/definition/takeover.ts';
 
 const hours = { not_between: '08:00-18:00', zone: 'Europe/Paris', report: '', trials: '' };
 
@@ -15,8 +15,8 @@ it.each([
   [false, null],
   [undefined, null],
 ])('parses x-covey.follow: %j', (follow, expected) => {
-  expect(takeoverOf({ follow }).problems).toEqual([]);
-  expect(declaredByItself({ follow }).follow).toEqual(expected);
+  expect(parseTakeover({ follow }).problems).toEqual([]);
+  expect(declaredAutomation({ follow }).follow).toEqual(expected);
 });
 
 it.each<[object, string]>([
@@ -29,12 +29,12 @@ it.each<[object, string]>([
   [{ update: {} }, 'update.schedule: must be a cron expression, such as "*/15 * * * *"'],
   [{ update: { schedule: 'daily' } }, 'update.schedule: "daily" is not a valid cron expression'],
 ])('rejects %j', (xCovey, problem) => {
-  expect(takeoverOf(xCovey).problems).toEqual([expect.stringContaining(`x-covey: ${problem}`)]);
+  expect(parseTakeover(xCovey).problems).toEqual([expect.stringContaining(`x-covey: ${problem}`)]);
 });
 
 it('parses the update schedule, with UTC as the default time zone', () => {
   const schedule = '30 3 * * 1';
-  expect(declaredByItself({ update: { schedule } }).update).toEqual({ schedule, timezone: 'UTC' });
+  expect(declaredAutomation({ update: { schedule } }).update).toEqual({ schedule, timezone: 'UTC' });
 });
 
 it('follows as the user who deployed last, unless `covey follow` has overridden the compose file', () => {

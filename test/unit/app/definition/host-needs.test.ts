@@ -1,6 +1,10 @@
 import { expect, it } from 'vitest';
 import { composeSchema } from '../../../../src/app/definition/compose.ts';
-import { hostNeedsOf, needsFor, portProblems } from '../../../../src/app/definition/host-needs.ts';
+import {
+  hostNeedsForServices,
+  hostNeedsOf,
+  portProblems,
+} from '../../../../src/app/definition/host-needs.ts';
 
 /** Returns the host needs of services in the format of the compose model. */
 const needs = (services: object, more: object = {}) =>
@@ -105,6 +109,6 @@ it('lists the networks that Docker must create, and the external resources that 
     ],
   });
   // A node that runs only the other services needs none of these resources.
-  expect(needsFor(['web'], found)).toEqual(found);
-  expect(needsFor(['cron'], found)).toEqual({ ports: [], networks: [], external: [] });
+  expect(hostNeedsForServices(['web'], found)).toEqual(found);
+  expect(hostNeedsForServices(['cron'], found)).toEqual({ ports: [], networks: [], external: [] });
 });

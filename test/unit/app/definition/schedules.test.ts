@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
 import {
-  replicateEvery,
+  replicationIntervalMs,
   retentionOn,
   scheduleProblems,
   schedulesOf,
-  snapshotEvery,
+  snapshotIntervalMs,
 } from '../../../../src/app/definition/schedules.ts';
 import { formatDeployDate, parseDeployDate, parseRecord } from '../../../../src/app/record.ts';
-import type { Volume } from '../../../../src/app/release.ts';
+import type { ReleaseVolume } from '../../../../src/app/release.ts';
 
 const SECOND_MS = 1_000;
 const HOUR_MS = 3_600 * SECOND_MS;
 
-const volume = (labels: Record<string, string>, more: Partial<Volume> = {}): Volume => ({
+const volume = (labels: Record<string, string>, more: Partial<ReleaseVolume> = {}): ReleaseVolume => ({
   short: 'data',
   full: 'shop_data',
   driver: 'd',
@@ -37,7 +37,7 @@ describe('volume schedules', () => {
     ]);
   });
 
-  it.each<[string, Volume, RegExp | null]>([
+  it.each<[string, ReleaseVolume, RegExp | null]>([
     ['no problem without a label', volume({}), null],
     ['no problem for a valid label', volume({ 'covey.replicate': '30s' }), null],
     [
@@ -79,7 +79,7 @@ describe('replicationIntervalMs', () => {
     ['0 if the label is "off"', { slave: 'b', schedules }, 'never', 0],
     ['0 without a slave', { slave: null, schedules }, 'fast', 0],
   ])('returns %s', (_, record, name, interval) => {
-    expect(replicateEvery(record, name)).toBe(interval);
+    expect(replicationIntervalMs(record, name)).toBe(interval);
   });
 });
 
@@ -103,7 +103,7 @@ describe('snapshotIntervalMs', () => {
     ],
     ['0 if the label is "off"', { slave: null, schedules }, 'never', 0],
   ])('returns %s', (_, record, name, interval) => {
-    expect(snapshotEvery(record, name)).toBe(interval);
+    expect(snapshotIntervalMs(record, name)).toBe(interval);
   });
 });
 

@@ -1,6 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { composeSchema } from '../../../../src/app/definition/compose.ts';
-import { isUnchanged, swapOf, unchangedServices } from '../../../../src/app/definition/start-first.ts';
+import {
+  findStartFirstSwap,
+  isServiceUnchanged,
+  unchangedServices,
+} from '../../../../src/app/definition/start-first.ts';
 
 const RELEASE_DIR = '/deploy/foo-1';
 const START_FIRST = { labels: { 'covey.beside': 'true' } };
@@ -12,7 +16,7 @@ const START_FIRST = { labels: { 'covey.beside': 'true' } };
 function swap(services: object, before?: object, { folder = RELEASE_DIR, ...rest }: Rest = {}) {
   const now = { services, ...rest };
   const context = { folder, now, before: before && { services: before, ...rest } };
-  return swapOf(composeSchema.parse(now), context);
+  return findStartFirstSwap(composeSchema.parse(now), context);
 }
 interface Rest extends Record<string, unknown> {
   folder?: string;
@@ -75,7 +79,7 @@ describe('start-first for a single service', () => {
   it('treats a bind mount as shared if the release directory is not given', () => {
     const api = { volumes: [{ type: 'bind', source: `${RELEASE_DIR}/a` }] };
     const config = composeSchema.parse({ services: { api } });
-    expect(swapOf(config, { folder: undefined, now: config, before: undefined }).swap).toBeNull();
+    expect(findStartFirstSwap(config, { folder: undefined, now: config, before: undefined }).swap).toBeNull();
   });
 });
 
@@ -160,7 +164,9 @@ it.each<[string, object]>([
     { volumes: { data: { name: 'foo_data' }, other: { name: 'x' } } },
   ],
   ['another service changes', { services: { db, web: { image: 'web:2' } } }],
-])('a service is unchanged if %s', (_, more) => expect(isUnchanged('db', config(more), config())).toBe(true));
+])('a service is unchanged if %s', (_, more) =>
+  expect(isServiceUnchanged('db', config(more), config())).toBe(true),
+);
 
 it.each<[string, object]>([
   ['it is added or removed', { services: {} }],
@@ -171,12 +177,12 @@ it.each<[string, object]>([
   ['its config differs', { configs: { conf: { content: 'b' } } }],
   ['a configuration is invalid', { services: 'none' }],
 ])('a service is changed if %s', (_, more) => {
-  expect(isUnchanged('db', config(more), config())).toBe(false);
-  expect(isUnchanged('db', config(), config(more))).toBe(false);
+  expect(isServiceUnchanged('db', config(more), config())).toBe(false);
+  expect(isServiceUnchanged('db', config(), config(more))).toBe(false);
 });
 
 it('a service that is in neither configuration is not reported as unchanged', () => {
-  expect(isUnchanged('gone', config(), config())).toBe(false);
+  expect(isServiceUnchanged('gone', config(), config())).toBe(false);
 });
 
 it.each<[string, object, object]>([
@@ -185,7 +191,7 @@ it.each<[string, object, object]>([
 ])('unchangedServices, unlike isServiceUnchanged, accepts a service if %s', (_, now, before) => {
   const [next, old] = [config({ services: { db: now } }), config({ services: { db: before } })];
   expect(unchangedServices(composeSchema.parse(next), next, old)).toEqual(['db']);
-  expect(isUnchanged('db', next, old)).toBe(false);
+  expect(isServiceUnchanged('db', next, old)).toBe(false);
 });
 
 it.each<[string, object, unknown]>([
@@ -203,8 +209,8 @@ it('a service cannot start first if compose would recreate one of its networks',
   const services = { api: { networks: { back: null } } };
   const now = { services, networks: { back: { internal: true } } };
   const changedSince = (networks: object) =>
-    swapOf(composeSchema.parse(now), { folder: RELEASE_DIR, now, before: { services, networks } }).swap
-      ?.changed;
+    findStartFirstSwap(composeSchema.parse(now), { folder: RELEASE_DIR, now, before: { services, networks } })
+      .swap?.changed;
   expect(changedSince({ back: {} })).toEqual(['api']);
   expect(changedSince(now.networks)).toEqual([]);
   expect(changedSince({})).toEqual([]);

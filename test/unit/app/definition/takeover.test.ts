@@ -1,7 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { describeRelease } from '../../../../src/app/definition/describe.ts';
-import { majorityWarnings, takeoverCaveats } from '../../../../src/app/definition/schedules.ts';
-import { SHORTEST_AFTER, takeoverBounds, takeoverOf } from '../../../../src/app/definition/takeover.ts';
+import { failoverWarnings, majorityWarnings } from '../../../../src/app/definition/schedules.ts';
+import {
+  failoverLimits,
+  MIN_FAILOVER_DELAY_MS,
+  parseTakeover,
+} from '../../../../src/app/definition/takeover.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
 import { aWarning } from '../../../support/warnings.ts';
 
@@ -18,7 +22,7 @@ describe('x-covey', () => {
     ],
     ['defaults `after` to 10s', { takeover: { 'max-age': '15m' } }, { after: '10s', max_age: '15m' }],
   ])('%s', (_what, xCovey, takeover) => {
-    expect(takeoverOf(xCovey)).toEqual({ takeover, problems: [] });
+    expect(parseTakeover(xCovey)).toEqual({ takeover, problems: [] });
   });
 
   it.each<[string, unknown, string]>([
@@ -50,7 +54,7 @@ describe('x-covey', () => {
     ['an unknown top-level key', { take: {} }, 'x-covey: Unrecognized key: "take"'],
     ['a string instead of a mapping', 'on', 'x-covey: Invalid input: expected object, received string'],
   ])('rejects %s', (_what, xCovey, problem) => {
-    const { takeover, problems } = takeoverOf(xCovey);
+    const { takeover, problems } = parseTakeover(xCovey);
     expect(takeover).toBeNull();
     expect(problems).toEqual([expect.stringContaining(problem)]);
   });
@@ -69,8 +73,11 @@ describe('the failover settings of a record', () => {
     JSON.stringify({ repo_url: 'https://h/a', branch: 'm', master: 'n1', takeover });
 
   it('are returned in milliseconds, or as undefined without automatic failover', () => {
-    const read = (takeover: unknown) => takeoverBounds(parseRecord('a', record(takeover)));
-    expect(read({ after: '10s', max_age: '1h' })).toEqual({ after: SHORTEST_AFTER, maxAge: 3_600_000 });
+    const read = (takeover: unknown) => failoverLimits(parseRecord('a', record(takeover)));
+    expect(read({ after: '10s', max_age: '1h' })).toEqual({
+      after: MIN_FAILOVER_DELAY_MS,
+      maxAge: 3_600_000,
+    });
     expect(read(null)).toBeUndefined();
     expect(read(undefined)).toBeUndefined();
   });
@@ -123,8 +130,8 @@ describe('failover warnings', () => {
       ],
     ],
   ])('%s', (_what, volumes, slave, expected) => {
-    expect(takeoverCaveats({ takeover, volumes }, slave)).toEqual(expected);
-    expect(takeoverCaveats({ takeover: null, volumes }, slave)).toEqual([]);
+    expect(failoverWarnings({ takeover, volumes }, slave)).toEqual(expected);
+    expect(failoverWarnings({ takeover: null, volumes }, slave)).toEqual([]);
   });
 
   it.each([

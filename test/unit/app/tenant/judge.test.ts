@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { limitsSchema } from '../../../../src/access/people.ts';
 import { dockerfileFault } from '../../../../src/app/tenant/build-rules.ts';
-import { judge } from '../../../../src/app/tenant/judge.ts';
-import { readPlaces } from '../../../../src/app/tenant/places.ts';
+import { checkTenantPolicy } from '../../../../src/app/tenant/judge.ts';
+import { parseYamlNodes } from '../../../../src/app/tenant/places.ts';
 
 const scope = {
   limits: limitsSchema.parse({}),
@@ -13,7 +13,11 @@ const scope = {
   taken: [],
 };
 const check = (config: object, source = '') =>
-  judge(config, scope, source === '' ? [] : [{ file: 'compose.yaml', documents: readPlaces(source) }]);
+  checkTenantPolicy(
+    config,
+    scope,
+    source === '' ? [] : [{ file: 'compose.yaml', documents: parseYamlNodes(source) }],
+  );
 
 it('rejects an unknown compose key by name at every level', () => {
   const unknownKey = { beams: { up: 1 } };

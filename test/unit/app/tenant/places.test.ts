@@ -1,19 +1,19 @@
 import { expect, it } from 'vitest';
-import { holds, pairsOf, readPlaces } from '../../../../src/app/tenant/places.ts';
+import { parseYamlNodes, yamlContains, yamlPairsOf } from '../../../../src/app/tenant/places.ts';
 
 it('records the line of each key and value, and resolves escapes and merges as compose does', () => {
-  const [first, second, ...more] = readPlaces(
+  const [first, second, ...more] = parseYamlNodes(
     `# first\nx-all: &all\n  "env\\x5ffile": a\nservices:\n  web:\n    <<: *all\n    ports: [1, {a: b}]\n    text: |\n      one\n      two\n    none:\n---\n{a: b}\n`,
   );
-  const [web] = pairsOf(pairsOf(first, 'services')[0]?.value, 'web');
+  const [web] = yamlPairsOf(yamlPairsOf(first, 'services')[0]?.value, 'web');
   expect(web?.line).toBe(5);
-  expect(pairsOf(web?.value).map(({ key, line, value }) => [key, line, value.kind, value.line])).toEqual([
+  expect(yamlPairsOf(web?.value).map(({ key, line, value }) => [key, line, value.kind, value.line])).toEqual([
     ['ports', 7, 'list', 7],
     ['text', 8, 'text', 9],
     ['none', 11, 'text', 11],
     ['env_file', 3, 'text', 3],
   ]);
-  expect(pairsOf(second, 'a')).toMatchObject([{ line: 13, value: { text: 'b' } }]);
+  expect(yamlPairsOf(second, 'a')).toMatchObject([{ line: 13, value: { text: 'b' } }]);
   expect(more).toEqual([]);
 });
 
@@ -27,7 +27,7 @@ it.each([
   ['a: 1 # \u0085b: 2', /^1: the line contains an unsupported line break or byte order mark$/],
   ['a: 1\n# \rb: 2', /^2: the line contains an unsupported line break/],
 ])('rejects %j', (source, message) => {
-  expect(() => readPlaces(source)).toThrow(
+  expect(() => parseYamlNodes(source)).toThrow(
     expect.objectContaining({ code: 'invalid', message: expect.stringMatching(message) }),
   );
 });
@@ -37,8 +37,8 @@ it('handles exponentially nested aliases quickly', () => {
     { length: 60 },
     (_, index) => `a${index + 1}: &a${index + 1} {<<: [*a${index}, *a${index}]}`,
   );
-  const [all] = readPlaces(`a0: &a0 {key: text}\n${lines.join('\n')}\n`);
-  const last = pairsOf(all, 'a60')[0]?.value;
-  expect(pairsOf(last, 'key')).toHaveLength(1);
-  expect(last && holds(last, 'nothing')).toBe(false);
+  const [all] = parseYamlNodes(`a0: &a0 {key: text}\n${lines.join('\n')}\n`);
+  const last = yamlPairsOf(all, 'a60')[0]?.value;
+  expect(yamlPairsOf(last, 'key')).toHaveLength(1);
+  expect(last && yamlContains(last, 'nothing')).toBe(false);
 });

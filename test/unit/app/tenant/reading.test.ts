@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
-import { knownKeys } from '../../../../src/app/tenant/judge.ts';
-import { readSources } from '../../../../src/app/tenant/reading.ts';
+import { tenantComposeKeys } from '../../../../src/app/tenant/judge.ts';
+import { scanComposeFiles } from '../../../../src/app/tenant/reading.ts';
 
 const read = (text: string) =>
-  readSources(
+  scanComposeFiles(
     { read: async (path) => (path === 'compose.yaml' ? text : undefined), leaves: async () => false },
-    { starts: ['compose.yaml'], known: knownKeys },
+    { starts: ['compose.yaml'], known: tenantComposeKeys },
   );
 const services = (count: number, value: string) =>
   `services:\n${Array.from({ length: count }, (_, index) => `  s${index}: ${value}`).join('\n')}\n`;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { limitsSchema } from '../../../../src/access/people.ts';
-import { judge } from '../../../../src/app/tenant/judge.ts';
+import { checkTenantPolicy } from '../../../../src/app/tenant/judge.ts';
 
 const project = 'shopmaster11111';
 const scope = {
@@ -23,7 +23,7 @@ function violations(lines: string, api: object = {}): string[] {
     services: { web: { ...joined, environment }, api: { ...joined, ...api } },
     networks: { cluster_default: { name: 'cluster_default', external: true } },
   };
-  return judge(config, scope, []).map(({ what }) => what);
+  return checkTenantPolicy(config, scope, []).map(({ what }) => what);
 }
 
 // The node's Caddy is on the networks of all apps, and its directory has the files of all sites.

@@ -1,6 +1,10 @@
 import { expect, it } from 'vitest';
 import { limitsSchema } from '../../../../src/access/people.ts';
-import { excess, takesOf, takesOnAll } from '../../../../src/app/tenant/takes.ts';
+import {
+  quotaExceededError,
+  resourceTotalsAcrossNodes,
+  resourceTotalsOf,
+} from '../../../../src/app/tenant/takes.ts';
 
 const GIB = 1024 ** 3;
 
@@ -15,23 +19,26 @@ it.each<[string, object, { cpus: number; memory: number }]>([
   ],
   ['nothing if it has 0 replicas', { scale: 0 }, { cpus: 0, memory: 0 }],
 ])('a service is charged %s', (_, service, expected) => {
-  expect(takesOf({ services: { web: service } })).toEqual(expected);
+  expect(resourceTotalsOf({ services: { web: service } })).toEqual(expected);
 });
 
 it('a multi-node service is charged once per node', () => {
   const config = { services: { web: { cpus: 0.5, mem_limit: `${GIB}` }, db: {} } };
-  const all = takesOf(config);
-  expect(takesOnAll(all, takesOf(config, ['web']), 2)).toEqual({ cpus: 2.5, memory: 3.5 * GIB });
-  expect(takesOnAll(all, undefined, 2)).toEqual(all);
+  const all = resourceTotalsOf(config);
+  expect(resourceTotalsAcrossNodes(all, resourceTotalsOf(config, ['web']), 2)).toEqual({
+    cpus: 2.5,
+    memory: 3.5 * GIB,
+  });
+  expect(resourceTotalsAcrossNodes(all, undefined, 2)).toEqual(all);
 });
 
 it("the quota applies to all of a tenant's apps together", () => {
   const tenant = { name: 'anna', limits: limitsSchema.parse({ cpus: 2, memory: 2 * GIB }) };
   const own = { cpus: 1, memory: GIB };
-  expect(excess(tenant, own, [own, null, undefined])).toBeUndefined();
-  expect(excess(tenant, own, [own, { cpus: 0.5, memory: 0 }])).toMatchObject({
+  expect(quotaExceededError(tenant, own, [own, null, undefined])).toBeUndefined();
+  expect(quotaExceededError(tenant, own, [own, { cpus: 0.5, memory: 0 }])).toMatchObject({
     code: 'denied',
     message: 'With this release, your apps would exceed your limits: they could use 2.5 CPUs (limit: 2).',
   });
-  expect(excess({ ...tenant, limits: limitsSchema.parse({}) }, own, [own])).toBeUndefined();
+  expect(quotaExceededError({ ...tenant, limits: limitsSchema.parse({}) }, own, [own])).toBeUndefined();
 });

@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { makeBundle } from '../../../../src/cli/certificates/bundle.ts';
+import { writeJoinBundle } from '../../../../src/cli/certificates/bundle.ts';
 import { initCa } from '../../../../src/rpc/ca.ts';
 
 const KEY = Buffer.alloc(32, 7).toString('base64');
@@ -28,7 +28,7 @@ async function writeBundle(env: string, options: { address?: string; out?: strin
   const like = join(directory, 'node1.env');
   await writeFile(like, env);
   const { address = '10.0.0.4', out = 'node4.join', force = true } = options;
-  return makeBundle({ name: 'node4', address, like, dir: directory, out: join(directory, out), force });
+  return writeJoinBundle({ name: 'node4', address, like, dir: directory, out: join(directory, out), force });
 }
 
 const settingsOf = (text: string) =>
@@ -89,7 +89,7 @@ it('invalid settings or addresses are rejected, and the error does not contain t
     out: join(directory, 'x'),
     force: false,
   };
-  await expect(makeBundle({ ...options, like: join(directory, 'none') })).rejects.toMatchObject({
+  await expect(writeJoinBundle({ ...options, like: join(directory, 'none') })).rejects.toMatchObject({
     code: 'not-found',
     message: `The file ${join(directory, 'none')} does not exist.`,
   });

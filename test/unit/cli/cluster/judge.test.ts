@@ -1,6 +1,6 @@
 import { expect, it, test } from 'vitest';
-import { type Facts, parseFacts } from '../../../../src/cli/cluster/facts.ts';
-import { judge, type Wanted } from '../../../../src/cli/cluster/judge.ts';
+import { type MachineFacts, parseMachineFacts } from '../../../../src/cli/cluster/facts.ts';
+import { type PreflightOptions, runPreflightChecks } from '../../../../src/cli/cluster/judge.ts';
 
 const GIB = 1024 ** 3;
 /** The output of look.sh on a fresh machine. */
@@ -21,8 +21,8 @@ node=
 nodeAddress=
 listens=22 sshd
 `;
-const fresh = parseFacts('root@server1', FRESH);
-const options: Wanted = {
+const fresh = parseMachineFacts('root@server1', FRESH);
+const options: PreflightOptions = {
   name: undefined,
   address: undefined,
   storeSize: undefined,
@@ -57,14 +57,14 @@ it('parses the output of look.sh, and rejects other output', () => {
     dockerVariant: '',
     listening: [{ port: 22, program: 'sshd' }],
   });
-  expect(() => parseFacts('root@server1', 'This account is not available.\n')).toThrow(
+  expect(() => parseMachineFacts('root@server1', 'This account is not available.\n')).toThrow(
     'Cannot inspect root@server1: it did not return the expected system information.\n    This account is not available.',
   );
 });
 
 it('defaults to the host name and the address that SSH connected to', () => {
-  expect(judge(fresh, options)).toEqual({ ...node, isNode: false, problems: [] });
-  expect(judge(fresh, { ...options, name: 'a', address: '192.0.2.1' })).toEqual({
+  expect(runPreflightChecks(fresh, options)).toEqual({ ...node, isNode: false, problems: [] });
+  expect(runPreflightChecks(fresh, { ...options, name: 'a', address: '192.0.2.1' })).toEqual({
     name: 'a',
     address: '192.0.2.1',
     isNode: false,
@@ -80,10 +80,10 @@ it('accepts an existing node of the cluster although its ports and disk are in u
     listening: [{ port: 7700, program: 'node' }],
     free: GIB,
   };
-  expect(judge(facts, options)).toEqual({ ...node, isNode: true, problems: [] });
+  expect(runPreflightChecks(facts, options)).toEqual({ ...node, isNode: true, problems: [] });
 });
 
-const cases: [string, Partial<Facts>, Partial<Wanted>][] = [
+const cases: [string, Partial<MachineFacts>, Partial<PreflightOptions>][] = [
   ['The machine runs Alpine', { systems: ['alpine'], title: 'Alpine Linux v3.22' }, {}],
   ['The SSH user is not root', { isRoot: false }, {}],
   [
@@ -129,7 +129,7 @@ const cases: [string, Partial<Facts>, Partial<Wanted>][] = [
   ['The machine cannot reach the node at 10.0.0.9:8300', { unreached: ['10.0.0.9:8300'] }, {}],
 ];
 test.each(cases)('reports the problem: %s', (problem, facts, overrides) => {
-  const { problems } = judge({ ...fresh, ...facts }, { ...options, ...overrides });
+  const { problems } = runPreflightChecks({ ...fresh, ...facts }, { ...options, ...overrides });
   expect(problems).toEqual([expect.stringContaining(problem)]);
 });
 
@@ -141,5 +141,5 @@ it.each([
   ['a distribution that is derived from Ubuntu', { systems: ['linuxmint', 'ubuntu', 'debian'] }, {}],
   ['a rejoining node that cannot reach its own port', { unreached: ['10.0.0.1:7700'] }, { nodes: [node] }],
 ])('reports no problem for %s', (_, facts, overrides) => {
-  expect(judge({ ...fresh, ...facts }, { ...options, ...overrides }).problems).toEqual([]);
+  expect(runPreflightChecks({ ...fresh, ...facts }, { ...options, ...overrides }).problems).toEqual([]);
 });

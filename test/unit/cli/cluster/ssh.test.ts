@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import { parseStoreSize } from '../../../../src/cli/cluster/set-up.ts';
-import { hostOf, machineAt, noWayIn } from '../../../../src/cli/cluster/ssh.ts';
+import { createSshMachine, sshConnectionError, sshHostOf } from '../../../../src/cli/cluster/ssh.ts';
 
 it.each([
   ['root@server1', 'server1'],
@@ -10,8 +10,8 @@ it.each([
   ['root@10.0.0.1', '10.0.0.1'],
   ['root@fd00::1', 'fd00::1'],
 ])('accepts the SSH destination %s', (target, host) => {
-  expect(machineAt(target).target).toBe(target);
-  expect(hostOf(target)).toBe(host);
+  expect(createSshMachine(target).target).toBe(target);
+  expect(sshHostOf(target)).toBe(host);
 });
 
 it.each([
@@ -24,7 +24,7 @@ it.each([
   'root@ab:22',
   '',
 ])('rejects the SSH destination %j', (target) => {
-  expect(() => machineAt(target)).toThrow('is not a valid SSH destination.');
+  expect(() => createSshMachine(target)).toThrow('is not a valid SSH destination.');
 });
 
 it.each([
@@ -35,14 +35,14 @@ it.each([
   ['ssh: connect to host a port 22: Connection refused', 'its firewall allows SSH'],
   ['', 'run the command again to resume'],
 ])('gives a hint for the ssh error %j', (output, hint) => {
-  const error = noWayIn('root@a', output);
+  const error = sshConnectionError('root@a', output);
   expect(error).toMatchObject({ code: 'unavailable', hint: expect.stringContaining(hint) });
   expect(error.message).toContain('The SSH connection to root@a');
   expect(error.message).toContain(output.split('\n')[0] || 'was interrupted.');
 });
 
 it('the hint for a changed host key includes a non-default port, as known_hosts does', () => {
-  const { hint } = noWayIn('ssh://root@a:2222', 'REMOTE HOST IDENTIFICATION HAS CHANGED!');
+  const { hint } = sshConnectionError('ssh://root@a:2222', 'REMOTE HOST IDENTIFICATION HAS CHANGED!');
   expect(hint).toContain("ssh-keygen -R '[a]:2222'");
 });
 

@@ -1,24 +1,24 @@
 import { expect, it, test } from 'vitest';
-import type { Authority } from '../../../../src/cli/cluster/authority.ts';
-import { parseFacts } from '../../../../src/cli/cluster/facts.ts';
-import { clashes, unreachedProblem } from '../../../../src/cli/cluster/set-up.ts';
-import { stepsOf, type Work } from '../../../../src/cli/cluster/steps.ts';
+import type { ClusterCa } from '../../../../src/cli/cluster/authority.ts';
+import { parseMachineFacts } from '../../../../src/cli/cluster/facts.ts';
+import { findClusterConflicts, unreachableApiProblem } from '../../../../src/cli/cluster/set-up.ts';
+import { type NodeSetup, planNodeSetup } from '../../../../src/cli/cluster/steps.ts';
 
 const services = ['covey-consul', 'covey-haproxy', 'covey-caddy', 'covey-peer'];
 const running = {
-  ...parseFacts('root@a', 'clock=1000\nfree=0\n'),
+  ...parseMachineFacts('root@a', 'clock=1000\nfree=0\n'),
   authority: 'ours',
   files: 'new',
   containers: services,
   docker: 'Docker version 29',
 };
 const node = { name: 'a', address: '10.0.0.1' };
-const authority = { bundle: async () => 'the bundle' } as unknown as Authority;
+const authority = { bundle: async () => 'the bundle' } as unknown as ClusterCa;
 
 /** Returns the names of the completed steps, and the commands that the `node` step runs. */
-async function planAndInstall(overrides: Partial<Work>) {
+async function planAndInstall(overrides: Partial<NodeSetup>) {
   const calls: unknown[] = [];
-  const steps = stepsOf({
+  const steps = planNodeSetup({
     cluster: 'office',
     facts: running,
     node,
@@ -91,7 +91,7 @@ test.each([
       ...machine,
       containers: [...('containers' in machine ? machine.containers : services)],
     };
-    const conflicts = clashes(
+    const conflicts = findClusterConflicts(
       action,
       facts,
       { ...node, isNode: true, ...machine },
@@ -102,7 +102,7 @@ test.each([
 );
 
 it('the problem for an unreachable API port lists the addresses that were tried', () => {
-  expect(unreachedProblem(['10.0.0.1', '203.0.113.1'])).toContain(
+  expect(unreachableApiProblem(['10.0.0.1', '203.0.113.1'])).toContain(
     'The CLI cannot reach the API port 7700 at 10.0.0.1 or 203.0.113.1. Open the port',
   );
 });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { wanted } from '../../../../src/cli/completion/complete.ts';
+import { findCompletions } from '../../../../src/cli/completion/complete.ts';
 import { loadProgram } from '../../../../src/cli/program.ts';
 import { commandNames } from '../../../../src/cli/verbs.ts';
 
@@ -8,7 +8,7 @@ const program = await loadProgram();
 /** Returns the completions for the unfinished last word of a line. */
 function completionsFor(line: string) {
   const words = line.split(' ').slice(1);
-  const { words: fixed, ...rest } = wanted(program, words.slice(0, -1), words.at(-1) ?? '');
+  const { words: fixed, ...rest } = findCompletions(program, words.slice(0, -1), words.at(-1) ?? '');
   return { fixed: fixed.map(({ value }) => value), ...rest };
 }
 

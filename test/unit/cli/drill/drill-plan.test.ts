@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { planText, reportText } from '../../../../src/cli/drill/plan.ts';
+import { formatDrillPlan, formatDrillReport } from '../../../../src/cli/drill/plan.ts';
 import { planDrill } from '../../../../src/workflows/drill-plan.ts';
 
 const node = (name: string, masters = 0, state = 'alive', version = '1') => ({
@@ -74,7 +74,7 @@ describe('the drill output', () => {
   };
 
   test('lists the planned steps', () => {
-    expect(planText(drill)).toBe(
+    expect(formatDrillPlan(drill)).toBe(
       [
         'shop: send 50 requests per second to http://shop.lab/ and https://shop.lab/ through n1, n2 and n3 during these steps:',
         '   1  redeploy on n1',
@@ -107,7 +107,7 @@ describe('the drill output', () => {
       ],
     };
     expect(
-      reportText(done),
+      formatDrillReport(done),
     ).toBe(`PHASE                       REQUESTS  FAILED  RETRIED  P99     LONGEST  OPERATION  SENT
 before                      100       0       0        12 ms   1.9 s
 redeploy                    500       0       1        12 ms   1.9 s    10.0 s     0.0 MB
@@ -123,7 +123,7 @@ AT      PHASE  THROUGH  BY             WHAT CAME
 10.5 s  there  n2       https, HTTP/2  503 instead of 200
 
 2 of 520 requests failed.`);
-    expect(reportText({ ...done, all: counts })).toMatch(/\n\nNo request failed\.$/);
-    expect(reportText(drill)).toMatch(/\n\nNo requests were sent\.$/);
+    expect(formatDrillReport({ ...done, all: counts })).toMatch(/\n\nNo request failed\.$/);
+    expect(formatDrillReport(drill)).toMatch(/\n\nNo requests were sent\.$/);
   });
 });

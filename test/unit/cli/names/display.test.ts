@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { withShortNames } from '../../../../src/cli/names/display.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
-import type { Connection } from '../../../../src/rpc/connection.ts';
+import type { PeerConnection } from '../../../../src/rpc/connection.ts';
 import { clusterMethods } from '../../../../src/rpc/proto.ts';
 
 const SHOP = 'shop_master.ddb14';
@@ -19,7 +19,7 @@ function setUp(listApps: () => Promise<object>, ...replies: object[]) {
     async *stream() {
       yield* replies;
     },
-  } as unknown as Connection;
+  } as unknown as PeerConnection;
   return { counts, ...withShortNames(peer, new AbortController().signal) };
 }
 

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { consequence } from '../../../../src/cli/status/records.ts';
+import { describeResolution } from '../../../../src/cli/status/records.ts';
 
 const summary = (master: string) => ({ master, slave: '', commit: '', deployDate: '' });
 const volume = (name: string, live: boolean, newest = '') => ({ volume: name, live, newest, newestAt: 0 });
 const accept = (volumes: ReturnType<typeof volume>[], volumesProblem = '') =>
-  consequence('accept', {
+  describeResolution('accept', {
     app: 'shop',
     known: summary('n2'),
     consul: summary('n1'),

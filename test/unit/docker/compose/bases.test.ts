@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { hearBases } from '../../../../src/docker/compose/bases.ts';
+import { createBaseImageCollector } from '../../../../src/docker/compose/bases.ts';
 
 const digest = (character: string) => `sha256:${character.repeat(64)}`;
 
@@ -18,7 +18,7 @@ const output = [
 ];
 
 function basesOf(dockerfile: string, args: Record<string, string | null> = {}) {
-  const collector = hearBases();
+  const collector = createBaseImageCollector();
   for (const line of output) collector.addLine(line);
   return collector.baseImagesOf({ dockerfile, args });
 }

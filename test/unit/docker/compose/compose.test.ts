@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { type ComposeSettings, makeCompose } from '../../../../src/docker/compose/compose.ts';
+import { type ComposeSettings, createCompose } from '../../../../src/docker/compose/compose.ts';
 
 /**
  * Creates a `Compose` and a project directory. The script replaces `docker` and `docker-buildx`.
@@ -13,7 +13,7 @@ async function composeWithFakeDocker(script: string, settings: ComposeSettings =
   await writeFile(join(dir, 'compose.yaml'), 'services: {}\n');
   for (const program of ['docker', 'docker-buildx'])
     await writeFile(join(dir, program), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
-  return { dir, compose: makeCompose({ ...settings, env: { PATH: dir } }) };
+  return { dir, compose: createCompose({ ...settings, env: { PATH: dir } }) };
 }
 
 it.each([

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { copyOf, type Places } from '../../../../src/docker/compose/copy.ts';
+import { type CopyPaths, createIsolatedCopy } from '../../../../src/docker/compose/copy.ts';
 import { withSecretFiles } from '../../../../src/docker/compose/secret-files.ts';
 
 const ID = 'a'.repeat(64);
-const paths: Places = {
+const paths: CopyPaths = {
   project: 'shopmaster',
   release: { original: '/deploy/shop-1', copy: '/store/proof/release/shop-1' },
   volumes: new Map([['shopmaster_data', '/store/proof/volumes/shopmaster_data']]),
@@ -20,7 +20,7 @@ interface Model {
 
 /** Returns the isolated copy of a model with the service `web` and the top-level keys in `rest`. */
 function copied(web: object, rest: object = {}) {
-  const copy = copyOf({ name: 'shopmaster', services: { web }, ...rest }, paths, '26.1.5');
+  const copy = createIsolatedCopy({ name: 'shopmaster', services: { web }, ...rest }, paths, '26.1.5');
   const config = copy.config as Model;
   return { ...copy, config, web: config.services.web ?? {} };
 }
@@ -126,7 +126,7 @@ it('has its own secret files in memory', () => {
     secrets: { key: { external: true } },
   };
   const pinned = withSecretFiles(model, { folder: '/run/covey-secrets', project: 'shopmaster' });
-  const copy = copyOf(pinned, paths, '26.1.5');
+  const copy = createIsolatedCopy(pinned, paths, '26.1.5');
   const path = '/run/covey-secrets/covey-proof/0-0-444/key';
   expect(copy.secrets).toMatchObject([{ path, name: 'key' }]);
   expect((copy.config as Model).services.web?.volumes).toMatchObject([{ type: 'bind', source: path }]);
@@ -136,7 +136,7 @@ it('has its own secret files in memory', () => {
 it('does not follow a symbolic link out of the release', () => {
   const source = '/deploy/shop-1/uploads';
   const model = { services: { web: { volumes: [{ type: 'bind', source, target: '/uploads' }] } } };
-  const copy = copyOf(
+  const copy = createIsolatedCopy(
     model,
     { ...paths, leaving: new Set(['/store/proof/release/shop-1/uploads']) },
     '26.1.5',
@@ -156,6 +156,6 @@ it.each([
   ['25.0.0', false],
   ['28.5.2', false],
 ])('on Docker %s the network of a copy has a dead-end gateway: %s', (version, expected) => {
-  const { config } = copyOf({ services: {} }, paths, version);
+  const { config } = createIsolatedCopy({ services: {} }, paths, version);
   expect(JSON.stringify(config).includes('DefaultGatewayIPv4')).toBe(expected);
 });

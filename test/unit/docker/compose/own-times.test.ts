@@ -1,6 +1,10 @@
 import type Docker from 'dockerode';
 import { expect, it } from 'vitest';
-import { graceOf, healthWithin, healthyInTurn } from '../../../../src/docker/compose/own-times.ts';
+import {
+  healthTimeoutMsOf,
+  stopGraceSecondsOf,
+  totalHealthTimeoutMs,
+} from '../../../../src/docker/compose/own-times.ts';
 
 type Info = Docker.ContainerInspectInfo;
 const second = 1e9;
@@ -29,7 +33,7 @@ it.each<[string, object, number]>([
     20 * 24 * 60 * minute,
   ],
 ])('computes the health timeout of a container with %s', (_, Config, expectedMs) => {
-  expect(healthWithin({ Config } as Info)).toBe(expectedMs);
+  expect(healthTimeoutMsOf({ Config } as Info)).toBe(expectedMs);
 });
 
 it("uses a container's own stop grace period, or else Docker's default", () => {
@@ -37,7 +41,7 @@ it("uses a container's own stop grace period, or else Docker's default", () => {
     40, 0, 10, 10,
   ]);
 });
-const graceIn = (Config: object) => graceOf({ Config } as Info);
+const graceIn = (Config: object) => stopGraceSecondsOf({ Config } as Info);
 
 it.each<[string, unknown, number]>([
   ['no model', undefined, 0],
@@ -54,5 +58,5 @@ it.each<[string, unknown, number]>([
     70 * minute + 1_500 + 2 * 11_500 + 210_000,
   ],
 ])('sums the health timeouts that compose may wait for: %s', (_, config, expectedMs) => {
-  expect(healthyInTurn(config)).toBe(expectedMs);
+  expect(totalHealthTimeoutMs(config)).toBe(expectedMs);
 });

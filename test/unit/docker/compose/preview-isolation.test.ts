@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { describeRelease } from '../../../../src/app/definition/describe.ts';
-import { knownKeys } from '../../../../src/app/tenant/judge.ts';
-import { opened, sealed } from '../../../../src/docker/compose/sealed.ts';
-import { asTrial, markTrial } from '../../../../src/docker/compose/trial.ts';
+import { tenantComposeKeys } from '../../../../src/app/tenant/judge.ts';
+import { pinModel, unpinModel } from '../../../../src/docker/compose/sealed.ts';
+import { markAsPreview, toPreviewModel } from '../../../../src/docker/compose/trial.ts';
 import { previewModelSchema } from '../../../../src/docker/preview/model.ts';
 import {
   previewNetworkOwner,
@@ -24,14 +24,14 @@ let dir: string;
 beforeEach(async () => {
   dir = await mkdtemp(join(tmpdir(), 'covey-preview-'));
   await mkdir(join(dir, '.git'));
-  await markTrial(dir, hosts);
+  await markAsPreview(dir, hosts);
 });
 afterEach(() => rm(dir, { recursive: true }));
 
 /** The preview of an app with the services `web` and `db`. */
 function preview(web: object, db: object = {}, rest: object = {}) {
   const services = { web: { ...joined, ...web }, db: { ...joined, ...db } };
-  const model = asTrial({ name: project, services, networks, ...rest }, { hosts, project, dir });
+  const model = toPreviewModel({ name: project, services, networks, ...rest }, { hosts, project, dir });
   return previewModelSchema.parse(model);
 }
 
@@ -85,7 +85,7 @@ describe('compose keys that a preview cannot isolate', () => {
 
   it('has a rule for every service key that the tenant policy lists', () => {
     const others = ['container_name', 'hostname', 'environment', 'networks', 'links', 'external_links'];
-    const keys = [...knownKeys.service].filter(
+    const keys = [...tenantComposeKeys.service].filter(
       (key) => ![...others, 'labels', 'ports', 'volumes'].includes(key),
     );
     const model = preview(Object.fromEntries(keys.map((key) => [key, 'x'])));
@@ -173,7 +173,7 @@ describe('networks and names of a preview', () => {
       hostname: 'sql',
       networks: { cluster_default: { aliases: ['sql'] } },
     };
-    const model = withPreviewNetwork(sealed(preview({}, db), { images: {}, logLimits: undefined }));
+    const model = withPreviewNetwork(pinModel(preview({}, db), { images: {}, logLimits: undefined }));
     const { services, networks: own } = previewModelSchema.parse(model);
     expect(own?.cluster_default?.name).toBe(`covey-tenant-${previewNetworkOwner(model)}`);
     expect(services.web?.external_links).toEqual(
@@ -183,7 +183,7 @@ describe('networks and names of a preview', () => {
     expect(services.db?.networks?.cluster_default?.aliases).toEqual([`db.${project}`]);
     expect(services.db).not.toHaveProperty('hostname');
     expect(services.db?.labels).toHaveProperty(['covey.preview-network']);
-    const unpinned = previewModelSchema.parse(opened(withoutPreviewNetwork(model)));
+    const unpinned = previewModelSchema.parse(unpinModel(withoutPreviewNetwork(model)));
     expect([unpinned.networks, unpinned.services.web]).toEqual([networks, joined]);
   });
 

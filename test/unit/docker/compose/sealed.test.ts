@@ -1,5 +1,10 @@
 import { expect, it } from 'vitest';
-import { imagesIn, imagesOfAll, opened, sealed } from '../../../../src/docker/compose/sealed.ts';
+import {
+  declaredImagesOf,
+  pinModel,
+  pinnedImagesOf,
+  unpinModel,
+} from '../../../../src/docker/compose/sealed.ts';
 
 const logLimits = { maxSize: '10m', maxFile: 3 };
 const logging = { driver: 'json-file', options: { 'max-size': '10m', 'max-file': '3' } };
@@ -18,7 +23,7 @@ it('replaces pulled and built images with pinned tags, and records the declared 
     },
   };
   const images = { built: 'kept:1', named: 'kept:2', pulled: 'kept:3' };
-  const pinned = sealed(model, { images, logLimits }) as { services: object };
+  const pinned = pinModel(model, { images, logLimits }) as { services: object };
   expect(pinned.services).toEqual({
     built: {
       image: 'kept:1',
@@ -32,13 +37,13 @@ it('replaces pulled and built images with pinned tags, and records the declared 
     tool: { image: 'busybox', profiles: ['tools'], logging },
   });
   const both = { isNamed: true, isBuilt: true };
-  expect(imagesIn(pinned, 'shop')).toEqual({
+  expect(declaredImagesOf(pinned, 'shop')).toEqual({
     built: { name: 'shop-built', isNamed: false, isBuilt: true, sealed: 'kept:1' },
     named: { name: 'house/web:1', ...both, sealed: 'kept:2' },
     pulled: { name: 'redis:7', ...both, isBuilt: false, sealed: 'kept:3' },
     tool: { name: 'busybox', ...both, isBuilt: false, sealed: undefined },
   });
-  expect(opened(pinned)).toEqual({
+  expect(unpinModel(pinned)).toEqual({
     ...model,
     services: {
       ...model.services,
@@ -50,26 +55,26 @@ it('replaces pulled and built images with pinned tags, and records the declared 
 
 it('pins an image without log limits, and unpins a model that has only log limits', () => {
   const model = { services: { web: { image: 'x' } } };
-  expect(sealed(model, { images: { web: 'kept:1' }, logLimits: undefined })).toMatchObject({
+  expect(pinModel(model, { images: { web: 'kept:1' }, logLimits: undefined })).toMatchObject({
     services: { web: { image: 'kept:1', pull_policy: 'never' } },
   });
-  expect(opened(sealed(model, { images: {}, logLimits }))).toEqual(model);
+  expect(unpinModel(pinModel(model, { images: {}, logLimits }))).toEqual(model);
 });
 
 it('recognizes a pinned model whose empty logging list compose prints as null', () => {
   const model = { services: { web: { image: 'x', logging } } };
-  const pinned = sealed(model, { images: { web: 'kept:1' }, logLimits }) as {
+  const pinned = pinModel(model, { images: { web: 'kept:1' }, logLimits }) as {
     'x-covey-source': object;
   };
   const reloaded = { ...pinned, 'x-covey-source': { ...pinned['x-covey-source'], logging: null } };
-  expect(opened(reloaded)).toEqual(model);
-  expect(imagesIn(reloaded, 'shop').web?.pinned).toBe('kept:1');
+  expect(unpinModel(reloaded)).toEqual(model);
+  expect(declaredImagesOf(reloaded, 'shop').web?.pinned).toBe('kept:1');
 });
 
 it.each([{ services: { web: { image: 'x', logging } } }, {}, null, { services: 1 }])(
   'returns a model that is not pinned unchanged: %j',
   (model) => {
-    expect(opened(model)).toBe(model);
+    expect(unpinModel(model)).toBe(model);
   },
 );
 
@@ -87,8 +92,8 @@ it.each<[string, Record<string, string>, string[] | undefined]>([
     db: { image: 'db:7' },
     tool: { image: 'x', profiles: ['tools'] },
   };
-  expect(imagesOfAll(sealed({ services }, { images, logLimits }))).toEqual(expected);
-  expect(imagesOfAll({ services })).toBeUndefined();
+  expect(pinnedImagesOf(pinModel({ services }, { images, logLimits }))).toEqual(expected);
+  expect(pinnedImagesOf({ services })).toBeUndefined();
 });
 
 it('gives service members their node name and host entries for the other members', () => {
@@ -102,7 +107,7 @@ it('gives service members their node name and host entries for the other members
   };
   const addresses = { n1: '10.0.0.1', n2: 'fd00::2' };
   const members = { services: ['db', 'bare'], node: 'n1', nodes: ['n2', 'n1', 'n3'], addresses };
-  const pinned = sealed(model, { images: {}, logLimits: undefined, members });
+  const pinned = pinModel(model, { images: {}, logLimits: undefined, members });
   const hosts = ['n1.covey.internal:10.0.0.1', 'n2.covey.internal:fd00::2'];
   expect(pinned).toMatchObject({
     services: {
@@ -111,8 +116,8 @@ it('gives service members their node name and host entries for the other members
       web: { image: 'x', environment },
     },
   });
-  expect(opened(pinned)).toEqual(model);
+  expect(unpinModel(pinned)).toEqual(model);
   // Compose prints `extra_hosts` with "=" instead of ":".
   const text = JSON.stringify(pinned).replaceAll(/(internal):/g, '$1=');
-  expect(opened(JSON.parse(text))).toEqual(model);
+  expect(unpinModel(JSON.parse(text))).toEqual(model);
 });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import {
-  openVariables,
+  valuelessVariables,
   variableFilesOf,
   withoutVariableFiles,
   withVariableFiles,
@@ -17,7 +17,7 @@ const options = { folder: '/run/covey-secrets', project: 'shop', names: ['KEY', 
 const path = (name: string) => `/run/covey-secrets/shop/variables/${name}`;
 
 it('reads stored secrets for valueless variables from env files, and restores the declared model', () => {
-  expect(openVariables(config)).toEqual(['PASSWORD', 'KEY', 'LATER']);
+  expect(valuelessVariables(config)).toEqual(['PASSWORD', 'KEY', 'LATER']);
   const model = withVariableFiles(config, options) as typeof config;
   const from = (...names: string[]) => names.map((name) => ({ path: path(name), required: false }));
   expect(model.services).toEqual({

@@ -2,11 +2,14 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { buildStrictly, strictBuild } from '../../../../src/docker/compose/strict-build.ts';
+import { buildStrictly, strictBuildCommand } from '../../../../src/docker/compose/strict-build.ts';
 
 const spec = { project: 'shop_master.12345', service: 'web', name: 'kept:built-web', cgroup: 'covey/alice' };
 const commandFor = (build: object, topLevel: object = {}) =>
-  strictBuild({ ...topLevel, services: { web: { build: { context: '/deploy/shop', ...build } } } }, spec);
+  strictBuildCommand(
+    { ...topLevel, services: { web: { build: { context: '/deploy/shop', ...build } } } },
+    spec,
+  );
 
 it("builds with images from registries, separate caches and the tenant's limits", () => {
   const { args, input } = commandFor({ dockerfile: 'Dockerfile' });

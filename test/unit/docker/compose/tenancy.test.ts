@@ -1,6 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { scriptService } from '../../../../src/docker/compose/script-inside.ts';
-import { opened, type Seal, sealed, tenantOf } from '../../../../src/docker/compose/sealed.ts';
+import { findScriptService } from '../../../../src/docker/compose/script-inside.ts';
+import {
+  type PinOptions,
+  pinModel,
+  tenantOfPinnedModel,
+  unpinModel,
+} from '../../../../src/docker/compose/sealed.ts';
 
 const logLimits = { maxSize: '10m', maxFile: 3 };
 const project = 'shopmasterddb14';
@@ -10,7 +15,7 @@ const networks = {
 };
 const file = (services: object) => ({ name: project, services, networks });
 const pinForTenant = (services: object, runtime?: string) =>
-  sealed(file(services), { images: {}, logLimits, tenant: { name: 'alice', runtime } }) as {
+  pinModel(file(services), { images: {}, logLimits, tenant: { name: 'alice', runtime } }) as {
     services: Record<string, Record<string, unknown>>;
     networks: object;
   };
@@ -99,23 +104,23 @@ it.each<[string, object, object]>([
   ['an empty network_mode', { network_mode: '' }, {}],
 ])("rejects a tenant's app that uses %s", (_, service, extraNetworks) => {
   const model = { ...file({ web: { image: 'x', ...service } }), networks: { ...networks, ...extraNetworks } };
-  const pinOptions: Seal = { images: {}, logLimits };
-  expect(() => sealed(model, { ...pinOptions, tenant: { name: 'alice' } })).toThrow(
+  const pinOptions: PinOptions = { images: {}, logLimits };
+  expect(() => pinModel(model, { ...pinOptions, tenant: { name: 'alice' } })).toThrow(
     /not allowed to use these networks/,
   );
-  expect(() => sealed(model, pinOptions)).not.toThrow();
+  expect(() => pinModel(model, pinOptions)).not.toThrow();
 });
 
 it("lets a tenant's app name its own network, as the tenant policy allows", () => {
   const model = { ...file({ web: { image: 'x' } }), networks: { back: { name: `${project}_backend` } } };
-  expect(() => sealed(model, { images: {}, logLimits, tenant: { name: 'alice' } })).not.toThrow();
+  expect(() => pinModel(model, { images: {}, logLimits, tenant: { name: 'alice' } })).not.toThrow();
 });
 
 it("rejects a tenant's compose file that imitates a pinned file", () => {
   const forged = { 'x-covey-source': { images: {}, logging: ['web'], empty: [] } };
   const model = { ...file({ web: { image: 'x', logging: { driver: 'syslog' } } }), ...forged };
-  const pinOptions: Seal = { images: {}, logLimits, tenant: { name: 'alice' } };
-  expect(() => sealed(model, pinOptions)).toThrow(
+  const pinOptions: PinOptions = { images: {}, logLimits, tenant: { name: 'alice' } };
+  expect(() => pinModel(model, pinOptions)).toThrow(
     'The compose file contains `x-covey-source`, which is reserved for covey.',
   );
 });
@@ -132,18 +137,16 @@ it('restores the declared model and the tenant from a pinned model', () => {
     db: { image: 'y', cap_drop: ['ALL'], mem_limit: '7', networks: { default: null } },
   });
   const tenant = { name: 'alice', runtime: 'runsc' };
-  const pinned = sealed(model, { images: { web: 'kept:1' }, logLimits, tenant });
-  expect(opened(pinned)).toEqual(model);
-  expect(tenantOf(pinned)).toBe('alice');
-  expect(tenantOf(sealed(model, { images: {}, logLimits }))).toBe(undefined);
+  const pinned = pinModel(model, { images: { web: 'kept:1' }, logLimits, tenant });
+  expect(unpinModel(pinned)).toEqual(model);
+  expect(tenantOfPinnedModel(pinned)).toBe('alice');
+  expect(tenantOfPinnedModel(pinModel(model, { images: {}, logLimits }))).toBe(undefined);
 });
 
 describe('the service in which scripts run', () => {
   const many = { web: { image: 'x' }, db: { image: 'y' }, tool: { image: 'z', profiles: ['tools'] } };
   const chosen = (services: object, scripts?: string) =>
-    scriptService(
-      sealed({ ...file(services), 'x-covey': { scripts } }, { images: {}, logLimits }),
-    );
+    findScriptService(pinModel({ ...file(services), 'x-covey': { scripts } }, { images: {}, logLimits }));
 
   it('is the only service, or the configured one', () => {
     expect(chosen({ web: { image: 'x' }, tool: many.tool })).toBe('web');

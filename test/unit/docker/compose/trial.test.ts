@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { asTrial } from '../../../../src/docker/compose/trial.ts';
+import { toPreviewModel } from '../../../../src/docker/compose/trial.ts';
 
 const hosts = {
   'shop.example.com': 'cart.shop.example.com',
@@ -13,7 +13,7 @@ interface Model {
 }
 
 const previewOf = (web: object, rest: object = {}) =>
-  asTrial(
+  toPreviewModel(
     { name: 'shopcart', services: { web }, ...rest },
     { hosts, project: 'shopcart', dir: '/deploy/shop' },
   ) as Model;

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import {
-  isVisible,
+  canReadImageStore,
   readContainerdImage,
   readStoredImage,
 } from '../../../../src/docker/images/stored-images.ts';
@@ -63,7 +63,7 @@ it('treats an inaccessible store as missing', async () => {
   await mkdir(path.join(blobs, 'image'));
   await symlink('overlay2', path.join(blobs, 'image/overlay2')); // A link loop is inaccessible even for root.
   const storage = { root: blobs, driver: 'overlay2', isContainerd: false };
-  expect(await isVisible(storage)).toBe(false);
+  expect(await canReadImageStore(storage)).toBe(false);
   const target = { id: digestOf('a'), layers: [digestOf('a')], architecture: 'amd64' };
   await expect(readStoredImage(storage, target)).rejects.toMatchObject({ code: 'not-found' });
 });

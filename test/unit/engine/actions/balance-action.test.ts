@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import type { BalanceState } from '../../../../src/cluster/view.ts';
-import { balanceSeen } from '../../../../src/engine/actions/balance.ts';
+import { createBalanceStep } from '../../../../src/engine/actions/balance.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 
@@ -47,7 +47,7 @@ function node({ upAfter = 1, timeout = 60_000, isDeaf = false } = {}) {
     report: (_: number, detail: string) => void reported.push(detail),
     mandate: { app: 'shop', fence: 1, operation: 'o' },
   };
-  const { run, undo } = balanceSeen(CHECK_ROUND_MS);
+  const { run, undo } = createBalanceStep(CHECK_ROUND_MS);
   return {
     done: calls,
     told: reported,

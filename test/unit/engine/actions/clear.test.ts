@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { clear } from '../../../../src/engine/actions/clear.ts';
+import { clearStep } from '../../../../src/engine/actions/clear.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 
 /**
@@ -43,7 +43,7 @@ async function volumesAfter(
     report: () => undefined,
     mandate: { app: 'shop', fence: 1, operation: 'o' },
   };
-  await clear.run(deps, { ...action, volumes: [], leftTo: '', ...more }, options);
+  await clearStep.run(deps, { ...action, volumes: [], leftTo: '', ...more }, options);
   return [...volumes];
 }
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Container } from '../../../../src/docker/containers.ts';
 import type { ActionOptions } from '../../../../src/engine/actions/action.ts';
-import { command } from '../../../../src/engine/actions/command.ts';
+import { commandStep } from '../../../../src/engine/actions/command.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 
@@ -27,28 +27,28 @@ function node(outcome: { exitCode: number; stdout?: string } | CoveyError, servi
 
 it('runs the command in its service, and runs the end command on an undo', async () => {
   const { deps, ran } = node({ exitCode: 0 });
-  await command.run(deps, action, options);
-  expect(await command.undo?.(deps, action, undefined, options)).toEqual([]);
+  await commandStep.run(deps, action, options);
+  expect(await commandStep.undo?.(deps, action, undefined, options)).toEqual([]);
   expect(ran).toEqual(['c1 dump', 'c1 unlock']);
 });
 
 it('fails if the command fails or its service is not running', async () => {
   const { deps } = node({ exitCode: 2, stdout: 'no such role' });
-  await expect(command.run(deps, action, options)).rejects.toThrow(
+  await expect(commandStep.run(deps, action, options)).rejects.toThrow(
     'The dump exited with 2.\n    no such role',
   );
-  await expect(command.run(node({ exitCode: 0 }, 'web').deps, action, options)).rejects.toThrow(
+  await expect(commandStep.run(node({ exitCode: 0 }, 'web').deps, action, options)).rejects.toThrow(
     'The dump cannot run, because service db is not running on this node.',
   );
 });
 
 it('reports a failed end command as a remark, and fails the undo only if Docker is unavailable', async () => {
   const { deps } = node({ exitCode: 1 });
-  expect(await command.undo?.(deps, action, undefined, options)).toEqual([
+  expect(await commandStep.undo?.(deps, action, undefined, options)).toEqual([
     'could not take the app out of its backup state: The end exited with 1. There was no output.',
   ]);
   const withoutDocker = node(new CoveyError('unavailable', 'Docker is away'));
-  await expect(command.undo?.(withoutDocker.deps, action, undefined, options)).rejects.toThrow(
+  await expect(commandStep.undo?.(withoutDocker.deps, action, undefined, options)).rejects.toThrow(
     'Docker is away',
   );
 });

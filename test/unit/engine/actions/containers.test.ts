@@ -2,9 +2,9 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
+import { PINNED_FILE } from '../../../../src/docker/compose/sealed.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
-import { bringUp, stopAll } from '../../../../src/engine/actions/containers.ts';
+import { startRelease, stopInDependencyOrder } from '../../../../src/engine/actions/containers.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { actionsWith } from '../../../support/steps.ts';
@@ -19,7 +19,7 @@ const regainImage = () => Promise.reject(new Error('nothing is lost'));
 async function release(containers: Partial<Container>[], isPinned = false) {
   const folder = await mkdtemp(join(tmpdir(), 'covey-bring-up-'));
   onTestFinished(() => rm(folder, { recursive: true }));
-  if (isPinned) await writeFile(join(folder, SEALED_FILE), '{}');
+  if (isPinned) await writeFile(join(folder, PINNED_FILE), '{}');
   const all = containers.map((each) => ({
     id: `${each.service}`,
     name: `shop-${each.service}-1`,
@@ -91,7 +91,7 @@ it.each<[string, Partial<Container>[], string, { isSealed?: boolean; services?: 
   ],
 ])('a release %s', async (_, containers, expected, { isSealed: isPinned, services } = {}) => {
   const { folder, did: calls, ...deps } = await release(containers, isPinned);
-  await bringUp({ ...deps, regainImage }, { folder, project: 'shop', services }, { signal });
+  await startRelease({ ...deps, regainImage }, { folder, project: 'shop', services }, { signal });
   expect(calls).toEqual([expected]);
 });
 
@@ -126,7 +126,7 @@ describe('starting a pinned release whose images were removed', () => {
       return remote.includes(name);
     };
     const start = () =>
-      bringUp({ compose, engine, regainImage }, { folder: all.folder, project: 'shop' }, { signal });
+      startRelease({ compose, engine, regainImage }, { folder: all.folder, project: 'shop' }, { signal });
     return { did: all.did, start };
   }
 
@@ -158,7 +158,7 @@ describe('starting a pinned release whose images were removed', () => {
     const engine = { ...all.engine, imageId: async () => 'id' } as StepFakes['engine'];
     const regainImage = () => Promise.reject(new Error('asked'));
     const fetched = { folder: all.folder, project: 'shop' };
-    await expect(bringUp({ compose, engine, regainImage }, fetched, { signal })).rejects.toThrow(
+    await expect(startRelease({ compose, engine, regainImage }, fetched, { signal })).rejects.toThrow(
       'the port is taken',
     );
   });
@@ -166,7 +166,7 @@ describe('starting a pinned release whose images were removed', () => {
 
 it('renames a started container to the name that the routes use', async () => {
   const { folder, did: calls, ...deps } = await release([{ ...web, name: 'shop-web-2', number: 2 }, db]);
-  await bringUp({ ...deps, regainImage }, { folder, project: 'shop' }, { signal });
+  await startRelease({ ...deps, regainImage }, { folder, project: 'shop' }, { signal });
   expect(calls).toEqual(['start', 'web is shop-web-1']);
 });
 
@@ -206,7 +206,7 @@ it('the start step does not query Compose for the services if none of them is in
       true,
     );
     const pinned = { services, 'x-covey-source': { images: {}, logging: [] } };
-    await writeFile(join(folder, SEALED_FILE), JSON.stringify(pinned));
+    await writeFile(join(folder, PINNED_FILE), JSON.stringify(pinned));
     const { run } = actionsWith(deps as unknown as StepFakes);
     const options = { signal, report: () => undefined, mandate: { app: 'shop', fence: 1, operation: 'o' } };
     await run({ kind: 'start', folder, project: 'shop', newVolumes: [] }, options);
@@ -250,7 +250,7 @@ it('stops containers before their dependencies, and unrelated containers in para
   const { log, end, ...docker } = engine();
   const announced: string[] = [];
   const all = [container('db'), container('mail'), container('web', 'db')];
-  const stopping = stopAll(docker, all, {
+  const stopping = stopInDependencyOrder(docker, all, {
     signal,
     beforeStop: async ({ name }) => void announced.push(name),
   });
@@ -268,7 +268,7 @@ it('after a failed stop, leaves the dependencies running and waits for the stops
   const { log, end, ...docker } = engine();
   const all = [container('db'), container('mail'), container('web', 'db')];
   let hasSettled = false;
-  const stopping = stopAll(docker, all, { signal }).finally(() => {
+  const stopping = stopInDependencyOrder(docker, all, { signal }).finally(() => {
     hasSettled = true;
   });
   const failing = expect(stopping).rejects.toThrow('web does not stop');
@@ -291,7 +291,7 @@ it('after an abort, waits for the stops in progress and starts no further ones',
   };
   const all = [container('db'), container('web', 'db')];
   let hasSettled = false;
-  const stopping = stopAll({ stopContainer }, all, { signal: caller.signal }).finally(() => {
+  const stopping = stopInDependencyOrder({ stopContainer }, all, { signal: caller.signal }).finally(() => {
     hasSettled = true;
   });
   const failing = expect(stopping).rejects.toThrow('given up');

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
+import { PINNED_FILE } from '../../../../src/docker/compose/sealed.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
@@ -108,7 +108,7 @@ function node({ fails }: { fails?: CoveyError } = {}) {
 }
 
 const location = { folder: mkdtempSync(join(tmpdir(), 'covey-create-')), project: 'foo' };
-writeFileSync(join(location.folder, SEALED_FILE), '{}');
+writeFileSync(join(location.folder, PINNED_FILE), '{}');
 afterAll(() => rmSync(location.folder, { recursive: true }));
 
 const create: Action = {

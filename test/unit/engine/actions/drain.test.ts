@@ -1,12 +1,21 @@
 import { expect, it } from 'vitest';
 import type { Container } from '../../../../src/docker/engine.ts';
-import { drain, namesOf, requestsFor, withoutStreams } from '../../../../src/engine/actions/drain.ts';
+import {
+  containerHostNames,
+  countInFlightRequests,
+  countNonStreamTraffic,
+  drainStep,
+} from '../../../../src/engine/actions/drain.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
-import { type Requests, requestsIn } from '../../../../src/proxy/caddy/requests.ts';
+import { parseUpstreamRequests, type UpstreamRequests } from '../../../../src/proxy/caddy/requests.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 
 const NETWORK = 'cluster_default';
-const inFlight = (host: string, kind: Requests['kind'], count: number): Requests => ({ host, kind, count });
+const inFlight = (host: string, kind: UpstreamRequests['kind'], count: number): UpstreamRequests => ({
+  host,
+  kind,
+  count,
+});
 const one = [inFlight('web', 'requests', 1)];
 const none = [inFlight('web', 'requests', 0)];
 const action = { kind: 'drain' as const, project: 'foo', sites: [] };
@@ -21,7 +30,7 @@ interface NodeOptions {
  * Returns a fake node whose Caddy returns one of `responses` per poll, and then repeats the last
  * one. `wait` is the setting `cutover.drain`.
  */
-function node(responses: Requests[][], { wait = 5_000, exitCode = 0, flush }: NodeOptions = {}) {
+function node(responses: UpstreamRequests[][], { wait = 5_000, exitCode = 0, flush }: NodeOptions = {}) {
   const reported: string[] = [];
   let polls = 0;
   const startedAt = new Date(Date.now() - 1_000);
@@ -45,7 +54,7 @@ function node(responses: Requests[][], { wait = 5_000, exitCode = 0, flush }: No
   } as unknown as StepFakes;
   const report = (_: number, detail: string) => void reported.push(detail);
   const mandate = { app: 'foo', fence: 1, operation: 'o' };
-  const { run, undo } = drain;
+  const { run, undo } = drainStep;
   const optionsWith = (signal = new AbortController().signal) => ({ signal, report, mandate });
   return {
     said: reported,
@@ -77,8 +86,8 @@ it('finishes right after the last response if requests have been held for long e
 
 it('is filled in with the duration of the hold, and skipped if there is no hold', () => {
   const context = { results: new Map(), waited: 100, landsFor: undefined };
-  expect(drain.fill?.(action, { ...context, heldFor: 70 })).toEqual({ ...action, aside: 70 });
-  expect(drain.fill?.(action, { ...context, heldFor: undefined })).toBeUndefined();
+  expect(drainStep.fill?.(action, { ...context, heldFor: 70 })).toEqual({ ...action, aside: 70 });
+  expect(drainStep.fill?.(action, { ...context, heldFor: undefined })).toBeUndefined();
 });
 
 it.each([true, false])(
@@ -147,7 +156,7 @@ const hosts = ['Foo-web-1', '0123456789ab'];
 /** Parses the counts as if Caddy had reported them. */
 const parseCounts = (counts: Record<string, number>) => {
   const all = Object.entries(counts).map(([address, count]) => ({ address, num_requests: count }));
-  return requestsIn({ status: 200, body: JSON.stringify(all) });
+  return parseUpstreamRequests({ status: 200, body: JSON.stringify(all) });
 };
 
 it.each<[string, number, Record<string, number>, number]>([
@@ -161,7 +170,7 @@ it.each<[string, number, Record<string, number>, number]>([
   ['streams that share a connection', 2, { 'foo-web-1.:80': 3, 'foo-web-1:80': 1 }, 1],
   ['a stream that ends between the two counts', 2, { 'foo-web-1.:80': 1 }, 1],
 ])('counts the traffic to wait for, given %s', (_, connections, counts, expected) => {
-  expect(withoutStreams(connections, parseCounts(counts), hosts)).toBe(expected);
+  expect(countNonStreamTraffic(connections, parseCounts(counts), hosts)).toBe(expected);
 });
 
 it.each<[string, Record<string, number>, number]>([
@@ -191,9 +200,11 @@ it.each<[string, Record<string, number>, number]>([
     networks: { 'covey-tenant-alice': '172.20.0.3', other: '172.19.0.3' },
     aliases: { 'covey-tenant-alice': ['shop'], other: ['hidden'] },
   };
-  expect(namesOf(tenantContainer, 'cluster_default')).toEqual(expect.arrayContaining(['shop', '172.20.0.3']));
-  expect(namesOf(tenantContainer, 'cluster_default')).not.toContain('hidden');
-  const names = namesOf(container, 'cluster_default');
+  expect(containerHostNames(tenantContainer, 'cluster_default')).toEqual(
+    expect.arrayContaining(['shop', '172.20.0.3']),
+  );
+  expect(containerHostNames(tenantContainer, 'cluster_default')).not.toContain('hidden');
+  const names = containerHostNames(container, 'cluster_default');
   expect(names).toEqual(['shop-web-1', '0123456789ab', 'web', 'shop', '172.18.0.3']);
-  expect(requestsFor(names, parseCounts(counts))).toBe(expected);
+  expect(countInFlightRequests(names, parseCounts(counts))).toBe(expected);
 });

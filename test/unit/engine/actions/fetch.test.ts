@@ -2,10 +2,10 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { writeSealed } from '../../../../src/docker/compose/release-files.ts';
-import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
+import { writePinnedModel } from '../../../../src/docker/compose/release-files.ts';
+import { PINNED_FILE } from '../../../../src/docker/compose/sealed.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
-import { exists } from '../../../../src/lib/files.ts';
+import { pathExists } from '../../../../src/lib/files.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { actionsWith } from '../../../support/steps.ts';
 
@@ -19,11 +19,11 @@ afterEach(() => rm(root, { recursive: true }));
 async function fetchInto(folder: string, files: Readonly<Record<string, string>>) {
   const git = {
     commitOf: async (dir: string) => {
-      if (await exists(dir)) return 'c';
+      if (await pathExists(dir)) return 'c';
       throw new CoveyError('not-found', `${dir} is not a git checkout`);
     },
     checkout: async () => {
-      if (await exists(folder)) return;
+      if (await pathExists(folder)) return;
       await mkdir(folder);
       for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text);
     },
@@ -39,7 +39,7 @@ async function fetchInto(folder: string, files: Readonly<Record<string, string>>
 it('removes a pinned file and generated .env lines that come from the repository', async () => {
   const folder = join(root, 'new');
   const env = 'A=1\n# Below: what docker compose by hand needs. Written by covey.\nB=2\nC=3\n';
-  await fetchInto(folder, { [SEALED_FILE]: '{"services": {}}', '.env': env });
+  await fetchInto(folder, { [PINNED_FILE]: '{"services": {}}', '.env': env });
   expect(await readdir(folder)).toEqual(['.env']);
   expect(await readFile(join(folder, '.env'), 'utf8')).toBe('A=1\n');
 });
@@ -47,9 +47,9 @@ it('removes a pinned file and generated .env lines that come from the repository
 it('leaves an existing pinned release unchanged, because it may be running', async () => {
   const folder = join(root, 'there');
   await mkdir(folder);
-  await writeSealed(folder, 'shop', { services: {} });
+  await writePinnedModel(folder, 'shop', { services: {} });
   const before = await readFile(join(folder, '.env'), 'utf8');
   await fetchInto(folder, {});
-  expect((await readdir(folder)).toSorted()).toEqual(['.env', SEALED_FILE]);
+  expect((await readdir(folder)).toSorted()).toEqual(['.env', PINNED_FILE]);
   expect(await readFile(join(folder, '.env'), 'utf8')).toBe(before);
 });

@@ -3,8 +3,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Container, Engine } from '../../../../src/docker/engine.ts';
-import { patienceOf, untilHanging } from '../../../../src/engine/actions/hanging.ts';
-import { health, untilUp } from '../../../../src/engine/actions/health.ts';
+import { hangTimeoutOf, waitUntilHanging } from '../../../../src/engine/actions/hanging.ts';
+import { healthStep, waitUntilUp } from '../../../../src/engine/actions/health.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 
 const { signal } = new AbortController();
@@ -24,7 +24,7 @@ function waitForApp(containers: readonly Partial<Container>[]) {
     logs: async (id) => `last words of ${id}\n`,
   };
   const deps = { engine: engine as Engine, health: { timeout: 60_000, steady: 0 } };
-  return untilUp(deps, { project: 'foo', sites }, { signal, report: () => undefined });
+  return waitUntilUp(deps, { project: 'foo', sites }, { signal, report: () => undefined });
 }
 
 it("fails at once if a site's container has exited, even with status 0", async () => {
@@ -40,7 +40,7 @@ it('quotes the last health check of a container that does not become healthy', a
   const engine = { containers: async () => [db] } as unknown as Engine;
   const deps = { engine, health: { timeout: 1, steady: 0 } };
   await expect(
-    untilUp(deps, { project: 'foo', sites: [] }, { signal, report: () => undefined }),
+    waitUntilUp(deps, { project: 'foo', sites: [] }, { signal, report: () => undefined }),
   ).rejects.toThrow(
     'db did not become healthy within 0 s. The last health check of db failed.\n    no license',
   );
@@ -80,7 +80,7 @@ it("probes a tenant's container on the tenant's network", async () => {
     health: { timeout: 5_000, steady: 0 },
   };
   const target = { project: 'foo', sites: [{ container: 'foo-web-1', port, http: true }] };
-  expect(await untilUp(deps, target, { signal, report: () => undefined })).toEqual([web]);
+  expect(await waitUntilUp(deps, target, { signal, report: () => undefined })).toEqual([web]);
 });
 
 describe('a healthcheck that allows more time than health.timeout', () => {
@@ -101,7 +101,7 @@ describe('a healthcheck that allows more time than health.timeout', () => {
       { ...web, health: since() < healthyAfter + settled ? 'starting' : 'healthy' },
     ];
     const deps = { engine: { containers } as unknown as Engine, health: { timeout, steady: 0 } };
-    await untilUp(deps, { project: 'foo', sites: [], isUrgent }, { signal, report: () => undefined });
+    await waitUntilUp(deps, { project: 'foo', sites: [], isUrgent }, { signal, report: () => undefined });
     return since();
   }
 
@@ -136,7 +136,7 @@ describe('a release that does not respond while requests are held', () => {
     ['has no hang timeout if the hold expired long ago', [30_000, 90_000], undefined],
     ['has no hang timeout if the hold is shorter than an undo', [10_000, 1_000], undefined],
   ])('%s', (_, given, hangTimeoutMs) => {
-    expect(patienceOf(...given)).toBe(hangTimeoutMs);
+    expect(hangTimeoutOf(...given)).toBe(hangTimeoutMs);
   });
 
   const running = (more: Partial<Container> = {}): Partial<Container> => ({
@@ -172,7 +172,7 @@ describe('a release that does not respond while requests are held', () => {
       },
     };
     const options = { project: 'foo', except: ['old'], patience: hangTimeoutMs, isSilent };
-    return untilHanging(engine, options, controller.signal, { idle: 50, poll: 10 }).then(
+    return waitUntilHanging(engine, options, controller.signal, { idle: 50, poll: 10 }).then(
       () => true,
       () => false,
     );
@@ -229,7 +229,7 @@ it('reports that held requests get the maintenance page once the hold has timed 
     reported.push(line);
     if (reported.length === 2) controller.abort();
   };
-  await expect(untilUp(deps, target, { signal: controller.signal, report })).rejects.toThrow();
+  await expect(waitUntilUp(deps, target, { signal: controller.signal, report })).rejects.toThrow();
   expect(reported).toEqual([
     'waiting for foo-web-1',
     'waiting for foo-web-1; held requests have timed out and now get the maintenance page',
@@ -257,7 +257,7 @@ describe('a container without a healthcheck or a site', () => {
     const status = { state: 'running', health: 'none', restarts: 0, exitCode: 0, ...more };
     const containers = async () => [{ ...db, ...status, startedAt: new Date(Date.now() - uptimeMs) }];
     const deps = { engine: { containers }, health: { timeout: 0, steady }, cutover: { hold: 0, drain: 0 } };
-    const { run } = health;
+    const { run } = healthStep;
     const action = { kind: 'health', folder: '/deploy/foo', project: 'foo', sites, ...(known && { known }) };
     const mandate = { app: 'foo', fence: 1, operation: 'o' };
     return run(deps as unknown as StepFakes, action as Parameters<typeof run>[1], {

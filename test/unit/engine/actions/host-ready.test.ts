@@ -3,8 +3,8 @@ import { createServer } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import type { HostNeeds } from '../../../../src/app/definition/host-needs.ts';
 import { parseListeners } from '../../../../src/docker/connections.ts';
-import { survey } from '../../../../src/engine/actions/survey.ts';
-import { allListeners } from '../../../../src/peer/doctor/ports.ts';
+import { surveyStep } from '../../../../src/engine/actions/survey.ts';
+import { listHostListeners } from '../../../../src/peer/doctor/ports.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 
 const { signal } = new AbortController();
@@ -69,7 +69,11 @@ async function surveyNode(
   const host = { ports: [], networks: [], external: [], ...needs };
   const fields = { name: 'shop', project: 'shop', volumes: [], replicas: false, ...more };
   const mandate = { app: 'shop', fence: 1, operation: 'o' };
-  return survey.run(deps, { kind: 'survey', ...fields, host }, { signal, mandate, report: () => undefined });
+  return surveyStep.run(
+    deps,
+    { kind: 'survey', ...fields, host },
+    { signal, mandate, report: () => undefined },
+  );
 }
 
 const port = (from: number, more: object = {}) => ({
@@ -262,7 +266,7 @@ it('finds a program that listens on this machine', async () => {
   onTestFinished(() => void server.close());
   await once(server, 'listening');
   const { port: number } = server.address() as { port: number };
-  expect(await allListeners()).toContainEqual(
+  expect(await listHostListeners()).toContainEqual(
     expect.objectContaining({ port: number, protocol: 'tcp', address: '0100007F' }),
   );
 });

@@ -3,18 +3,18 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { SEALED_FILE, type Seal } from '../../../../src/docker/compose/sealed.ts';
+import { PINNED_FILE, type PinOptions } from '../../../../src/docker/compose/sealed.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
-import { keptName } from '../../../../src/docker/images/image-name.ts';
+import { retainedImageName } from '../../../../src/docker/images/image-name.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import { NODE_ARCHITECTURE } from '../../../../src/lib/architecture.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { actionsWith } from '../../../support/steps.ts';
 
-export const kept = (id: string): string => keptName('shop', id);
+export const retainedName = (id: string): string => retainedImageName('shop', id);
 
-export interface Node {
+export interface FakeNodeOptions {
   /** The images on the node: name -> ID. */
   names?: Record<string, string>;
   /** The IDs of untagged images on the node. */
@@ -48,14 +48,14 @@ export interface Node {
   owner?: string;
 }
 
-export const OF_ANOTHER = 'sha256:of-another-app';
+export const OTHER_APP_IMAGE = 'sha256:of-another-app';
 
 /**
  * Returns a fake node with a release of `shop`. Docker's images, Compose and a registry are in
  * memory. An image is deleted with its last tag, unless a container uses it. Like a real release,
  * the directory is pinned by a file.
  */
-export async function node(setup: Node = {}) {
+export async function createFakeNode(setup: FakeNodeOptions = {}) {
   const { declared = {}, registry = {}, built = {}, driver = 'json-file' } = setup;
   const containers = (setup.containers ?? []).map((each) => ({ workingDir: '', ...each }));
   const folder = await mkdtemp(join(tmpdir(), 'covey-images-'));
@@ -66,8 +66,8 @@ export async function node(setup: Node = {}) {
   const said: string[] = [];
   /** The pulls, builds and transfers that have happened. */
   const did: string[] = [];
-  const seals: Seal[] = [];
-  const file = join(folder, SEALED_FILE);
+  const seals: PinOptions[] = [];
+  const file = join(folder, PINNED_FILE);
   const isUsed = (id: string) => containers.some(({ imageId }) => imageId === id);
   const tag = (name: string, id: string) => {
     const before = names.get(name);
@@ -104,7 +104,7 @@ export async function node(setup: Node = {}) {
     builtNames: async () =>
       Object.fromEntries(
         [...names]
-          .filter(([name, id]) => name.startsWith('shop-') && id !== OF_ANOTHER)
+          .filter(([name, id]) => name.startsWith('shop-') && id !== OTHER_APP_IMAGE)
           .map(([name]) => [name.replace('shop-', ''), name]),
       ),
     untagImage: async (name: string) => {
@@ -119,7 +119,7 @@ export async function node(setup: Node = {}) {
   };
   const compose = {
     images: async () => {
-      const pin = existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as Seal) : undefined;
+      const pin = existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as PinOptions) : undefined;
       return Object.fromEntries(
         Object.entries(declared).map(([service, image]) => [
           service,
@@ -133,7 +133,7 @@ export async function node(setup: Node = {}) {
         ]),
       );
     },
-    seal: async (_dir: string, _project: string, pin: Seal) => {
+    seal: async (_dir: string, _project: string, pin: PinOptions) => {
       seals.push(pin);
       // Record the tenant, as a real pinned file does.
       const source = pin.tenant && { 'x-covey-source': { images: {}, tenant: { name: pin.tenant.name } } };
@@ -162,7 +162,7 @@ export async function node(setup: Node = {}) {
         if (declared[service] !== null || id === undefined) continue;
         did.push(`build ${service}`);
         tag(alias(service), id);
-        tag(`shop-${service}`, setup.isNameTaken ? OF_ANOTHER : id);
+        tag(`shop-${service}`, setup.isNameTaken ? OTHER_APP_IMAGE : id);
       }
       if (setup.buildFails !== undefined) throw new CoveyError('failed', setup.buildFails);
       return Object.fromEntries(chosen(services).map((service) => [service, setup.bases ?? {}]));

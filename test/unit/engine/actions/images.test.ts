@@ -1,59 +1,68 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { SEALED_FILE } from '../../../../src/docker/compose/sealed.ts';
-import { build } from '../../../../src/engine/actions/images.ts';
-import { kindOf } from '../../../../src/engine/actions/table.ts';
+import { PINNED_FILE } from '../../../../src/docker/compose/sealed.ts';
+import { buildStep } from '../../../../src/engine/actions/images.ts';
+import { stepKindOf } from '../../../../src/engine/actions/table.ts';
 import { planDeploy } from '../../../../src/engine/planner/deploy.ts';
 import { planDestroy } from '../../../../src/engine/planner/destroy.ts';
 import { NODE_ARCHITECTURE } from '../../../../src/lib/architecture.ts';
 import { type App, actionOf, identity, ids, input, record } from '../planner/cases.ts';
-import { kept, type Node, node, OF_ANOTHER } from './images-node.ts';
+import { createFakeNode, type FakeNodeOptions, OTHER_APP_IMAGE, retainedName } from './images-node.ts';
 
 const [OLD, BEFORE, WEB, DB] = ['sha256:0', 'sha256:1', 'sha256:2', 'sha256:3'] as const;
 const declared = { web: null, db: 'db:7' };
 const buildable = { declared, registry: { 'db:7': DB }, built: { web: WEB } };
-const bothImages = { web: kept(WEB), db: kept(DB) };
+const bothImages = { web: retainedName(WEB), db: retainedName(DB) };
 
 describe('the build step', () => {
   it('pins the images that it built and pulled, even if another app reuses their names right after', async () => {
-    const { build, did: calls, seals: pins, names } = await node({ ...buildable, isNameTaken: true });
+    const {
+      build,
+      did: calls,
+      seals: pins,
+      names,
+    } = await createFakeNode({ ...buildable, isNameTaken: true });
     expect(await build()).toEqual({
       images: { 'shop-web': WEB, 'db:7': DB },
       services: { web: WEB, db: DB },
       origins: { [WEB]: {}, [DB]: { 'db:7': 'sha256:of-db:7' } },
       architecture: NODE_ARCHITECTURE,
-      added: [kept(WEB), kept(DB)],
+      added: [retainedName(WEB), retainedName(DB)],
     });
     expect(calls).toEqual(['pull db:7', 'build web']);
     expect(pins).toEqual([{ images: bothImages, logBounds: undefined }]);
-    expect([names.get(kept(WEB)), names.get(kept(DB))]).toEqual([WEB, DB]);
-    expect(names.get('shop-web')).toBe(OF_ANOTHER);
+    expect([names.get(retainedName(WEB)), names.get(retainedName(DB))]).toEqual([WEB, DB]);
+    expect(names.get('shop-web')).toBe(OTHER_APP_IMAGE);
   });
 
   it('reports the digests of base images, including those that were already on the node', async () => {
-    const { build } = await node({ ...buildable, bases: { 'node:24': 'sha256:n', 'own:1': '' } });
+    const { build } = await createFakeNode({ ...buildable, bases: { 'node:24': 'sha256:n', 'own:1': '' } });
     const bases = { 'node:24': 'sha256:n', 'own:1': 'sha256:of-own:1' };
     expect(await build()).toMatchObject({ origins: { [WEB]: bases } });
   });
 
   it("pins the addresses of a service's members, except for nodes that Consul no longer lists", async () => {
-    const { build, seals: pins } = await node(buildable);
+    const { build, seals: pins } = await createFakeNode(buildable);
     await build({ members: { services: ['db'], nodes: ['n1', 'n2', 'n3'] } });
     const addresses = { n1: '10.0.0.1', n2: '10.0.0.2' };
     expect(pins[0]?.members).toEqual({ services: ['db'], node: 'n1', nodes: ['n1', 'n2', 'n3'], addresses });
   });
 
   it('reuses images by name, as plans and journals of version 0.1.0 specify them', async () => {
-    const { build, did: calls, seals: pins } = await node({ ...buildable, nameless: [OLD] });
+    const { build, did: calls, seals: pins } = await createFakeNode({ ...buildable, nameless: [OLD] });
     const reuse = { 'shop-web': OLD, gone: 'sha256:9' };
     expect(await build({ reuse })).toMatchObject({ services: { web: OLD, db: DB } });
     expect(calls).toEqual(['pull db:7']);
-    expect(pins[0]?.images).toEqual({ web: kept(OLD), db: kept(DB) });
+    expect(pins[0]?.images).toEqual({ web: retainedName(OLD), db: retainedName(DB) });
   });
 
   it('prefers image IDs by service to those by name', async () => {
-    const { build, did: calls, seals: pins } = await node({ ...buildable, nameless: [OLD, WEB, DB] });
+    const {
+      build,
+      did: calls,
+      seals: pins,
+    } = await createFakeNode({ ...buildable, nameless: [OLD, WEB, DB] });
     const result = await build({ reuse: { 'shop-web': OLD, 'db:7': DB }, ids: { web: WEB } });
     expect(result).toMatchObject({ services: { web: WEB, db: DB } });
     expect(calls).toEqual([]);
@@ -67,37 +76,42 @@ describe('the build step', () => {
       did: calls,
       seals: pins,
       names,
-    } = await node({
+    } = await createFakeNode({
       ...buildable,
       nameless: [DB],
-      given: [kept(WEB)],
+      given: [retainedName(WEB)],
     });
     const result = await build({ ids: { web: WEB, db: DB }, giver: 'n1' });
     expect(result).toMatchObject({ services: { web: WEB, db: DB } });
-    expect(calls).toEqual([`take ${kept(WEB)} from n1`]);
+    expect(calls).toEqual([`take ${retainedName(WEB)} from n1`]);
     expect(pins[0]?.images).toEqual(bothImages);
     await undoBuild(result);
     expect([...names.keys()]).toEqual([]);
   });
 
   it('rebuilds an image that the other node does not have, and reports this', async () => {
-    const { build, did: calls, said: reported, seals: pins } = await node({ ...buildable, nameless: [DB] });
+    const {
+      build,
+      did: calls,
+      said: reported,
+      seals: pins,
+    } = await createFakeNode({ ...buildable, nameless: [DB] });
     const result = await build({ ids: { web: OLD, db: DB }, giver: 'n1' });
     expect(result).toMatchObject({ services: { web: WEB, db: DB } });
-    expect(calls).toEqual([`take ${kept(OLD)} from n1`, 'build web']);
+    expect(calls).toEqual([`take ${retainedName(OLD)} from n1`, 'build web']);
     expect(reported).toEqual([
-      `n1 has no ${kept(OLD)}. The images are built or pulled again, and may differ.`,
+      `n1 has no ${retainedName(OLD)}. The images are built or pulled again, and may differ.`,
     ]);
     expect(pins[0]?.images).toEqual(bothImages);
   });
 
-  it.each<[string, Node, Record<string, string>, string, string[]]>([
+  it.each<[string, FakeNodeOptions, Record<string, string>, string, string[]]>([
     [
       'fails if the other node does not have an image',
       {},
       { web: WEB, db: DB },
-      `n1 has no ${kept(WEB)}`,
-      [`take ${kept(WEB)}`],
+      `n1 has no ${retainedName(WEB)}`,
+      [`take ${retainedName(WEB)}`],
     ],
     ['fails if the release does not record an image', {}, { db: DB }, 'does not record the image of web', []],
     [
@@ -113,7 +127,7 @@ describe('the build step', () => {
       build,
       did: calls,
       seals: pins,
-    } = await node({ ...buildable, registry, nameless: [DB], ...more });
+    } = await createFakeNode({ ...buildable, registry, nameless: [DB], ...more });
     const built = build({ ids, giver: 'n1', giverOnly: true });
     if (message === '') await expect(built).resolves.toMatchObject({ services: { web: WEB, db: DB } });
     else
@@ -131,7 +145,7 @@ describe('the build step', () => {
       did: calls,
       said: reported,
       seals: pins,
-    } = await node({ ...buildable, nameless: [DB], given: null });
+    } = await createFakeNode({ ...buildable, nameless: [DB], given: null });
     const result = await build({ ids: { web: OLD, db: DB }, giver: 'n1' });
     expect(result).toMatchObject({ services: { web: WEB, db: DB } });
     expect([calls, reported]).toEqual([['build web'], []]);
@@ -139,26 +153,26 @@ describe('the build step', () => {
   });
 
   it('builds only the selected services, and also pins the unchanged ones', async () => {
-    const { build, did: calls, seals: pins } = await node({ ...buildable, nameless: [DB] });
+    const { build, did: calls, seals: pins } = await createFakeNode({ ...buildable, nameless: [DB] });
     expect(await build({ services: ['web'], ids: { db: DB } })).toMatchObject({
       services: { web: WEB, db: DB },
     });
     expect(calls).toEqual(['build web']);
     expect(pins[0]?.images).toEqual(bothImages);
-    const additional = await node(buildable);
+    const additional = await createFakeNode(buildable);
     expect(await additional.build({ services: ['web'] })).toMatchObject({ services: { web: WEB } });
-    expect(additional.seals[0]?.images).toEqual({ web: kept(WEB) });
+    expect(additional.seals[0]?.images).toEqual({ web: retainedName(WEB) });
   });
 
   it('does not pull an image that is on the node if only missing images are requested', async () => {
-    const { build, did: calls } = await node({ ...buildable, names: { 'db:7': OLD } });
+    const { build, did: calls } = await createFakeNode({ ...buildable, names: { 'db:7': OLD } });
     expect(await build({ missing: true })).toMatchObject({ services: { db: OLD } });
     expect(calls).toEqual(['build web']);
   });
 });
 
 it('fails before pinning if an image is neither on the node nor pulled', async () => {
-  const { build, seals: pins } = await node({ ...buildable, registry: {} });
+  const { build, seals: pins } = await createFakeNode({ ...buildable, registry: {} });
   await expect(build()).rejects.toMatchObject({
     code: 'not-found',
     message: 'Image db:7 of service db is not on this node, and its `pull_policy` prevents a pull.',
@@ -168,11 +182,11 @@ it('fails before pinning if an image is neither on the node nor pulled', async (
 });
 
 it('leaves a release that is pinned to the same images unchanged, and pins it again for other images', async () => {
-  const { build, did: calls, seals: pins, folder, ...rest } = await node(buildable);
+  const { build, did: calls, seals: pins, folder, ...rest } = await createFakeNode(buildable);
   const { services } = (await build()) as { services: Record<string, string> };
   calls.length = 0;
   // The app may be running from this directory.
-  const file = join(folder, SEALED_FILE);
+  const file = join(folder, PINNED_FILE);
   await writeFile(file, `${await readFile(file, 'utf8')}\n`);
   const before = await readFile(file, 'utf8');
   expect(await build({ ids: services })).toMatchObject({ services, added: [] });
@@ -181,44 +195,48 @@ it('leaves a release that is pinned to the same images unchanged, and pins it ag
   rest.names.set('older', OLD);
   rest.here.add(OLD);
   await build({ ids: { ...services, web: OLD } });
-  expect(pins[1]?.images).toEqual({ web: kept(OLD), db: kept(DB) });
+  expect(pins[1]?.images).toEqual({ web: retainedName(OLD), db: retainedName(DB) });
 });
 
 it('retains the running images before the new release reuses their names', async () => {
-  const { build, here, names } = await node({ ...buildable, names: { 'shop-web': OLD } });
+  const { build, here, names } = await createFakeNode({ ...buildable, names: { 'shop-web': OLD } });
   await build({ images: { 'shop-web': OLD, lost: 'sha256:9' } });
   expect(names.get('shop-web')).not.toBe(OLD);
-  expect([names.get(kept(OLD)), here.has(OLD)]).toEqual([OLD, true]);
+  expect([names.get(retainedName(OLD)), here.has(OLD)]).toEqual([OLD, true]);
 });
 
 it('retains both images if two services run different images with the same name', async () => {
   const containers = [OLD, WEB].map((imageId) => ({ image: 'shop-web', imageId }));
-  const { build, names } = await node({ ...buildable, nameless: [OLD, WEB], containers });
+  const { build, names } = await createFakeNode({ ...buildable, nameless: [OLD, WEB], containers });
   await build({ images: { 'shop-web': WEB } });
-  expect([names.get(kept(OLD)), names.get(kept(WEB))]).toEqual([OLD, WEB]);
+  expect([names.get(retainedName(OLD)), names.get(retainedName(WEB))]).toEqual([OLD, WEB]);
 });
 
 it('the undo removes only the tags that the build added', async () => {
-  const { build, undoBuild, names } = await node({
+  const { build, undoBuild, names } = await createFakeNode({
     ...buildable,
-    names: { [kept(DB)]: DB, 'shop-web': OLD },
+    names: { [retainedName(DB)]: DB, 'shop-web': OLD },
   });
   const fields = { images: { 'shop-web': OLD } };
   const result = await build(fields);
-  expect(result).toMatchObject({ added: [kept(OLD), kept(WEB)] });
+  expect(result).toMatchObject({ added: [retainedName(OLD), retainedName(WEB)] });
   // Undo without a result, and then twice, as may happen to any step.
   for (const each of [undefined, result, result]) await undoBuild(each, fields);
-  expect([kept(OLD), kept(WEB), kept(DB)].map((name) => names.has(name))).toEqual([false, false, true]);
+  expect([retainedName(OLD), retainedName(WEB), retainedName(DB)].map((name) => names.has(name))).toEqual([
+    false,
+    false,
+    true,
+  ]);
 });
 
-it.each<[string, Node['logBounds'], boolean]>([
+it.each<[string, FakeNodeOptions['logBounds'], boolean]>([
   ['json-file', { maxSize: '1m', maxFile: 2 }, true],
   ['local', { maxSize: '1m', maxFile: 2 }, false],
   ['json-file', undefined, false],
 ])(
   'with the logging driver %s and the log limits %j, pins the limits: %s',
   async (driver, logLimits, hasLimits) => {
-    const { build, seals: pins } = await node({ ...buildable, driver, logBounds: logLimits });
+    const { build, seals: pins } = await createFakeNode({ ...buildable, driver, logBounds: logLimits });
     await build();
     expect(pins.map((pin) => pin.logLimits)).toEqual([hasLimits ? logLimits : undefined]);
   },
@@ -230,7 +248,10 @@ it('pins an app for the tenant in the step, or otherwise for the tenant in the r
     [undefined, 'alice'],
     [undefined, undefined],
   ]) {
-    const { build, seals: pins } = await node({ ...buildable, ...(recorded && { owner: recorded }) });
+    const { build, seals: pins } = await createFakeNode({
+      ...buildable,
+      ...(recorded && { owner: recorded }),
+    });
     await build(owner ? { owner } : {});
     const tenant = recorded || owner ? { name: 'alice', runtime: 'runsc' } : undefined;
     expect(pins.map((pin) => pin.tenant)).toEqual([tenant]);
@@ -238,7 +259,7 @@ it('pins an app for the tenant in the step, or otherwise for the tenant in the r
 });
 
 it('a Docker without a build policy builds only for operators, but still pulls for tenants', async () => {
-  const { build, did: calls } = await node({ ...buildable, version: '20.10.24+dfsg1' });
+  const { build, did: calls } = await createFakeNode({ ...buildable, version: '20.10.24+dfsg1' });
   await expect(build({ owner: 'alice' })).rejects.toMatchObject({
     code: 'refused',
     message: expect.stringContaining('Docker 20.10.24+dfsg1'),
@@ -246,13 +267,13 @@ it('a Docker without a build policy builds only for operators, but still pulls f
   expect(calls).toEqual([]);
   await build();
   expect(calls).toEqual(['pull db:7', 'build web']);
-  const pulled = await node({ ...buildable, declared: { db: 'db:7' }, version: '20.10.24+dfsg1' });
+  const pulled = await createFakeNode({ ...buildable, declared: { db: 'db:7' }, version: '20.10.24+dfsg1' });
   await pulled.build({ owner: 'alice' });
   expect(pulled.did).toEqual(['pull db:7']);
 });
 
 it("pins a release again for its tenant if an older peer pinned it as an operator's", async () => {
-  const { build, seals: pins } = await node(buildable);
+  const { build, seals: pins } = await createFakeNode(buildable);
   // Pin it as an older version would, which ignores the owner.
   const { services } = (await build()) as { services: Record<string, string> };
   for (let i = 0; i < 2; i++) await build({ ids: services, owner: 'alice' });
@@ -270,12 +291,12 @@ describe('the image IDs of a build step', () => {
 
   it("are filled in from the master's result, except those that are already set", () => {
     const result = { images: {}, services: { web: WEB, db: DB }, added: [] };
-    const filled = build.fill?.({ ...action, from: 'build@n1', ids: { db: OLD } }, given(result));
+    const filled = buildStep.fill?.({ ...action, from: 'build@n1', ids: { db: OLD } }, given(result));
     expect(filled?.ids).toEqual({ web: WEB, db: OLD });
   });
 
   it('stay unset if a master of version 0.1.0 returned no result', () => {
-    expect(build.fill?.({ ...action, from: 'build@n1' }, given(undefined))?.ids).toBeUndefined();
+    expect(buildStep.fill?.({ ...action, from: 'build@n1' }, given(undefined))?.ids).toBeUndefined();
   });
 });
 
@@ -290,25 +311,25 @@ const deploy = (before: App, after: App, releases = [past('a', OLD), past('b', B
 
 describe('a slave retains the images that it may have to start', () => {
   it.each([
-    ['if it copied them from the master', [kept(WEB), kept(DB)], WEB],
+    ['if it copied them from the master', [retainedName(WEB), retainedName(DB)], WEB],
     ['if it built them itself because the master does not have them', [], 'sha256:9'],
   ])('%s', async (_, given, web) => {
     const placement = { master: 'n1', slave: 'n2' };
     const { steps } = deploy(placement, placement);
     const declared = { web: null, db: 'db:7' };
     const buildable = { built: { web: 'sha256:9' }, registry: { 'db:7': DB } };
-    const slave = await node({
+    const slave = await createFakeNode({
       declared,
       ...buildable,
       given,
-      names: { [kept(OLD)]: OLD, [kept('x')]: 'x' },
+      names: { [retainedName(OLD)]: OLD, [retainedName('x')]: 'x' },
     });
     const services = { web: WEB, db: DB };
     const results = new Map<string, unknown>([['build@n1', { images: {}, services, added: [] }]]);
     const ready = steps.filter(({ id }) => id.endsWith('-ready@n2'));
     expect(ready.map(({ action }) => action.kind)).toEqual(['build', 'prune']);
     for (const { id, action } of ready) {
-      const kind = kindOf(action);
+      const kind = stepKindOf(action);
       const fields = { results, waited: undefined, heldFor: undefined, landsFor: undefined };
       const filled = kind.by === 'node' && kind.fill ? kind.fill(action, fields) : action;
       if (filled?.kind === 'build')
@@ -316,7 +337,7 @@ describe('a slave retains the images that it may have to start', () => {
       if (filled?.kind === 'prune') await slave.run({ ...filled, project: 'shop' });
     }
     const names = [...slave.names.keys()].filter((name) => name.startsWith('covey-kept/'));
-    expect(names.toSorted()).toEqual([kept(OLD), kept(DB), kept(web)].toSorted());
+    expect(names.toSorted()).toEqual([retainedName(OLD), retainedName(DB), retainedName(web)].toSorted());
   });
 });
 

@@ -2,8 +2,8 @@ import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { writeSealed } from '../../../../src/docker/compose/release-files.ts';
-import { sealed } from '../../../../src/docker/compose/sealed.ts';
+import { writePinnedModel } from '../../../../src/docker/compose/release-files.ts';
+import { pinModel } from '../../../../src/docker/compose/sealed.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { actionsWith } from '../../../support/steps.ts';
 
@@ -14,7 +14,7 @@ async function runUpdateScript(write: (file: string) => Promise<void>, container
   await write(join(folder, 'update.sh'));
   const model = { name: 'shop', services: { web: { image: 'x' } } };
   const pinOptions = { images: {}, logBounds: undefined, tenant: { name: 'alice' } };
-  await writeSealed(folder, 'shop', sealed(model, pinOptions));
+  await writePinnedModel(folder, 'shop', pinModel(model, pinOptions));
   const engine = { containers: async () => containers };
   const { run } = actionsWith({ engine } as unknown as StepFakes);
   const action = { kind: 'inside', folder, project: 'shop', script: 'update.sh' } as const;

@@ -1,7 +1,7 @@
 import { tmpdir } from 'node:os';
 import { expect, it } from 'vitest';
 import type { ActionOptions } from '../../../../src/engine/actions/action.ts';
-import { inspect } from '../../../../src/engine/actions/inspect.ts';
+import { inspectStep } from '../../../../src/engine/actions/inspect.ts';
 import type { Problem } from '../../../../src/lib/problem.ts';
 import { createWarning } from '../../../../src/lib/warnings.ts';
 import type { StepFakes } from '../../../support/steps.ts';
@@ -19,7 +19,7 @@ function inspectOn(version: string, api: string, isOld: boolean) {
   const deps = { compose, engine: { version: async () => ({ version, api }) }, driver: 'ours' };
   const step = { kind: 'inspect', folder: tmpdir(), project: 'foo', commit: 'c', isOld } as const;
   const options = { signal: new AbortController().signal } as ActionOptions;
-  return inspect.run(deps as unknown as StepFakes, step, options);
+  return inspectStep.run(deps as unknown as StepFakes, step, options);
 }
 
 const message =

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { firstName, settleNames } from '../../../../src/engine/actions/names.ts';
+import { canonicalContainerName, normalizeContainerNames } from '../../../../src/engine/actions/names.ts';
 
 it.each([
   ['foo-web-1', 1, 'foo-web-1'],
@@ -10,7 +10,7 @@ it.each([
   ['my-web', 1, 'my-web'],
   ['foo-web-run-0c1f2e', 1, 'foo-web-run-0c1f2e'],
 ])('the canonical name of %s with number %i is %s', (name, number, first) => {
-  expect(firstName({ name, number })).toBe(first);
+  expect(canonicalContainerName({ name, number })).toBe(first);
 });
 
 it.each<[string, [string, string, number][], string[]]>([
@@ -54,8 +54,8 @@ it.each<[string, [string, string, number][], string[]]>([
     containers: async () => containers,
     renameContainer: async (id: string, name: string) => void calls.push(`${id} is ${name}`),
   };
-  await settleNames(
-    engine as unknown as Parameters<typeof settleNames>[0],
+  await normalizeContainerNames(
+    engine as unknown as Parameters<typeof normalizeContainerNames>[0],
     'foo',
     new AbortController().signal,
   );

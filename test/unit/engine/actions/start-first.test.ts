@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
-import { hookWarnings } from '../../../../src/engine/actions/containers.ts';
+import { preStopWarningsOf } from '../../../../src/engine/actions/containers.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { actionsWith } from '../../../support/steps.ts';
@@ -133,7 +133,7 @@ it('removes the old container once it is drained, and gives its name to the new 
 it('runs pre_stop of the old container before its stop, and returns a failure as a warning', async () => {
   const { did: calls, actions } = node({ hasPreStop: true });
   const action: Action = { kind: 'retire', ...appFields, ct: { web: 'foo-web-1' }, index: 7 };
-  expect(hookWarnings(await actions.run(action, options), 'n1')).toEqual([
+  expect(preStopWarningsOf(await actions.run(action, options), 'n1')).toEqual([
     aWarning('hook-failed', {
       node: 'n1',
       subject: 'foo-web-1',

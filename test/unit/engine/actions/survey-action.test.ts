@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Container } from '../../../../src/docker/engine.ts';
-import { surveyResult as result, survey } from '../../../../src/engine/actions/survey.ts';
+import { surveyResult as result, surveyStep } from '../../../../src/engine/actions/survey.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { aWarning } from '../../../support/warnings.ts';
 
@@ -47,7 +47,7 @@ function createSurvey(
   const action = { name: 'shop', project: 'shop', volumes: [], replicas: false };
   const run = async () =>
     result.parse(
-      await survey.run(
+      await surveyStep.run(
         deps,
         { kind: 'survey', ...action, answers, names },
         { signal, mandate, report: () => undefined },
@@ -198,11 +198,11 @@ it('warns about subvolumes inside a volume, and about leftovers that block a vol
     holds: false,
     creates: false,
   };
-  expect(survey.warnings?.(found, 'n1')).toEqual([]);
-  expect(survey.warnings?.({ ...found, troubles: ['/x is in the way'] }, 'n1')).toEqual([
+  expect(surveyStep.warnings?.(found, 'n1')).toEqual([]);
+  expect(surveyStep.warnings?.({ ...found, troubles: ['/x is in the way'] }, 'n1')).toEqual([
     aWarning('unclassified', { node: 'n1', message: 'n1: /x is in the way' }),
   ]);
-  expect(survey.warnings?.({ ...found, subvolumes: { db: ['a', 'b', 'c', 'd'] } }, 'n1')).toEqual([
+  expect(surveyStep.warnings?.({ ...found, subvolumes: { db: ['a', 'b', 'c', 'd'] } }, 'n1')).toEqual([
     aWarning('volume-has-subvolumes', {
       volume: 'db',
       message: expect.stringContaining('"a", "b", "c" and others.'),

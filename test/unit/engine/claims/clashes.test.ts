@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type AppRecord, parseRecord } from '../../../../src/app/record.ts';
-import { refuseClashes } from '../../../../src/engine/claims/clashes.ts';
+import { checkClaimConflicts } from '../../../../src/engine/claims/clashes.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 
 const app = (name: string, more: Partial<AppRecord> = {}) => ({
@@ -39,7 +39,9 @@ describe('checkClaimConflicts', () => {
     ['a volume', { volumes: ['shop-data'] }, { volumes: ['shop-data'] }, /volume shop-data belongs to other/],
     ['a port', { haproxy: tcp('g', '*:7') }, { haproxy: tcp('h', '127.0.0.1:7') }, /bind 7 belongs to other/],
   ])('rejects %s that another app has', (_, mine, theirs, message) => {
-    expect(conflictMessage(() => refuseClashes(app('mine', mine), [app('other', theirs)]))).toMatch(message);
+    expect(conflictMessage(() => checkClaimConflicts(app('mine', mine), [app('other', theirs)]))).toMatch(
+      message,
+    );
   });
 
   it.each<[string, Partial<AppRecord>, Partial<AppRecord>]>([
@@ -48,12 +50,12 @@ describe('checkClaimConflicts', () => {
     ['the same host with another scheme', { urls: 'http://a' }, { urls: 'https://a' }],
     ['different ports', { haproxy: tcp('g', '*:7') }, { haproxy: tcp('h', '*:8') }],
   ])('accepts %s', (_, mine, theirs) => {
-    expect(conflictMessage(() => refuseClashes(app('mine', mine), [app('other', theirs)]))).toBe('');
+    expect(conflictMessage(() => checkClaimConflicts(app('mine', mine), [app('other', theirs)]))).toBe('');
   });
 
   it('lists all conflicts in one error, each with its owner', () => {
     const message = conflictMessage(() =>
-      refuseClashes(app('mine', { urls: 'http://a,http://b' }), [
+      checkClaimConflicts(app('mine', { urls: 'http://a,http://b' }), [
         app('one', { urls: 'http://a' }),
         app('two', { urls: 'http://b' }),
       ]),
@@ -64,19 +66,21 @@ describe('checkClaimConflicts', () => {
 
   it('ignores conflicts between other apps', () => {
     const others = [app('one', { urls: 'http://a' }), app('two', { urls: 'http://a' })];
-    expect(conflictMessage(() => refuseClashes(app('mine', { urls: 'http://b' }), others))).toBe('');
+    expect(conflictMessage(() => checkClaimConflicts(app('mine', { urls: 'http://b' }), others))).toBe('');
   });
 
   it("ignores a broken record of another app, but rejects the app's own", () => {
     const broken = { haproxy: { g: 'nonsense' } };
-    expect(conflictMessage(() => refuseClashes(app('mine'), [app('other', broken)]))).toBe('');
-    expect(() => refuseClashes(app('mine', broken), [])).toThrow(/HAPROXY/);
+    expect(conflictMessage(() => checkClaimConflicts(app('mine'), [app('other', broken)]))).toBe('');
+    expect(() => checkClaimConflicts(app('mine', broken), [])).toThrow(/HAPROXY/);
   });
 });
 
 it('rejects names that other containers on the node use, even if no record lists them', () => {
   const seen = (kind: 'volume' | 'container', project: string) =>
-    conflictMessage(() => refuseClashes(app('mine'), [app('other')], [{ kind, value: 'shop', project }]));
+    conflictMessage(() =>
+      checkClaimConflicts(app('mine'), [app('other')], [{ kind, value: 'shop', project }]),
+    );
   expect(seen('volume', 'other')).toMatch(/volume shop belongs to other/);
   expect(seen('container', 'other')).toMatch(/container shop belongs to other/);
   expect(seen('container', 'byhand')).toMatch(/container shop belongs to the compose project byhand/);
@@ -87,7 +91,7 @@ it('rejects names that other containers on the node use, even if no record lists
   const external = [{ name: 'shop', use: 'shared' as const }];
   const other = app('other', { outside: { volumes: [], networks: [], folders: [], external } });
   const found = [{ kind: 'volume' as const, value: 'shop', project: 'other' }];
-  expect(conflictMessage(() => refuseClashes(app('mine'), [other], found))).toBe('');
+  expect(conflictMessage(() => checkClaimConflicts(app('mine'), [other], found))).toBe('');
 });
 
 it.each([
@@ -103,7 +107,7 @@ it.each([
   const mine = app('mine', { outside });
   const conflict = (before?: AppRecord) =>
     conflictMessage(() =>
-      refuseClashes(mine, [app('other', { outside })], [], { before, isTakeover: false }),
+      checkClaimConflicts(mine, [app('other', { outside })], [], { before, isTakeover: false }),
     );
   expect(conflict()).toContain(`${kind} office belongs to other`);
   expect(conflict(app('mine', { outside: { ...none, ...other } }).record)).toContain(
@@ -120,7 +124,7 @@ it('lets an app keep writing to an external volume that an app with an older rec
   const conflict = (theirs: Partial<AppRecord>, before?: AppRecord) => {
     const seen = [{ kind: 'volume' as const, value: 'office', project: 'other' }];
     return conflictMessage(() =>
-      refuseClashes(mine, [app('other', theirs)], seen, { before, isTakeover: false }),
+      checkClaimConflicts(mine, [app('other', theirs)], seen, { before, isTakeover: false }),
     );
   };
   expect(conflict({}, mine.record)).toBe('');

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { MAINTENANCE_PREFIX } from '../../../../src/app/keys.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
-import { refuseSplitHosts } from '../../../../src/engine/claims/split-hosts.ts';
+import { checkSplitHosts } from '../../../../src/engine/claims/split-hosts.ts';
 import { splitHostProblems } from '../../../../src/handlers/status/split-hosts.ts';
 import { renderDomainMap } from '../../../../src/render/haproxy/domains.ts';
-import { plainKv } from '../../../support/plain-kv.ts';
+import { fakeKv } from '../../../support/plain-kv.ts';
 import { aWarning } from '../../../support/warnings.ts';
 
 const HOST = 'shop.example.com';
@@ -27,10 +27,10 @@ interface Situation {
 /** Runs `api` on n2. By default `front` has the same host on n1. */
 function runOnN2(situation: Situation) {
   const { before, others = [app('front', 'n1')], isTakeover = false, live = ['n1', 'n2'] } = situation;
-  const kv = plainKv();
+  const kv = fakeKv();
   for (const name of situation.maintenance ?? []) kv.write(MAINTENANCE_PREFIX + name, '');
   const course = { before: before?.record, isTakeover };
-  return refuseSplitHosts(app('api', 'n2'), others, { kv, course, live, signal: AbortSignal.timeout(9_000) });
+  return checkSplitHosts(app('api', 'n2'), others, { kv, course, live, signal: AbortSignal.timeout(9_000) });
 }
 
 describe('an operation that would split a shared host', () => {

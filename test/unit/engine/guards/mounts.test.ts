@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type AppRecord, parseRecord } from '../../../../src/app/record.ts';
-import type { View, ViewedApp } from '../../../../src/cluster/view.ts';
+import type { ClusterView, ViewedApp } from '../../../../src/cluster/view.ts';
 import { createMountGuard } from '../../../../src/engine/guards/mounts.ts';
 
 const app = (name: string, master: string, more: Partial<AppRecord> = {}, index = 1): ViewedApp => ({
@@ -9,12 +9,12 @@ const app = (name: string, master: string, more: Partial<AppRecord> = {}, index 
   record: parseRecord(name, JSON.stringify({ repo_url: `https://h/${name}`, branch: 'm', master, ...more })),
 });
 const broken = (name: string): ViewedApp => ({ name, index: 1, error: 'no JSON' });
-const view = (...apps: ViewedApp[]): View => ({ apps, maintenance: new Set(), members: [] });
+const view = (...apps: ViewedApp[]): ClusterView => ({ apps, maintenance: new Set(), members: [] });
 
 describe('the mount guard', () => {
   const volumes = ['foo_data', 'foo_db'];
 
-  it.each<[string, View | undefined, string, string | undefined]>([
+  it.each<[string, ClusterView | undefined, string, string | undefined]>([
     [
       'allows a volume of an app whose master is this node',
       view(app('foo', 'n1', { volumes })),

@@ -1,6 +1,9 @@
 import { expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
-import { type CoordinatedOperation, coordinate } from '../../../../src/engine/operations/coordinate.ts';
+import {
+  type CoordinatedOperation,
+  createCoordinator,
+} from '../../../../src/engine/operations/coordinate.ts';
 import type { Action, Step } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
@@ -33,7 +36,7 @@ function coordinator() {
     },
     journal: { commitOps: () => [], inDoubt: () => false, resolve: async () => false },
   } as unknown as CoordinatedOperation;
-  return coordinate(deps, context);
+  return createCoordinator(deps, context);
 }
 
 it('a commit that Consul rejects fails with a conflict', async () => {
@@ -71,7 +74,7 @@ it("a commit without a record change requires that the record's index is unchang
     change: 'unchanged',
     journal: { commitOps: () => ['journal'] },
   } as unknown as CoordinatedOperation;
-  const subject = coordinate(deps, context);
+  const subject = createCoordinator(deps, context);
   await subject.performer.run(step('commit'), options);
   expect(asked).toEqual(['guard', { op: 'check-index', key: 'app/shop', index: 5 }, 'journal']);
   expect(subject.generation()).toBe(5);
@@ -104,7 +107,11 @@ it('a record and its releases are written, or deleted, in one transaction', asyn
       lock: { guard: { op: 'check', key: 'lock' }, signal },
       existing: { index: 5, record },
     };
-    const subject = coordinate(deps, { ...context, change, journal } as unknown as CoordinatedOperation);
+    const subject = createCoordinator(deps, {
+      ...context,
+      change,
+      journal,
+    } as unknown as CoordinatedOperation);
     await subject.performer.run(step('commit'), { ...options, results });
   }
   expect(asked).toEqual([
@@ -137,7 +144,7 @@ function delegatingCoordinator() {
     undo: async () => undefined,
   };
   const deps = { faults: { reach: async () => undefined } } as unknown as Deps;
-  const subject = coordinate(deps, { app: 'shop', performer } as unknown as CoordinatedOperation);
+  const subject = createCoordinator(deps, { app: 'shop', performer } as unknown as CoordinatedOperation);
   return { did, run: subject.performer.run };
 }
 
@@ -191,7 +198,7 @@ function maintenanceCoordinator(value: string | undefined, failures: number[] = 
     lock: { guard: { op: 'guard' }, signal },
   } as unknown as CoordinatedOperation;
   const at = (on: boolean) => ({ id: 'x', action: { kind: 'maintenance', on, operation: 'r1' } }) as Step;
-  return { asked: sentOps, at, performer: coordinate(deps, context).performer };
+  return { asked: sentOps, at, performer: createCoordinator(deps, context).performer };
 }
 
 it('the maintenance step sets the key under the lock, tolerates an existing key, and fails without the lock', async () => {
@@ -233,7 +240,7 @@ it('the unlock step logs a failure to release the lock, and succeeds', async () 
     logger: { warn: (text: string) => logged.push(text) },
   };
   const unlock = () => Promise.reject(new Error('no leader'));
-  const subject = coordinate(
+  const subject = createCoordinator(
     deps as unknown as Deps,
     { app: 'shop', unlock } as unknown as CoordinatedOperation,
   );

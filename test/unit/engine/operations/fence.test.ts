@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { takeLease } from '../../../../src/engine/operations/coordinate.ts';
+import { revokeLease } from '../../../../src/engine/operations/coordinate.ts';
 import { type Lease, parseLease } from '../../../../src/lease/value.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createVirtualConsul, type VirtualConsul } from '../../../support/virtual-consul.ts';
@@ -34,7 +34,7 @@ async function revoke(
     guard: { op: 'check-session', key: 'lock', session: 'gone' } as const,
   };
   const guard = more.guard ? { op: 'check-session' as const, key: 'lock', ...more.guard } : lock.guard;
-  const kv = consul.from(() => false) as Parameters<typeof takeLease>[0]['kv'];
+  const kv = consul.from(() => false) as Parameters<typeof revokeLease>[0]['kv'];
   const { seenAfter } = more;
   const seen = {
     lease: { incarnation: 'a', counter: 3, apps: [], guarded: true },
@@ -42,7 +42,7 @@ async function revoke(
     hasChanged: true,
   };
   const memory = seenAfter === undefined ? unseen : { lease: () => ({ ...seen, seenAfter }) };
-  const revoking = takeLease({ kv, node, memory, time }, { key: 'lock', guard }, fence, signal).then(
+  const revoking = revokeLease({ kv, node, memory, time }, { key: 'lock', guard }, fence, signal).then(
     () => undefined,
     (thrown: unknown) => thrown,
   );
@@ -69,9 +69,9 @@ describe('the lease of a lost master', () => {
 
   it('is not revoked before notBefore, and not at all if it is renewed by then', async () => {
     await put({});
-    const kv = consul.from(() => false) as Parameters<typeof takeLease>[0]['kv'];
+    const kv = consul.from(() => false) as Parameters<typeof revokeLease>[0]['kv'];
     const lock = { key: 'lock', guard: { op: 'check-session', key: 'lock', session: '' } as const };
-    const revoking = takeLease(
+    const revoking = revokeLease(
       { kv, node: 'node2', memory: unseen, time },
       lock,
       { ...fence, notBefore: 9_000 },

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { formatHold, type Hold, type HoldState, parseHold } from '../../../../src/app/hold.ts';
-import { newHold } from '../../../../src/engine/operations/hold.ts';
+import { createRequestHold } from '../../../../src/engine/operations/hold.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import type { Problem } from '../../../../src/lib/problem.ts';
 import { fakePeers } from '../../../support/peers.ts';
@@ -50,9 +50,11 @@ function cluster(
       },
     }),
   } as unknown as Deps;
-  const lock = { guard: { op: 'check', key: 'lock' } } as unknown as Parameters<typeof newHold>[1]['lock'];
+  const lock = { guard: { op: 'check', key: 'lock' } } as unknown as Parameters<
+    typeof createRequestHold
+  >[1]['lock'];
   const warn = (warning: Problem) => void warnings.push(warning.message);
-  const held = newHold(deps, { app: 'shop', lock, requestId: 'r', warn });
+  const held = createRequestHold(deps, { app: 'shop', lock, requestId: 'r', warn });
   return { did, warnings, held, stored: () => stored && parseHold(stored) };
 }
 

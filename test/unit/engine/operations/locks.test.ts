@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { takeLocks } from '../../../../src/engine/operations/locks.ts';
+import { acquireOperationLocks } from '../../../../src/engine/operations/locks.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 
 afterEach(() => vi.useRealTimers());
@@ -19,7 +19,10 @@ it("repeats the warning about a locked app before the client's idle timeout expi
   const warnings: (string | undefined)[] = [];
   const { signal } = new AbortController();
   const request = { app: 'shop', kind: 'deploy', requestId: 'q', by: 'ops', wait: true, signal } as const;
-  const acquiring = takeLocks(deps, { ...request, emit: ({ warning }) => void warnings.push(warning) });
+  const acquiring = acquireOperationLocks(deps, {
+    ...request,
+    emit: ({ warning }) => void warnings.push(warning),
+  });
   await vi.advanceTimersByTimeAsync(14 * 60_000);
   expect(warnings).toHaveLength(3);
   expect(new Set(warnings)).toEqual(new Set([expect.stringMatching(/^Waiting for shop, which is /)]));

@@ -1,7 +1,11 @@
 import { expect, it, vi } from 'vitest';
 import type { OperationDraft } from '../../../../src/app/history.ts';
 import type { Kv } from '../../../../src/consul/kv.ts';
-import { joinObservers, type OperationEvent, openLog } from '../../../../src/engine/operations/log.ts';
+import {
+  joinObservers,
+  type OperationEvent,
+  openOperationLog,
+} from '../../../../src/engine/operations/log.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 
@@ -28,14 +32,14 @@ function makeLogs() {
   const deps = { kv: kv as Kv, node: 'n1', observer, logger: createLogger({ level: 'silent' }) };
   const lock = { key: 'lock', fence: 1, guard: { op: 'check-session', key: 'lock', session: 's' } } as const;
   const log = async (
-    overrides: Partial<Parameters<typeof openLog>[1]>,
+    overrides: Partial<Parameters<typeof openOperationLog>[1]>,
     {
       failure,
       places,
       isLeft = false,
     }: { failure?: CoveyError; places?: Pick<OperationDraft, 'from' | 'to'>; isLeft?: boolean } = {},
   ) => {
-    const opened = openLog(deps, { ...request, ...overrides }, { lock, begun: 1 });
+    const opened = openOperationLog(deps, { ...request, ...overrides }, { lock, begun: 1 });
     if (places) opened.plan({ app: 'shop', operation: 'deploy', steps: [], warnings: [] }, places);
     await opened.end(failure, isLeft);
   };

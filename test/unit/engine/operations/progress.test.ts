@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { emitPlan, emitStep, streamed } from '../../../../src/engine/operations/progress.ts';
+import { emitPlan, emitStep, streamMessages } from '../../../../src/engine/operations/progress.ts';
 import type { Plan, Step } from '../../../../src/engine/plan.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
@@ -21,7 +21,7 @@ describe('streamMessages', () => {
   it('yields all messages in order, whether they are emitted together or later', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(fc.array(fc.integer())), async (batches) => {
-        const stream = streamed<number>(async (emit) => {
+        const stream = streamMessages<number>(async (emit) => {
           for (const batch of batches) {
             for (const message of batch) emit(message);
             await turn();
@@ -35,7 +35,7 @@ describe('streamMessages', () => {
 
   it('yields the messages before a failure, then throws the failure', async () => {
     const error = new CoveyError('failed', 'it broke');
-    const stream = streamed<string>(async (emit) => {
+    const stream = streamMessages<string>(async (emit) => {
       emit('one');
       await turn();
       emit('two');
@@ -45,7 +45,7 @@ describe('streamMessages', () => {
   });
 
   it('throws a failure that comes before any message', async () => {
-    const stream = streamed<string>(async () => {
+    const stream = streamMessages<string>(async () => {
       throw new CoveyError('failed', 'at once');
     });
     expect(await collect(stream)).toMatchObject({ got: [], failed: { message: 'at once' } });
@@ -53,7 +53,7 @@ describe('streamMessages', () => {
 
   it('starts the operation only when the stream is read', async () => {
     let hasStarted = false;
-    const stream = streamed<string>(async (emit) => {
+    const stream = streamMessages<string>(async (emit) => {
       hasStarted = true;
       emit('one');
     });
@@ -73,7 +73,7 @@ describe('streamMessages', () => {
       process.on('unhandledRejection', onUnhandled);
       const proceed = Promise.withResolvers<void>();
       const ended = Promise.withResolvers<void>();
-      const stream = streamed<string>(async (emit) => {
+      const stream = streamMessages<string>(async (emit) => {
         emit('one');
         await proceed.promise;
         emit('two');

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { type AppRecord, parseRecord } from '../../../../src/app/record.ts';
 import type { Release } from '../../../../src/app/release.ts';
-import type { Survey } from '../../../../src/engine/actions/survey.ts';
+import type { NodeSurvey } from '../../../../src/engine/actions/survey.ts';
 import { planDeploy } from '../../../../src/engine/planner/deploy.ts';
 import type { DeployInput } from '../../../../src/engine/planner/deploy-input.ts';
 import { aWarning } from '../../../support/warnings.ts';
 
-const survey = (more: Partial<Survey> = {}): Survey => ({
+const survey = (more: Partial<NodeSurvey> = {}): NodeSurvey => ({
   volumes: [],
   images: { web: 'sha256:old' },
   running: true,
@@ -151,7 +151,7 @@ describe('a deploy to several nodes', () => {
     expect(ids({ nodes: ['n1', 'n2'] }, { nodes: ['n1', 'n2'] }, { further: {} })).toContain('hold@n1');
   });
 
-  it.each<[string, Survey['answers']]>([
+  it.each<[string, NodeSurvey['answers']]>([
     ['is missing certificates', { http: true, https: false }],
     ['does not serve the sites', { http: false, https: false }],
     ['is too old to report whether it serves the sites', undefined],
@@ -163,7 +163,7 @@ describe('a deploy to several nodes', () => {
     expect(steps.indexOf('balance-in@n2')).toBeLessThan(steps.indexOf('hold@n1'));
   });
 
-  it.each<[string, Partial<Survey>]>([
+  it.each<[string, Partial<NodeSurvey>]>([
     ['runs no containers', { running: false, answers: { http: false, https: false } }],
     ['is in a crash loop', { running: true, answers: { http: false, https: false } }],
   ])('updates a master that %s first, while the other nodes keep serving', (_label, master) => {
@@ -206,7 +206,7 @@ describe('a deploy to several nodes', () => {
 
   it('warns about a slow stop only if no other node serves the sites', () => {
     const nodes = { nodes: ['n1', 'n2'] };
-    const warned = (answers: Survey['answers']) =>
+    const warned = (answers: NodeSurvey['answers']) =>
       plan(nodes, nodes, { survey: survey({ slowStop: 50 }), further: { n2: survey({ answers }) } }).warnings;
     expect(warned({ http: true, https: true })).toEqual([]);
     expect(warned({ http: false, https: false })).toEqual([

@@ -1,7 +1,7 @@
 import type { AppRecord } from '../../../../src/app/record.ts';
-import type { Release, Volume } from '../../../../src/app/release.ts';
+import type { Release, ReleaseVolume } from '../../../../src/app/release.ts';
 import type { FenceAction } from '../../../../src/engine/actions/coordinator.ts';
-import type { Survey } from '../../../../src/engine/actions/survey.ts';
+import type { NodeSurvey } from '../../../../src/engine/actions/survey.ts';
 import type { Action, ActionKind, Plan } from '../../../../src/engine/plan.ts';
 import { planDeploy } from '../../../../src/engine/planner/deploy.ts';
 import type { DeployInput } from '../../../../src/engine/planner/deploy-input.ts';
@@ -16,7 +16,7 @@ export const identity = {
   project: 'foomaster12345',
 };
 
-const volume = (short: string, replicated = true): Volume => ({
+const volume = (short: string, replicated = true): ReleaseVolume => ({
   short,
   full: `${identity.project}_${short}`,
   driver: replicated ? 'ours' : 'local',
@@ -101,7 +101,7 @@ export interface Case {
   /** The nodes that have request holding enabled. Defaults to all nodes. */
   holding?: string[];
   /** The app's containers on the master. `swap` lists the services that may start next to them. */
-  containers?: Survey['containers'];
+  containers?: NodeSurvey['containers'];
   swap?: Release['swap'];
   /**
    * Whether a new master can create containers in advance: it has none of the app's, and its peer
@@ -181,7 +181,7 @@ export const input = ({
 
 export const plan = (each: Case): Plan => planDeploy(input(each));
 /** Returns a running container for a survey. */
-export const running = (service: string, more: Partial<Survey['containers'][number]> = {}) => ({
+export const running = (service: string, more: Partial<NodeSurvey['containers'][number]> = {}) => ({
   id: `old-${service}`,
   service,
   name: `foo-${service}-1`,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { volumeOptionsDigest } from '../../../../src/app/definition/volume-options.ts';
-import type { Survey } from '../../../../src/engine/actions/survey.ts';
+import type { NodeSurvey } from '../../../../src/engine/actions/survey.ts';
 import { planDeploy } from '../../../../src/engine/planner/deploy.ts';
 import type { DeployInput } from '../../../../src/engine/planner/deploy-input.ts';
 import { aWarning, warningTexts, withReason } from '../../../support/warnings.ts';
@@ -12,7 +12,7 @@ const onLocal: App = { master: 'n1', local: ['data'] };
 const onBtrfs: App = { master: 'n1', volumes: ['data'] };
 
 /** A deploy whose new master has `outsideStore`. */
-function deploy(before: App | undefined, after: App, outsideStore: Survey['outsideStore']): DeployInput {
+function deploy(before: App | undefined, after: App, outsideStore: NodeSurvey['outsideStore']): DeployInput {
   const base = input({ ...(before && { before }), after, held: [DATA] });
   return { ...base, release: { ...base.release, driver: 'ours' }, survey: { ...base.survey, outsideStore } };
 }
@@ -59,7 +59,7 @@ it('refuses a move to a node where a local volume has the same name', () => {
 });
 
 /** A failover to n2, which has `outsideStore`. */
-function takeover(outsideStore: Survey['outsideStore']): DeployInput {
+function takeover(outsideStore: NodeSurvey['outsideStore']): DeployInput {
   const base = input({
     before: onBtrfs,
     after: { ...onBtrfs, master: 'n2' },

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { Survey } from '../../../../src/engine/actions/survey.ts';
+import type { NodeSurvey } from '../../../../src/engine/actions/survey.ts';
 import { planDeploy } from '../../../../src/engine/planner/deploy.ts';
 import { actionOf, identity, ids, input, record } from './cases.ts';
 
-const survey: Survey = {
+const survey: NodeSurvey = {
   volumes: [],
   images: { web: 'sha256:2' },
   running: true,

@@ -5,7 +5,7 @@ import { parseRecord } from '../../../../src/app/record.ts';
 import { actionSchema } from '../../../../src/engine/actions/table.ts';
 import type { Plan } from '../../../../src/engine/plan.ts';
 import { type MigrateInput, planMigrate } from '../../../../src/engine/planner/migrate.ts';
-import { snapshotsMade } from '../../../../src/engine/runner.ts';
+import { createdSnapshotsOf } from '../../../../src/engine/runner.ts';
 import { aWarning } from '../../../support/warnings.ts';
 
 const SOURCE = 'shop_prod.ddb14';
@@ -196,7 +196,7 @@ describe('a migrate', () => {
       ['snapshot@n2', resultWith('qualif_db@1@+before-migrate')],
       ['keep@n2', resultWith('qualif_db@2')],
     ]);
-    expect(snapshotsMade(plan(), results)).toEqual(['qualif_db@1@+before-migrate']);
+    expect(createdSnapshotsOf(plan(), results)).toEqual(['qualif_db@1@+before-migrate']);
   });
 });
 

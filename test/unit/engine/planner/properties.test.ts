@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { kinds } from '../../../../src/engine/actions/table.ts';
+import { stepKinds } from '../../../../src/engine/actions/table.ts';
 import type { ActionKind, Plan } from '../../../../src/engine/plan.ts';
 import { type App, type Case, full, identity, NODES, plan } from './cases.ts';
 
@@ -57,7 +57,7 @@ describe('every deploy plan', () => {
   });
 
   it('can undo every step before the commit that stops or writes anything', () => {
-    const undoable = kinds.flatMap(({ schema, undo }) => (undo ? [schema.shape.kind.value] : []));
+    const undoable = stepKinds.flatMap(({ schema, undo }) => (undo ? [schema.shape.kind.value] : []));
     // These steps change nothing that is running or stored.
     const harmless = new Set<ActionKind>(['check', 'health', 'commit', 'send']);
     forAllPlans(({ steps }) => {

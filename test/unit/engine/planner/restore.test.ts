@@ -3,10 +3,13 @@ import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import { actionSchema } from '../../../../src/engine/actions/table.ts';
 import type { Plan } from '../../../../src/engine/plan.ts';
-import { planRestore, planRestoreTo } from '../../../../src/engine/planner/restore.ts';
-import { type OnMaster, planClone, planSnapshot } from '../../../../src/engine/planner/snapshot.ts';
-import { named, newestOfEach } from '../../../../src/engine/planner/snapshot-choice.ts';
-import { snapshotsMade } from '../../../../src/engine/runner.ts';
+import { planRestore, planRestoreToVolume } from '../../../../src/engine/planner/restore.ts';
+import { planClone, planSnapshot, type VolumePlanInput } from '../../../../src/engine/planner/snapshot.ts';
+import {
+  chooseNamedSnapshots,
+  chooseNewestSnapshots,
+} from '../../../../src/engine/planner/snapshot-choice.ts';
+import { createdSnapshotsOf } from '../../../../src/engine/runner.ts';
 import { assertSnapshotName, formatSnapshotName } from '../../../../src/volumes/snapshot-name.ts';
 import type { StepFakes } from '../../../support/steps.ts';
 import { actionsWith } from '../../../support/steps.ts';
@@ -30,7 +33,7 @@ const app = (more: object = {}) => ({
     }),
   ),
 });
-const planInput = (more: object = {}, volumes = ['shop_db', 'shop_files']): OnMaster => ({
+const planInput = (more: object = {}, volumes = ['shop_db', 'shop_files']): VolumePlanInput => ({
   coordinator: 'n3',
   root: '/deploy',
   project: 'shop',
@@ -55,7 +58,7 @@ const choice = (name: string) => ({
 const choices = [choice(at(12)), choice(at(90, 'shop_files'))];
 const ids = ({ steps }: Plan) => steps.map(({ id }) => id);
 const actionOf = ({ steps }: Plan, id: string) => steps.find((step) => step.id === id)?.action;
-const restore = (given: OnMaster, live = ['n1', 'n2', 'n3']) =>
+const restore = (given: VolumePlanInput, live = ['n1', 'n2', 'n3']) =>
   planRestore({ ...given, choices, live, now: NOW });
 
 describe('a restore', () => {
@@ -133,7 +136,7 @@ describe('a restore', () => {
 
   it('to another volume does not stop the app', () => {
     const to = (volumes: string[]) =>
-      planRestoreTo({
+      planRestoreToVolume({
         ...planInput({}, volumes),
         choices,
         choice: choice(at(12)),
@@ -173,9 +176,9 @@ describe('a snapshot', () => {
 
   it('is named in the outcome, as are the safety snapshots of a restore', () => {
     const snapshotResults = new Map([['keep@n1', { snapshots: { shop_db: 'a@1' } }]]);
-    expect(snapshotsMade(plan(false), snapshotResults)).toEqual(['a@1']);
+    expect(createdSnapshotsOf(plan(false), snapshotResults)).toEqual(['a@1']);
     const safetyResults = new Map([['snapshot@n1', { snapshots: { shop_db: 'a@2@+before-restore' } }]]);
-    expect(snapshotsMade(restore(planInput()), safetyResults)).toEqual(['a@2@+before-restore']);
+    expect(createdSnapshotsOf(restore(planInput()), safetyResults)).toEqual(['a@2@+before-restore']);
   });
 });
 
@@ -218,7 +221,7 @@ describe('choosing snapshots', () => {
             ({ at, label, volume }) => volume === 'shop_db' && !label && (until === null || at <= until),
           )
           .map(({ at }) => at);
-        const choose = () => newestOfEach(['shop_db'], onMaster(names), until);
+        const choose = () => chooseNewestSnapshots(['shop_db'], onMaster(names), until);
         if (good.length === 0) expect(choose).toThrow(/^n1 has no snapshot of volume shop_db/);
         else expect(choose()).toEqual([choice(formatSnapshotName('shop_db', Math.max(...good)))]);
       }),
@@ -226,9 +229,9 @@ describe('choosing snapshots', () => {
   });
 
   it('by time fails with the time and all volumes that have no snapshot', () => {
-    expect(() => newestOfEach(['shop_db', 'a', 'b'], onMaster([at(1)]), (NOW - MINUTE_MS) * 1000)).toThrow(
-      'n1 has no snapshot of volumes a, b from 2026-03-01T09:59:00.000Z or earlier.',
-    );
+    expect(() =>
+      chooseNewestSnapshots(['shop_db', 'a', 'b'], onMaster([at(1)]), (NOW - MINUTE_MS) * 1000),
+    ).toThrow('n1 has no snapshot of volumes a, b from 2026-03-01T09:59:00.000Z or earlier.');
   });
 
   it.each<[string, string[], object]>([
@@ -274,12 +277,12 @@ describe('choosing snapshots', () => {
     ],
   ])('by name rejects %s', (_, requested, error) => {
     const all = onMaster([at(1), at(2), at(1, 'other_db')], [at(5)]);
-    const choose = async () => named(requested, all, (volume) => volume.startsWith('shop_'));
+    const choose = async () => chooseNamedSnapshots(requested, all, (volume) => volume.startsWith('shop_'));
     return expect(choose()).rejects.toMatchObject(error);
   });
 
   it('by name accepts a safety snapshot', () => {
     const name = `${at(1)}@+before-restore`;
-    expect(named([name], onMaster([name]), () => true)).toEqual([choice(name)]);
+    expect(chooseNamedSnapshots([name], onMaster([name]), () => true)).toEqual([choice(name)]);
   });
 });

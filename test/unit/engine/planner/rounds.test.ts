@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { worthAnotherRound } from '../../../../src/engine/planner/rounds.ts';
+import { isWorthAnotherRound } from '../../../../src/engine/planner/rounds.ts';
 
 const MIB = 1024 * 1024;
 
@@ -19,7 +19,7 @@ describe('another send round while the app runs', () => {
     ['is skipped if only one round was requested', [2048], 1, false],
   ])('%s: %j MiB with a limit of %i rounds', (_, sent, maxRounds, expected) => {
     expect(
-      worthAnotherRound(
+      isWorthAnotherRound(
         sent.map((mib) => mib * MIB),
         maxRounds,
       ),

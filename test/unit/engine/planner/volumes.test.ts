@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { stayingWarnings } from '../../../../src/app/outside.ts';
+import { unreplicatedDataWarnings } from '../../../../src/app/outside.ts';
 import { planDeploy } from '../../../../src/engine/planner/deploy.ts';
 import { warningFields } from '../../../../src/lib/warnings.ts';
 import { aWarning } from '../../../support/warnings.ts';
@@ -107,7 +107,7 @@ describe('a deploy', () => {
     const before = { master: 'n1', local: ['cache'] };
     const [cache = ''] = full(['cache']);
     const outside = { volumes: [cache], external: [], networks: [], folders: ['/srv/inbox'] };
-    const warnings = stayingWarnings(outside, 'ours');
+    const warnings = unreplicatedDataWarnings(outside, 'ours');
     const warned = (master: string) => {
       const given = input({ before, after: { ...before, master } });
       return planDeploy({

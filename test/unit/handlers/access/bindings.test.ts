@@ -1,16 +1,16 @@
 import { expect, test } from 'vitest';
 import type { StaffRole } from '../../../../src/access/people.ts';
 import type { SetUserRequest__Output } from '../../../../src/generated/covey/v1/SetUserRequest.ts';
-import { bindUser } from '../../../../src/handlers/access/bindings.ts';
-import { createSessions } from '../../../../src/handlers/access/sessions.ts';
-import { removeUser, setUser } from '../../../../src/handlers/access/users.ts';
+import { bindUserHandler } from '../../../../src/handlers/access/bindings.ts';
+import { createLoginSessions } from '../../../../src/handlers/access/sessions.ts';
+import { removeUserHandler, setUserHandler } from '../../../../src/handlers/access/users.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
-import { memoryOf } from '../../../support/memory.ts';
-import { authority } from '../../../support/people.ts';
-import { plainKv } from '../../../support/plain-kv.ts';
+import { fakeMemory } from '../../../support/memory.ts';
+import { createCaCertificate } from '../../../support/people.ts';
+import { fakeKv } from '../../../support/plain-kv.ts';
 
-const pem = await authority();
+const pem = await createCaCertificate();
 const { signal } = new AbortController();
 const call: CallContext = { signal, caller: { name: 'alice', role: 'admin' } };
 const ISSUER = 'https://id.example.com';
@@ -18,11 +18,11 @@ const TAKEN = 'The name bob is bound to another account.';
 
 /** A cluster with these users, all admins, as the previous release stored them. */
 function cluster(...users: string[]) {
-  const kv = plainKv();
+  const kv = fakeKv();
   for (const name of users) kv.write(`covey/users/${name}`, '{"role": "admin"}');
   const logger = createLogger({ level: 'silent' });
-  const deps = { kv, logger, memory: memoryOf({}), members: async () => [], authority: () => pem };
-  const sessions = createSessions(deps);
+  const deps = { kv, logger, memory: fakeMemory({}), members: async () => [], authority: () => pem };
+  const sessions = createLoginSessions(deps);
   const bind = (subject: string, name: string, role?: StaffRole, issuer = ISSUER) =>
     sessions.bind({ account: { issuer, subject }, name, role }, signal);
   return {
@@ -32,9 +32,9 @@ function cluster(...users: string[]) {
     /** Returns the name that the account has in the cluster. */
     nameOf: async (...account: Parameters<typeof bind>) => (await bind(...account))?.name,
     rebind: (name: string, fields: object) =>
-      bindUser(deps)({ name, subject: '', next: false, disable: false, ...fields }, call),
-    set: async (user: object) => (await setUser(deps)({ user } as SetUserRequest__Output, call)).user,
-    remove: (name: string) => removeUser(deps)({ name }, call),
+      bindUserHandler(deps)({ name, subject: '', next: false, disable: false, ...fields }, call),
+    set: async (user: object) => (await setUserHandler(deps)({ user } as SetUserRequest__Output, call)).user,
+    remove: (name: string) => removeUserHandler(deps)({ name }, call),
   };
 }
 

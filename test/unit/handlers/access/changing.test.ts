@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import type { Occurrence } from '../../../../src/generated/covey/v1/Occurrence.ts';
-import { guard } from '../../../../src/handlers/access/guard.ts';
-import type { CallContext, Handlers } from '../../../../src/rpc/handler.ts';
+import { guardClusterHandlers } from '../../../../src/handlers/access/guard.ts';
+import type { CallContext, RpcHandlers } from '../../../../src/rpc/handler.ts';
 import { clusterMethods } from '../../../../src/rpc/proto.ts';
-import { livingMemory } from '../../../support/living-memory.ts';
-import { plainKv } from '../../../support/plain-kv.ts';
-import { limits, own, records } from '../../../support/tenants.ts';
+import { mutableMemory } from '../../../support/living-memory.ts';
+import { fakeKv } from '../../../support/plain-kv.ts';
+import { limits, ownApp, records } from '../../../support/tenants.ts';
 
-const ownedBy = (owner: string) => ({ [own]: JSON.stringify({ ...records[own], owner }) });
+const ownedBy = (owner: string) => ({ [ownApp]: JSON.stringify({ ...records[ownApp], owner }) });
 const call: CallContext = {
   signal: new AbortController().signal,
   caller: {
@@ -19,19 +19,19 @@ const call: CallContext = {
 
 /** Simulates a cluster whose records can change between two messages of a call. */
 function changingCluster() {
-  const memory = livingMemory({ nodes: [{ name: 'n1' }], records: ownedBy('agency') });
-  const kv = plainKv();
+  const memory = mutableMemory({ nodes: [{ name: 'n1' }], records: ownedBy('agency') });
+  const kv = fakeKv();
   for (const [name, value] of Object.entries(ownedBy('agency'))) kv.write(`app/${name}`, value);
   const setRecords = (now: Record<string, string>) =>
     memory.becomes({ nodes: [{ name: 'n1' }], records: now });
-  const guardHandlers = (handlers: Partial<Handlers['Cluster']>) =>
-    guard(handlers as Handlers['Cluster'], { kv, memory, methods: clusterMethods });
+  const guardHandlers = (handlers: Partial<RpcHandlers['Cluster']>) =>
+    guardClusterHandlers(handlers as RpcHandlers['Cluster'], { kv, memory, methods: clusterMethods });
   return { setRecords, guardHandlers };
 }
 
 test('a tenant receives the removal of their app, but no events about the next owner of its name', async () => {
   const { setRecords, guardHandlers } = changingCluster();
-  const eventOf = (kind: string): Occurrence => ({ kind, app: own, text: `${own}: ${kind}` });
+  const eventOf = (kind: string): Occurrence => ({ kind, app: ownApp, text: `${ownApp}: ${kind}` });
   const { Watch } = guardHandlers({
     async *Watch() {
       yield eventOf('app.changed');
@@ -58,9 +58,9 @@ test('a followed log fails once the app belongs to another tenant', async () => 
   });
   const lines: string[] = [];
   const follow = async () => {
-    const request = { app: own, service: '', container: '', since: '', follow: true, node: '' };
+    const request = { app: ownApp, service: '', container: '', since: '', follow: true, node: '' };
     for await (const { line } of Logs(request, call)) lines.push(String(line));
   };
-  await expect(follow()).rejects.toThrow(`There is no app ${own}.`);
+  await expect(follow()).rejects.toThrow(`There is no app ${ownApp}.`);
   expect(lines).toEqual(['mine']);
 });

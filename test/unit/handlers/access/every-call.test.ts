@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { readPeople } from '../../../../src/access/recognise.ts';
-import { RULES } from '../../../../src/access/rules.ts';
+import { parseAccessData } from '../../../../src/access/recognise.ts';
+import { ACCESS_RULES } from '../../../../src/access/rules.ts';
 import { makeToken } from '../../../../src/access/token.ts';
-import { guard } from '../../../../src/handlers/access/guard.ts';
+import { guardClusterHandlers } from '../../../../src/handlers/access/guard.ts';
 import { clusterMethods } from '../../../../src/rpc/proto.ts';
-import { clusterService, requestAbout } from '../../../support/messages.ts';
-import { authority } from '../../../support/people.ts';
-import { callBy, foreign, guarded, own, records } from '../../../support/tenants.ts';
+import { clusterService, requestForApp } from '../../../support/messages.ts';
+import { createCaCertificate } from '../../../support/people.ts';
+import { callAs, foreignApps, guardedCluster, ownApp, records } from '../../../support/tenants.ts';
 
 const calls = clusterService.methodsArray.map(({ name }) => name);
 
@@ -17,7 +17,7 @@ const appOf = (name: keyof typeof records) => {
 const requestOf = (call: string, app: keyof typeof records) => {
   const { resolvedRequestType } = clusterService.methods[call] ?? {};
   if (!resolvedRequestType) throw new Error(`${call} takes nothing`);
-  return requestAbout(resolvedRequestType, appOf(app));
+  return requestForApp(resolvedRequestType, appOf(app));
 };
 
 /**
@@ -56,20 +56,20 @@ const tenantAppCalls = [
 ];
 
 test('every call in the proto file has an access rule, and the guard rejects a call without one', () => {
-  expect(Object.keys(RULES).toSorted()).toEqual(calls.toSorted());
+  expect(Object.keys(ACCESS_RULES).toSorted()).toEqual(calls.toSorted());
   const methods = { ...clusterMethods, Invented: { requestStream: false, responseStream: false } };
-  const { cluster } = guarded();
-  expect(() => guard(cluster, { methods } as unknown as Parameters<typeof guard>[1])).toThrow(
-    'No access rule is defined for the call Invented.',
-  );
+  const { cluster } = guardedCluster();
+  expect(() =>
+    guardClusterHandlers(cluster, { methods } as unknown as Parameters<typeof guardClusterHandlers>[1]),
+  ).toThrow('No access rule is defined for the call Invented.');
 });
 
 describe.each(calls)('%s', (call) => {
-  const request = requestOf(call, foreign[0]);
+  const request = requestOf(call, foreignApps[0]);
 
   test.each(Object.keys(allowedCalls))('is allowed or denied according to the role %s', async (role) => {
-    const peer = guarded();
-    const result = callBy(role, peer, call, request);
+    const peer = guardedCluster();
+    const result = callAs(role, peer, call, request);
     if (allowedCalls[role]?.includes(call)) {
       await result;
       expect(peer.called).toHaveLength(1);
@@ -86,8 +86,8 @@ describe.each(calls)('%s', (call) => {
   });
 
   test("is rejected if a tenant targets another user's app", async () => {
-    const peer = guarded();
-    const result = callBy('agency', peer, call, request);
+    const peer = guardedCluster();
+    const result = callAs('agency', peer, call, request);
     if (tenantGeneralCalls.includes(call)) {
       await result;
       return;
@@ -102,8 +102,8 @@ describe.each(calls)('%s', (call) => {
   });
 
   test("is allowed for a tenant's own app only if it is a tenant call", async () => {
-    const peer = guarded();
-    const result = callBy('agency', peer, call, requestOf(call, own));
+    const peer = guardedCluster();
+    const result = callAs('agency', peer, call, requestOf(call, ownApp));
     if (!tenantGeneralCalls.includes(call) && !tenantAppCalls.includes(call)) {
       await expect(result).rejects.toMatchObject({ code: 'denied' });
       return;
@@ -115,24 +115,24 @@ describe.each(calls)('%s', (call) => {
   test('is denied for a blocked user and for an expired token', async () => {
     const { id, text, hash } = token;
     const past = '2020-01-01T00:00:00.000Z';
-    const accessData = readPeople({
+    const accessData = parseAccessData({
       users: { blocked: '{"role": "admin", "blocked": true}', admin: '{"role": "admin"}' },
       tokens: { [id]: JSON.stringify({ user: 'admin', hash, until: past }) },
     });
-    const peer = guarded();
+    const peer = guardedCluster();
     for (const credentials of ['blocked', { token: text }])
-      await expect(callBy(credentials, peer, call, request, accessData)).rejects.toMatchObject({
+      await expect(callAs(credentials, peer, call, request, accessData)).rejects.toMatchObject({
         code: 'denied',
       });
     expect(peer.called).toEqual([]);
   });
 
   test('is allowed for an admin and for a node', async () => {
-    const peer = guarded();
-    await callBy('somebody', peer, call, request);
-    await callBy({ certificate: { name: 'n1', role: 'peer' } }, peer, call, request);
+    const peer = guardedCluster();
+    await callAs('somebody', peer, call, request);
+    await callAs({ certificate: { name: 'n1', role: 'peer' } }, peer, call, request);
     expect(peer.called).toHaveLength(2);
   });
 });
 
-const token = makeToken(await authority());
+const token = makeToken(await createCaCertificate());

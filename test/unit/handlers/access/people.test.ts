@@ -1,22 +1,31 @@
 import { describe, expect, test } from 'vitest';
 import type { SetUserRequest__Output } from '../../../../src/generated/covey/v1/SetUserRequest.ts';
 import type { TenantDisk } from '../../../../src/generated/covey/v1/TenantDisk.ts';
-import { addToken, removeToken, tokens } from '../../../../src/handlers/access/tokens.ts';
-import { removeUser, setUser, users, whoAmI } from '../../../../src/handlers/access/users.ts';
+import {
+  makeTokenHandler,
+  removeTokenHandler,
+  tokensHandler,
+} from '../../../../src/handlers/access/tokens.ts';
+import {
+  removeUserHandler,
+  setUserHandler,
+  usersHandler,
+  whoAmIHandler,
+} from '../../../../src/handlers/access/users.ts';
 import type { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
-import { memoryOf } from '../../../support/memory.ts';
-import { authority } from '../../../support/people.ts';
-import { plainKv } from '../../../support/plain-kv.ts';
-import { limits, own, records } from '../../../support/tenants.ts';
+import { fakeMemory } from '../../../support/memory.ts';
+import { createCaCertificate } from '../../../support/people.ts';
+import { fakeKv } from '../../../support/plain-kv.ts';
+import { limits, ownApp, records } from '../../../support/tenants.ts';
 
-const pem = await authority();
+const pem = await createCaCertificate();
 const call: CallContext = { signal: new AbortController().signal, caller: { name: 'alice', role: 'admin' } };
 
 function cluster({ ca = pem, tenants = [] }: { ca?: string; tenants?: TenantDisk[] } = {}) {
-  const kv = plainKv();
-  const cached = memoryOf({
+  const kv = fakeKv();
+  const cached = fakeMemory({
     nodes: [{ name: 'n1', tenants }, { name: 'n2' }],
     records: Object.fromEntries(Object.entries(records).map(([name, each]) => [name, JSON.stringify(each)])),
   });
@@ -33,15 +42,15 @@ function cluster({ ca = pem, tenants = [] }: { ca?: string; tenants?: TenantDisk
     kv,
     log,
     nodeReads: () => nodeReads,
-    whoAmI: (caller: CallContext['caller']) => whoAmI(deps)({}, { ...call, caller }),
-    list: async () => (await users(deps)({}, call)).users ?? [],
+    whoAmI: (caller: CallContext['caller']) => whoAmIHandler(deps)({}, { ...call, caller }),
+    list: async () => (await usersHandler(deps)({}, call)).users ?? [],
     set: async (user: object) =>
-      (await setUser(deps)({ user } as unknown as SetUserRequest__Output, call)).user ?? {},
-    remove: (name: string) => removeUser(deps)({ name }, call),
-    tokens: async (user = '') => (await tokens(deps)({ user }, call)).tokens ?? [],
+      (await setUserHandler(deps)({ user } as unknown as SetUserRequest__Output, call)).user ?? {},
+    remove: (name: string) => removeUserHandler(deps)({ name }, call),
+    tokens: async (user = '') => (await tokensHandler(deps)({ user }, call)).tokens ?? [],
     add: (user: string, overrides: object = {}) =>
-      addToken(deps)({ user, note: '', seconds: 0, ...overrides }, call),
-    revoke: (id: string) => removeToken(deps)({ id }, call),
+      makeTokenHandler(deps)({ user, note: '', seconds: 0, ...overrides }, call),
+    revoke: (id: string) => removeTokenHandler(deps)({ id }, call),
   };
 }
 
@@ -56,7 +65,7 @@ describe('a user', () => {
         name: 'agency',
         role: 'tenant',
         by: 'alice',
-        apps: [own],
+        apps: [ownApp],
         tokens: 0,
         generation,
         limits: { domains: ['*.agency.example'], apps: 3, memoryBytes: 1024, cpus: 0, firstPort: 0 },
@@ -74,7 +83,7 @@ describe('a user', () => {
     await set({ name: 'anna', role: 'viewer' });
     const use = { cpus: 1.5, memoryBytes: 1024, disks: [disk] };
     const caller = { name: 'agency', role: 'tenant', tenant: { name: 'agency', limits } } as const;
-    expect(await whoAmI(caller)).toMatchObject({ limits: { apps: 2 }, apps: [own], use });
+    expect(await whoAmI(caller)).toMatchObject({ limits: { apps: 2 }, apps: [ownApp], use });
     expect(await list()).toMatchObject([{ use }, { use: null }]);
   });
 
@@ -157,7 +166,7 @@ describe('a user', () => {
     await set(tenant());
     await set({ name: 'ci', role: 'viewer' });
     const [{ token }, other] = [await add('agency'), await add('ci')];
-    expect(await remove('agency')).toEqual({ name: 'agency', apps: [own], tokens: [token?.id] });
+    expect(await remove('agency')).toEqual({ name: 'agency', apps: [ownApp], tokens: [token?.id] });
     expect(await list()).toMatchObject([{ name: 'ci' }]);
     expect(await all()).toMatchObject([{ id: other.token?.id }]);
     await expect(remove('agency')).rejects.toThrow('There is no user agency.');

@@ -1,21 +1,24 @@
 import { expect, test } from 'vitest';
-import { createSight } from '../../../../src/access/sight.ts';
+import { createTenantView } from '../../../../src/access/sight.ts';
 import { redactForTenant } from '../../../../src/handlers/access/seen.ts';
 import { statusProblem } from '../../../../src/handlers/status/reasons.ts';
 import { problemText, statusTexts } from '../../../../src/lib/problem.ts';
 import { createWarning } from '../../../../src/lib/warnings.ts';
-import { callBy, foreign, guarded, own } from '../../../support/tenants.ts';
+import { callAs, foreignApps, guardedCluster, ownApp } from '../../../support/tenants.ts';
 
-const [bank] = foreign;
+const [bank] = foreignApps;
 const asTenant = async (call: string, reply: object, request: object = {}) =>
-  (await callBy('agency', guarded({ [call]: reply }), call, request))[0];
+  (await callAs('agency', guardedCluster({ [call]: reply }), call, request))[0];
 
-const mine = statusProblem('replica-late', { app: own, message: 'The message does not name the app.' });
-const myNotice = statusProblem('commit-waiting', { app: own, message: 'A commit is waiting.' });
+const mine = statusProblem('replica-late', { app: ownApp, message: 'The message does not name the app.' });
+const myNotice = statusProblem('commit-waiting', { app: ownApp, message: 'A commit is waiting.' });
 const hidden = [
-  statusProblem('cron-job-failed', { app: bank, message: `Cannot reach ${own} with the password hunter2.` }),
-  statusProblem('check-failed', { node: 'n1', message: `${own}: failed; ${bank}: hunter2.` }),
-  statusProblem('commit-waiting', { app: bank, message: `Waiting for ${own}.` }),
+  statusProblem('cron-job-failed', {
+    app: bank,
+    message: `Cannot reach ${ownApp} with the password hunter2.`,
+  }),
+  statusProblem('check-failed', { node: 'n1', message: `${ownApp}: failed; ${bank}: hunter2.` }),
+  statusProblem('commit-waiting', { app: bank, message: `Waiting for ${ownApp}.` }),
 ];
 
 test('a tenant sees a status problem only if they own the app, whichever apps the text names', async () => {
@@ -41,18 +44,18 @@ test.each(['Outdated', 'History'])('a tenant sees only the problems of their app
 });
 
 test("other apps and node addresses are redacted in a tenant's own problem", async () => {
-  const clash = { app: own, message: `It clashes with ${bank}.`, fix: 'Check 10.9.8.2.' };
+  const clash = { app: ownApp, message: `It clashes with ${bank}.`, fix: 'Check 10.9.8.2.' };
   expect(
     await asTenant('Status', { details: [statusProblem('proxy-config-rejected', clash)] }),
   ).toMatchObject({
-    details: [{ app: own, message: 'It clashes with another app.', fix: 'Check n2.' }],
+    details: [{ app: ownApp, message: 'It clashes with another app.', fix: 'Check n2.' }],
     problems: ['It clashes with another app. Check n2.'],
   });
 });
 
 test("the kind and reason are not redacted if they match the name of another app's volume", () => {
   const other = { name: bank, project: 'bank', repo: '', master: 'n1', volumes: ['replica'] };
-  const tenantView = createSight('agency', {
+  const tenantView = createTenantView('agency', {
     apps: [{ ...other, owner: undefined, slave: undefined }],
     nodes: [],
   });
@@ -65,7 +68,7 @@ test("the kind and reason are not redacted if they match the name of another app
 test("a warning's constants are not redacted if they match the names of another app's volumes", () => {
   const volumes = ['images', 'release', 'warning'];
   const other = { name: bank, project: 'bank', repo: '', master: 'n1', volumes };
-  const tenantView = createSight('agency', {
+  const tenantView = createTenantView('agency', {
     apps: [{ ...other, owner: undefined, slave: undefined }],
     nodes: [],
   });

@@ -1,19 +1,19 @@
 import { describe, expect, test } from 'vitest';
 import { CoveyError } from '../../../../src/lib/errors.ts';
-import { callBy, foreign, guarded, own } from '../../../support/tenants.ts';
+import { callAs, foreignApps, guardedCluster, ownApp } from '../../../support/tenants.ts';
 
-const [bank, blog] = foreign;
+const [bank, blog] = foreignApps;
 const asTenant = async (name: string, response: unknown, request: object = {}) => {
-  const peer = guarded({ [name]: response });
-  return { seen: await callBy('agency', peer, name, request), called: peer.called };
+  const peer = guardedCluster({ [name]: response });
+  return { seen: await callAs('agency', peer, name, request), called: peer.called };
 };
 
 describe('a tenant sees', () => {
   test('only their own apps, and only the state of nodes', async () => {
     const { seen } = await asTenant('Apps', {
-      apps: [{ name: own, master: 'n1', owner: 'agency' }, { name: bank }, { name: blog }],
+      apps: [{ name: ownApp, master: 'n1', owner: 'agency' }, { name: bank }, { name: blog }],
     });
-    expect(seen).toEqual([{ apps: [{ name: own, master: 'n1' }] }]);
+    expect(seen).toEqual([{ apps: [{ name: ownApp, master: 'n1' }] }]);
     const node = { state: 'alive', silent: false, address: '10.9.8.1', version: '1.2.3', load: { load: 1 } };
     const nodes = ['n1', 'n2'].map((name) => ({ name, ...node, masters: 9, slaves: 8, servicesOf: 7 }));
     expect((await asTenant('Nodes', { nodes })).seen).toEqual([
@@ -27,7 +27,7 @@ describe('a tenant sees', () => {
   });
 
   test('only the parts of the status that concern their apps', async () => {
-    const each = (part: object) => [own, bank].map((app) => ({ app, ...part }));
+    const each = (part: object) => [ownApp, bank].map((app) => ({ app, ...part }));
     const reply = {
       nodes: [
         {
@@ -47,7 +47,7 @@ describe('a tenant sees', () => {
       details: each({ kind: 'service', severity: 'error', message: 'It is down.' }),
       balanced: each({ node: 'n1' }),
     };
-    const one = (part: object) => [{ app: own, ...part }];
+    const one = (part: object) => [{ app: ownApp, ...part }];
     expect((await asTenant('Status', reply)).seen).toEqual([
       {
         nodes: [
@@ -74,9 +74,9 @@ describe('a tenant sees', () => {
       { kind: 'watch.begun', node: 'n1', text: 'n1 is streaming cluster events' },
       {
         kind: 'container.died',
-        app: own,
+        app: ownApp,
         node: 'n1',
-        text: `${own}: web died`,
+        text: `${ownApp}: web died`,
         details: { state: 'exited' },
       },
       { kind: 'container.died', app: bank, node: 'n1', text: `${bank}: web died` },
@@ -93,7 +93,7 @@ describe('a tenant sees', () => {
   });
 
   test('the newest entries of their own history, even if other apps have many newer ones', async () => {
-    const operations = Array.from({ length: 50 }, (_, id) => ({ id: `${id}`, app: id < 30 ? own : bank }));
+    const operations = Array.from({ length: 50 }, (_, id) => ({ id: `${id}`, app: id < 30 ? ownApp : bank }));
     const { seen, called } = await asTenant('History', { operations }, { app: '', limit: 3 });
     expect(called).toMatchObject([{ request: { limit: 1_000 } }]);
     expect(seen).toMatchObject([{ operations: [{ id: '27' }, { id: '28' }, { id: '29' }] }]);
@@ -101,9 +101,9 @@ describe('a tenant sees', () => {
     expect((await asTenant('History', {}, { app: '', limit: -1 })).called).toMatchObject([
       { request: { limit: -1 } },
     ]);
-    const events = [{ apps: [own] }, { apps: [own, bank] }, { apps: [] }];
+    const events = [{ apps: [ownApp] }, { apps: [ownApp, bank] }, { apps: [] }];
     expect((await asTenant('Events', { events, enabled: true }, { limit: 0 })).seen).toEqual([
-      { events: [{ apps: [own] }], enabled: true },
+      { events: [{ apps: [ownApp] }], enabled: true },
     ]);
   });
 
@@ -111,11 +111,11 @@ describe('a tenant sees', () => {
     const files = ['haproxy.cfg', 'domains.map', 'Caddyfile'].map((name) => ({ name, text: 'x' }));
     const shown = { node: 'n1', files: [{ name: 'Caddyfile', text: 'x' }], refused: [] };
     for (const differs of [false, true]) {
-      const { seen } = await asTenant('Render', { node: 'n1', files, refused: [], differs }, { app: own });
+      const { seen } = await asTenant('Render', { node: 'n1', files, refused: [], differs }, { app: ownApp });
       expect(seen).toEqual([{ ...shown, differs }]);
     }
     const others = { node: 'n1', files: files.slice(0, 2), refused: [{ app: bank }], differs: true };
-    expect((await asTenant('Render', others, { app: own })).seen).toEqual([
+    expect((await asTenant('Render', others, { app: ownApp })).seen).toEqual([
       { node: 'n1', files: [], refused: [], differs: false },
     ]);
   });
@@ -145,9 +145,9 @@ describe("the guard rejects, before the handler runs, a tenant's request", () =>
       ['Deploy', deploy(overrides)],
       ['Plan', { deploy: deploy(overrides) }],
     ] as const) {
-      const peer = guarded();
+      const peer = guardedCluster();
       const hint = expect.stringContaining(`covey user set agency ${flag}`);
-      await expect(callBy('agency', peer, name, request)).rejects.toMatchObject({
+      await expect(callAs('agency', peer, name, request)).rejects.toMatchObject({
         code: 'denied',
         message,
         hint,
@@ -157,8 +157,8 @@ describe("the guard rejects, before the handler runs, a tenant's request", () =>
   });
 
   test('to read a release directory, which contains more than the repository', async () => {
-    const peer = guarded();
-    await expect(callBy('agency', peer, 'Files', { app: own, release: true })).rejects.toMatchObject({
+    const peer = guardedCluster();
+    await expect(callAs('agency', peer, 'Files', { app: ownApp, release: true })).rejects.toMatchObject({
       code: 'denied',
       message: 'agency may not read files from release directories.',
     });
@@ -166,37 +166,37 @@ describe("the guard rejects, before the handler runs, a tenant's request", () =>
   });
 
   test('to exceed the app limit, but allows a redeploy at the limit', async () => {
-    const peer = guarded({}, { more: 1 });
-    await expect(callBy('agency', peer, 'Deploy', deploy())).rejects.toThrow(
+    const peer = guardedCluster({}, { more: 1 });
+    await expect(callAs('agency', peer, 'Deploy', deploy())).rejects.toThrow(
       'agency has reached the app limit: 2 of 2 in use.',
     );
-    await callBy('agency', peer, 'Deploy', deploy({ repo: 'https://git.example.com/agency/shop' }));
+    await callAs('agency', peer, 'Deploy', deploy({ repo: 'https://git.example.com/agency/shop' }));
     expect(peer.called).toHaveLength(1);
   });
 
   test.each(['Clone', 'Restore'])("to write to another app's volume with %s", async (name) => {
-    const peer = guarded();
-    const request = { app: own, to: 'bankmaster22222_data' };
-    await expect(callBy('agency', peer, name, request)).rejects.toThrow('may not write to the volume');
-    await callBy('agency', peer, name, { app: own, to: 'shopmaster11111_copy' });
+    const peer = guardedCluster();
+    const request = { app: ownApp, to: 'bankmaster22222_data' };
+    await expect(callAs('agency', peer, name, request)).rejects.toThrow('may not write to the volume');
+    await callAs('agency', peer, name, { app: ownApp, to: 'shopmaster11111_copy' });
     expect(peer.called).toHaveLength(1);
   });
 
   test('to restore from a backup, which may belong to a previous owner of the name', async () => {
-    const peer = guarded();
-    const result = callBy('agency', peer, 'Restore', { app: own, fromBackup: true });
+    const peer = guardedCluster();
+    const result = callAs('agency', peer, 'Restore', { app: ownApp, fromBackup: true });
     await expect(result).rejects.toThrow('agency may not restore from backups.');
     expect(peer.called).toEqual([]);
   });
 
   test('to migrate if either app belongs to another user', async () => {
-    const [mine, other] = [own, bank].map((name) => ({ name, repo: '', branch: '' }));
+    const [mine, other] = [ownApp, bank].map((name) => ({ name, repo: '', branch: '' }));
     for (const [source, target] of [
       [mine, other],
       [other, mine],
     ]) {
-      const peer = guarded();
-      const result = callBy('agency', peer, 'Migrate', { source, target });
+      const peer = guardedCluster();
+      const result = callAs('agency', peer, 'Migrate', { source, target });
       await expect(result).rejects.toThrow(`There is no app ${bank}.`);
       expect(peer.called).toEqual([]);
     }
@@ -207,11 +207,11 @@ describe.each(['Secrets', 'SetSecret', 'RemoveSecret'])('%s by a tenant', (name)
   const repo = 'https://git.example.com/agency';
   const emptyRequest = { app: '', repo: '', branch: '' };
   test.each([
-    ['their own app', { app: own }],
+    ['their own app', { app: ownApp }],
     ['an app that they may deploy', { repo: `${repo}/new`, branch: 'master' }],
   ])('is allowed for %s', async (_, request) => {
-    const peer = guarded();
-    await callBy('agency', peer, name, { ...emptyRequest, ...request });
+    const peer = guardedCluster();
+    await callAs('agency', peer, name, { ...emptyRequest, ...request });
     expect(peer.called).toHaveLength(1);
   });
   test.each([
@@ -223,31 +223,31 @@ describe.each(['Secrets', 'SetSecret', 'RemoveSecret'])('%s by a tenant', (name)
     ],
     [
       "the repository of another user's app together with their own app",
-      { app: own, repo: 'https://git.example.com/rival/bank', branch: 'master' },
+      { app: ownApp, repo: 'https://git.example.com/rival/bank', branch: 'master' },
       'conflict',
     ],
     [
       'a forbidden repository together with their own app',
-      { app: own, repo: 'https://git.example.com/rival/new', branch: 'master' },
+      { app: ownApp, repo: 'https://git.example.com/rival/new', branch: 'master' },
       'denied',
     ],
     ['an empty request', {}, 'invalid'],
   ])('is rejected for %s', async (_, request, code) => {
-    const peer = guarded();
-    const result = callBy('agency', peer, name, { ...emptyRequest, ...request });
+    const peer = guardedCluster();
+    const result = callAs('agency', peer, name, { ...emptyRequest, ...request });
     await expect(result).rejects.toMatchObject({ code });
     expect(peer.called).toEqual([]);
   });
 });
 
 test("deploying another user's branch is a conflict that names no user, and an empty app name is invalid", async () => {
-  const peer = guarded();
+  const peer = guardedCluster();
   const request = deploy({ repo: 'https://git.example.com/rival/bank' });
-  await expect(callBy('agency', peer, 'Deploy', request)).rejects.toMatchObject({
+  await expect(callAs('agency', peer, 'Deploy', request)).rejects.toMatchObject({
     code: 'conflict',
     message: 'https://git.example.com/rival/bank (master) is already deployed by another user.',
   });
-  await expect(callBy('agency', peer, 'App', { app: '' })).rejects.toThrow('No app was specified.');
+  await expect(callAs('agency', peer, 'App', { app: '' })).rejects.toThrow('No app was specified.');
 });
 
 test.each([
@@ -256,8 +256,8 @@ test.each([
 ])('an app name is taken if the key %s exists', async (key, value) => {
   const request = { app: '', repo: 'https://git.example.com/agency/new', branch: 'master' };
   for (const name of ['Deploy', 'Secrets']) {
-    const peer = guarded({}, { keys: { [key]: value } });
-    await expect(callBy('agency', peer, name, { ...deploy(), ...request })).rejects.toMatchObject({
+    const peer = guardedCluster({}, { keys: { [key]: value } });
+    await expect(callAs('agency', peer, name, { ...deploy(), ...request })).rejects.toMatchObject({
       code: 'conflict',
       message: 'The app name new_master.2812e is already taken.',
     });
@@ -268,7 +268,7 @@ test.each([
 test("another user's app gives the same error as an app that does not exist", async () => {
   const errors = await Promise.all(
     [bank, 'nothing_master.22222'].map((app) =>
-      callBy('agency', guarded(), 'App', { app }).catch((thrown: CoveyError) => ({
+      callAs('agency', guardedCluster(), 'App', { app }).catch((thrown: CoveyError) => ({
         code: thrown.code,
         message: thrown.message.replace(app, 'APP'),
         hint: thrown.hint,
@@ -287,20 +287,22 @@ test("an error hides other apps' names, except those that the tenant has put in 
   const clash = new CoveyError('conflict', `The domain a.example belongs to ${bank} on 10.9.8.1.`, {
     hint: `Take it out of ${bank}, or of bankmaster22222-web-1.`,
   });
-  await expect(callBy('agency', guarded({ Deploy: clash }), 'Deploy', deploy())).rejects.toMatchObject({
-    message: 'The domain a.example belongs to another app on n1.',
-    hint: 'Take it out of another app, or of another app.',
-  });
+  await expect(callAs('agency', guardedCluster({ Deploy: clash }), 'Deploy', deploy())).rejects.toMatchObject(
+    {
+      message: 'The domain a.example belongs to another app on n1.',
+      hint: 'Take it out of another app, or of another app.',
+    },
+  );
   const container = 'bankmaster22222-web-1';
-  const missing = new CoveyError('not-found', `${own} has no container ${container}.`);
-  const result = callBy('agency', guarded({ Logs: missing }), 'Logs', { app: own, container });
-  await expect(result).rejects.toThrow(`${own} has no container ${container}.`);
+  const missing = new CoveyError('not-found', `${ownApp} has no container ${container}.`);
+  const result = callAs('agency', guardedCluster({ Logs: missing }), 'Logs', { app: ownApp, container });
+  await expect(result).rejects.toThrow(`${ownApp} has no container ${container}.`);
 });
 
 test('a viewer does not see passwords in URLs, but an operator does', async () => {
-  const apps = [{ name: own, repo: 'https://anna:secret@git.example.com/x' }];
+  const apps = [{ name: ownApp, repo: 'https://anna:secret@git.example.com/x' }];
   const seen = async (role: string) =>
-    JSON.stringify(await callBy(role, guarded({ Apps: { apps } }), 'Apps', {}));
+    JSON.stringify(await callAs(role, guardedCluster({ Apps: { apps } }), 'Apps', {}));
   expect(await seen('viewer')).not.toContain('secret');
   expect(await seen('operator')).toContain('secret');
 });

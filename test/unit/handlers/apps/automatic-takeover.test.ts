@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { OperationEvent } from '../../../../src/engine/operations/log.ts';
-import { takeOverByItself } from '../../../../src/handlers/apps/deploy/handler.ts';
+import { failOverAutomatically } from '../../../../src/handlers/apps/deploy/handler.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 
@@ -52,7 +52,7 @@ it.each<[string, object, string]>([
   } as unknown as Deps;
   const fence = { kind: 'fence', holder: 'node1', incarnation: 'x', counter: 1, notBefore: 0 } as const;
   await expect(
-    takeOverByItself(deps, { app: 'a', requestId: 'r', fence }, new AbortController().signal),
+    failOverAutomatically(deps, { app: 'a', requestId: 'r', fence }, new AbortController().signal),
   ).rejects.toMatchObject({
     code: 'refused',
     message,

@@ -1,15 +1,19 @@
 import { expect, it } from 'vitest';
-import { followRelease, releaseArchitecture, standBy } from '../../../../src/handlers/apps/follow-release.ts';
-import { loneNode, releasesOf } from './lone-node.ts';
+import {
+  catchUpServices,
+  releaseArchitecture,
+  syncSlaveRelease,
+} from '../../../../src/handlers/apps/follow-release.ts';
+import { loneNode, storedReleases } from './lone-node.ts';
 
 function node(...args: Parameters<typeof loneNode>) {
   const { deps, ...recorded } = loneNode(...args);
   const { signal } = new AbortController();
   return {
     ...recorded,
-    follow: () => followRelease(deps, 'shop', signal),
+    follow: () => catchUpServices(deps, 'shop', signal),
     architecture: () => releaseArchitecture(deps, 'shop', signal),
-    standBy: () => standBy(deps, 'shop', signal),
+    standBy: () => syncSlaveRelease(deps, 'shop', signal),
   };
 }
 
@@ -129,7 +133,7 @@ it('removes no images if the list of releases is unreadable', async () => {
 });
 
 it('retains the git data of the releases that a rollback can return to', async () => {
-  const { done, follow } = node({}, { releases: releasesOf({ a: 'c1', b: 'c2', again: 'c1', id: 'c' }) });
+  const { done, follow } = node({}, { releases: storedReleases({ a: 'c1', b: 'c2', again: 'c1', id: 'c' }) });
   await follow();
   expect(done.find(({ kind }) => kind === 'clear')).toMatchObject({ past: ['shop-again', 'shop-b'] });
 });

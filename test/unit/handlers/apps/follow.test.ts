@@ -3,20 +3,20 @@ import { parseFollow } from '../../../../src/app/follow.ts';
 import { formatRecord, recordSchema } from '../../../../src/app/record.ts';
 import type { FollowRequest__Output } from '../../../../src/generated/covey/v1/FollowRequest.ts';
 import {
-  askToLook,
-  follow,
   followAsDeclared,
-  hearOf,
-  passOver,
+  followHandler,
+  recordMergeRequests,
+  requestBranchCheck,
+  skipCommit,
 } from '../../../../src/handlers/apps/follow.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { apps } from '../../../../src/handlers/status/apps.ts';
+import { appsHandler } from '../../../../src/handlers/status/apps.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
-import { newKey } from '../../../../src/secrets/cipher.ts';
+import { generateSecretKey } from '../../../../src/secrets/cipher.ts';
 import { createVault } from '../../../../src/secrets/vault.ts';
-import { memoryOf } from '../../../support/memory.ts';
-import { plainKv } from '../../../support/plain-kv.ts';
+import { fakeMemory } from '../../../support/memory.ts';
+import { fakeKv } from '../../../support/plain-kv.ts';
 import { statusFrom } from '../../../support/status.ts';
 
 const call: CallContext = {
@@ -27,10 +27,10 @@ const REPO = 'ssh://git@git.example.com:2222/house/shop.git';
 const record = formatRecord(recordSchema.parse({ repo_url: REPO, branch: 'main', master: 'n1' }));
 
 function cluster() {
-  const kv = plainKv();
+  const kv = fakeKv();
   kv.write('app/shop', record);
   const logger = createLogger({ level: 'silent' });
-  const key = newKey();
+  const key = generateSecretKey();
   const keys = { of: async () => key, make: async () => key, spread: async () => [] };
   const vault = createVault({ node: 'n1', kv, keys });
   const deps = { node: 'n1', port: 7700, kv, vault, logger } as unknown as Deps;
@@ -49,7 +49,7 @@ function cluster() {
     kv,
     vault,
     ask: (overrides: Partial<FollowRequest__Output> = {}, caller = call.caller) =>
-      follow(deps)({ ...defaults, ...overrides }, { ...call, caller }),
+      followHandler(deps)({ ...defaults, ...overrides }, { ...call, caller }),
     kept: () => parseFollow('shop', kv.entries.get('covey/follow/shop')?.value ?? ''),
   };
 }
@@ -137,16 +137,16 @@ it('stores the lifetime of merge request previews, and rejects previews of a pre
 it('a webhook or a rollback does not enable automatic deploys', async () => {
   const { kv } = cluster();
   const reported = { number: 1, branch: 'cart', isOpen: true, commit: 'a', changed: 1 };
-  await hearOf(kv, 'shop', [reported], call.signal);
-  await askToLook(kv, 'shop', call.signal);
-  await passOver(kv, 'shop', 'a', call.signal);
+  await recordMergeRequests(kv, 'shop', [reported], call.signal);
+  await requestBranchCheck(kv, 'shop', call.signal);
+  await skipCommit(kv, 'shop', 'a', call.signal);
   expect([...kv.entries.keys()]).toEqual(['app/shop']);
 });
 
 it('an unreadable follow state is replaced only by the follow command', async () => {
   const { kv, ask, kept } = cluster();
   kv.write('covey/follow/shop', 'x');
-  await passOver(kv, 'shop', 'a', call.signal);
+  await skipCommit(kv, 'shop', 'a', call.signal);
   expect(kv.entries.get('covey/follow/shop')?.value).toBe('x');
   await ask();
   expect(kept().by).toBe('alice');
@@ -157,9 +157,9 @@ it('the status and the app list report waiting and failed commits', async () => 
   const followWith = (waiting?: object) =>
     parseFollow('shop', JSON.stringify({ by: 'alice', role: 'admin', waiting }));
   const statusWith = async (waiting?: object) => {
-    const memory = memoryOf({ records: { shop: record }, follows: { shop: followWith(waiting) } });
+    const memory = fakeMemory({ records: { shop: record }, follows: { shop: followWith(waiting) } });
     const { details = [] } = await statusFrom(memory);
-    const [app] = (await apps({ memory })({}, call)).apps ?? [];
+    const [app] = (await appsHandler({ memory })({}, call)).apps ?? [];
     const messages = (severity: string) =>
       details
         .filter((each) => each.kind === 'follow' && each.severity === severity)
@@ -187,7 +187,7 @@ it('the status reports open merge requests whose preview has failed', async () =
   const one = { number: 7, branch: 'cart', isOpen: true, commit: 'a', changed: 1 };
   const requests = [{ ...one, why: 'web exited with 3' }, one, { ...one, isOpen: false, why: 'gone' }];
   const follow = parseFollow('shop', JSON.stringify({ by: 'alice', role: 'admin', requests }));
-  const memory = memoryOf({ records: { shop: record }, follows: { shop: follow } });
+  const memory = fakeMemory({ records: { shop: record }, follows: { shop: follow } });
   const { details } = await statusFrom(memory);
   expect(details?.filter(({ kind }) => kind === 'follow')).toMatchObject([
     {
@@ -226,7 +226,7 @@ it("uses the compose file's settings until the command overrides them, and again
   expect(() => kept()).toThrow();
   await ask();
   const reported = { number: 1, branch: 'cart', isOpen: true, commit: 'a', changed: 1 };
-  await hearOf(kv, 'shop', [reported], signal);
+  await recordMergeRequests(kv, 'shop', [reported], signal);
   await ask({ asDeclared: true });
   expect(kept()).toMatchObject({ by: 'bob', declared: true, requests: [reported] });
   const plain = recordSchema.parse(fields);

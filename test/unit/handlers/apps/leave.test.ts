@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
-import { formatKnown } from '../../../../src/app/known.ts';
-import { leave } from '../../../../src/handlers/apps/leave.ts';
-import { loneNode, releasesOf } from './lone-node.ts';
+import { formatLastKnown } from '../../../../src/app/known.ts';
+import { removeLeftovers } from '../../../../src/handlers/apps/leave.ts';
+import { loneNode, storedReleases } from './lone-node.ts';
 
 it.each([
   ['the slave retains the release and the git data of earlier ones', 'n2', '/deploy/shop-id', ['shop-a']],
   ['any other node retains nothing', 'n3', '', []],
 ])("when an app's leftovers are removed, %s", async (_who, slave, folder, past) => {
-  const { deps, done } = loneNode({ slave }, { releases: releasesOf({ a: 'c1', id: 'c' }) });
-  await leave(deps, 'shop', new AbortController().signal);
+  const { deps, done } = loneNode({ slave }, { releases: storedReleases({ a: 'c1', id: 'c' }) });
+  await removeLeftovers(deps, 'shop', new AbortController().signal);
   expect(done.at(-1)).toMatchObject({
     kind: 'clear',
     everything: true,
@@ -35,7 +35,7 @@ it.each<[string, object, string[] | undefined]>([
     ended: null,
   }));
   const { deps, done } = loneNode(overrides, { releases: JSON.stringify({ releases }) });
-  await leave(deps, 'shop', new AbortController().signal);
+  await removeLeftovers(deps, 'shop', new AbortController().signal);
   const prunes = done.filter(({ kind }) => kind === 'prune');
   expect(prunes).toEqual(keep ? [{ kind: 'prune', project: 'shop', keep, everything: true }] : []);
 });
@@ -43,21 +43,21 @@ it.each<[string, object, string[] | undefined]>([
 it('retains external volumes on a former master', async () => {
   const outside = { external: [{ name: 'shop_archive', use: 'alone' }] };
   const { deps, done } = loneNode({ outside });
-  await leave(deps, 'shop', new AbortController().signal);
+  await removeLeftovers(deps, 'shop', new AbortController().signal);
   expect(done.find(({ kind }) => kind === 'clear')).toMatchObject({ spared: ['shop_archive'] });
 });
 
 it('retains the per-node volumes of a service that runs on several nodes', async () => {
   const balanced = { nodes: ['n1', 'n2'], services: ['db'], hosts: [], volumes: ['shop_data'] };
   const { deps, done } = loneNode({ balanced });
-  await leave(deps, 'shop', new AbortController().signal);
+  await removeLeftovers(deps, 'shop', new AbortController().signal);
   expect(done.find(({ kind }) => kind === 'clear')).toMatchObject({ spared: ['shop_data'] });
 });
 
 it('does not remove a volume that another app on the node also owns', async () => {
   const others = { blog: { master: 'n2', volumes: ['data'] } };
   const { deps, done } = loneNode({ volumes: ['shop_db', 'data'] }, { others });
-  await leave(deps, 'shop', new AbortController().signal);
+  await removeLeftovers(deps, 'shop', new AbortController().signal);
   expect(done.find(({ kind }) => kind === 'clear')).toMatchObject({ volumes: ['shop_db'] });
 });
 
@@ -68,7 +68,7 @@ it.each([
   const external = [{ name: 'data', use: 'shared' }];
   const others = { blog: { master, volumes: [], outside: { external } } };
   const { deps, done } = loneNode({ volumes: ['shop_db', 'data'] }, { others });
-  await leave(deps, 'shop', new AbortController().signal);
+  await removeLeftovers(deps, 'shop', new AbortController().signal);
   const clear = done.find(({ kind }) => kind === 'clear');
   expect(clear).toMatchObject({ volumes, leftTo: 'n1' });
   expect(clear?.kind === 'clear' && clear.spared).toEqual(spared);
@@ -78,15 +78,15 @@ it.each([
   ['removes directories that no release needs', {}, ['clear']],
   [
     'retains its directories while Consul has an older record of the app',
-    { known: formatKnown({ record: '{}', instead: 7 }) },
+    { known: formatLastKnown({ record: '{}', instead: 7 }) },
     [],
   ],
 ])('the master %s', async (_what, options, kinds) => {
   const { deps, done } = loneNode(
     { master: 'n2' },
-    { releases: releasesOf({ a: 'c1', id: 'c' }), ...options },
+    { releases: storedReleases({ a: 'c1', id: 'c' }), ...options },
   );
-  await leave(deps, 'shop', new AbortController().signal);
+  await removeLeftovers(deps, 'shop', new AbortController().signal);
   expect(done.map(({ kind }) => kind)).toEqual(kinds);
   for (const clear of done)
     expect(clear).toMatchObject({

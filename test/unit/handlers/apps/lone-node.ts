@@ -114,7 +114,7 @@ export function loneNode(
 }
 
 /** Returns a stored list of releases, given a map from deploy ID to commit. */
-export const releasesOf = (commits: Readonly<Record<string, string>>): string =>
+export const storedReleases = (commits: Readonly<Record<string, string>>): string =>
   JSON.stringify({
     releases: Object.entries(commits).map(([id, commit]) => ({
       record: { repo_url: 'u', branch: 'b', master: 'n1', deploy_id: id, commit },

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
-import { lookAtFurther } from '../../../../src/handlers/apps/look.ts';
+import { surveyAdditionalNodes } from '../../../../src/handlers/apps/look.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 
 const record = (master: string, nodes: string[]) =>
@@ -26,7 +26,7 @@ const survey = {
 /** Returns the surveyed nodes. Nodes in `silent` are unreachable, and those in `failing` fail. */
 async function surveyedNodes({ silent = [], failing = [] }: { silent?: string[]; failing?: string[] } = {}) {
   const needed: Record<string, unknown> = {};
-  const surveys = await lookAtFurther({
+  const surveys = await surveyAdditionalNodes({
     operation: {
       signal: new AbortController().signal,
       prepare: async (node, _title, action) => {

@@ -6,12 +6,12 @@ import { joinObservers } from '../../../../src/engine/operations/log.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import type { DeployRequest__Output } from '../../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
-import { deploy } from '../../../../src/handlers/apps/deploy/handler.ts';
+import { deployHandler } from '../../../../src/handlers/apps/deploy/handler.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { fakePeers } from '../../../support/peers.ts';
-import { plainKv } from '../../../support/plain-kv.ts';
+import { fakeKv } from '../../../support/plain-kv.ts';
 
 const limits = limitsSchema.parse({
   repositories: ['git.example.com/*'],
@@ -58,7 +58,7 @@ async function runDeploy(scenario: Scenario) {
   const balanced = takesBeside && { nodes: ['n2'], services: ['web'], hosts: [] };
   const takes = 'takes' in scenario ? scenario.takes : { cpus: 1, memory: 1024 ** 3 };
   const user = 'user' in scenario ? scenario.user : { role: 'tenant', limits };
-  const kv = plainKv();
+  const kv = fakeKv();
   const write = (all: Readonly<Record<string, object>>) => {
     const common = { branch: 'master', master: 'n1', commit: 'old' };
     for (const [app, record] of Object.entries(all)) {
@@ -146,7 +146,7 @@ async function runDeploy(scenario: Scenario) {
   } as DeployRequest__Output;
   const progress: Progress[] = [];
   const error = await (async () => {
-    for await (const each of deploy(deps)(request, call)) progress.push(each as Progress);
+    for await (const each of deployHandler(deps)(request, call)) progress.push(each as Progress);
   })().then(
     () => undefined,
     (thrown: unknown) => thrown as CoveyError,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { PlanRequest__Output } from '../../../../src/generated/covey/v1/PlanRequest.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
-import { plan } from '../../../../src/handlers/apps/plan.ts';
+import { planHandler } from '../../../../src/handlers/apps/plan.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createWarning, warningProgress } from '../../../../src/lib/warnings.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
@@ -29,7 +29,7 @@ function setUp(error?: CoveyError) {
     };
   const names = ['Deploy', 'Destroy', 'Snapshot', 'Restore', 'Clone', 'Migrate', 'Rollback'] as const;
   const operations = Object.fromEntries(names.map((name) => [name, operation(name)]));
-  const handler = plan(operations as unknown as Parameters<typeof plan>[0]);
+  const handler = planHandler(operations as unknown as Parameters<typeof planHandler>[0]);
   return { asked, ask: (request: object) => handler(request as PlanRequest__Output, call) };
 }
 

@@ -5,11 +5,11 @@ import { formatPushed, parsePushed } from '../../../../src/app/pushed.ts';
 import { formatRecord, recordSchema } from '../../../../src/app/record.ts';
 import type { PushInput__Output as PushInput } from '../../../../src/generated/covey/v1/PushInput.ts';
 import type { PushStart__Output as PushStart } from '../../../../src/generated/covey/v1/PushStart.ts';
-import { push } from '../../../../src/handlers/apps/push.ts';
+import { pushHandler } from '../../../../src/handlers/apps/push.ts';
 import type { Deps, PushedHere } from '../../../../src/handlers/deps.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import type { Caller } from '../../../../src/rpc/handler.ts';
-import { plainKv } from '../../../support/plain-kv.ts';
+import { fakeKv } from '../../../support/plain-kv.ts';
 
 const { name: APP, project } = identify('covey:shop', 'master');
 const [old, tip] = ['a'.repeat(40), 'b'.repeat(40)];
@@ -19,7 +19,7 @@ const alice: Caller = { name: 'alice', role: 'operator' };
 
 /** Fakes node n1 in a cluster of two, in which n2 is dead. */
 function node(overrides: Partial<PushedHere> = {}) {
-  const kv = Object.assign(plainKv(), {
+  const kv = Object.assign(fakeKv(), {
     watch: async function* () {
       yield { index: 1, entries: await kv.list('covey/pushed/') };
     },
@@ -50,7 +50,7 @@ function node(overrides: Partial<PushedHere> = {}) {
     async function* all() {
       yield* inputs as PushInput[];
     }
-    return Array.fromAsync(push(deps)(all(), { signal: AbortSignal.timeout(10_000), caller }));
+    return Array.fromAsync(pushHandler(deps)(all(), { signal: AbortSignal.timeout(10_000), caller }));
   };
   const send = (changed: Partial<PushStart> = {}, caller = alice) =>
     say(

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 import type { Kv } from '../../../../src/consul/kv.ts';
-import { loadSwarm, refuseSwarmClashes } from '../../../../src/engine/claims/clashes.ts';
-import type { Claimant } from '../../../../src/render/haproxy/clashes.ts';
+import { assertNoSwarmConflicts, loadSwarmClaims } from '../../../../src/engine/claims/clashes.ts';
+import type { ProxyClaimant } from '../../../../src/render/haproxy/clashes.ts';
 import { readHaproxy } from '../../../../src/render/haproxy/definition.ts';
 
 const tcp = (port: number) => ({
   x: { frontend: { mode: 'tcp', bind: [`*:${port}`] }, backends: [{ port: 22, peer_port: 22, ct: 'c' }] },
 });
-const app = (hosts: string[], port?: number): Claimant => ({
+const app = (hosts: string[], port?: number): ProxyClaimant => ({
   name: 'foo',
   urls: [],
   hosts,
@@ -16,7 +16,7 @@ const app = (hosts: string[], port?: number): Claimant => ({
 /** Loads the claims of swarm keys with these raw Consul values. */
 const load = (keys: Record<string, string>) => {
   const entries = Object.entries(keys).map(([key, value]) => ({ key: `swarm/${key}`, value }));
-  return loadSwarm({ list: async () => entries } as unknown as Kv, new AbortController().signal);
+  return loadSwarmClaims({ list: async () => entries } as unknown as Kv, new AbortController().signal);
 };
 const keys = () =>
   load({
@@ -28,16 +28,18 @@ const keys = () =>
 
 it('rejects ports and domains of swarm keys, and names each conflict with its key', async () => {
   const swarm = await keys();
-  expect(() => refuseSwarmClashes(app(['a.example.com', 'c.example.com'], 2222), undefined, swarm)).toThrow(
+  expect(() =>
+    assertNoSwarmConflicts(app(['a.example.com', 'c.example.com'], 2222), undefined, swarm),
+  ).toThrow(
     'foo conflicts with a swarm key: bind 2222 belongs to swarm/ssh; domain a.example.com belongs to swarm/site.',
   );
 });
 
 it('accepts ports and domains that no swarm key has, or that the app already has', async () => {
   const swarm = await keys();
-  refuseSwarmClashes(app(['c.example.com'], 2223), undefined, swarm);
-  refuseSwarmClashes(app(['a.example.com'], 2222), app(['a.example.com'], 2222), swarm);
+  assertNoSwarmConflicts(app(['c.example.com'], 2223), undefined, swarm);
+  assertNoSwarmConflicts(app(['a.example.com'], 2222), app(['a.example.com'], 2222), swarm);
   expect(() =>
-    refuseSwarmClashes(app(['a.example.com', 'b.example.com']), app(['a.example.com']), swarm),
+    assertNoSwarmConflicts(app(['a.example.com', 'b.example.com']), app(['a.example.com']), swarm),
   ).toThrow(/: domain b\.example\.com belongs to swarm\/site\.$/);
 });

@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
-import type { Existing } from '../../../../src/cluster/records.ts';
+import type { ExistingRecord } from '../../../../src/cluster/records.ts';
 import { assertMaster, assertReplicas } from '../../../../src/handlers/apps/targets.ts';
 
-const existing = (slave: string | null): Existing => ({
+const existing = (slave: string | null): ExistingRecord => ({
   name: 'foo_m.1',
   index: 1,
   record: parseRecord('foo_m.1', JSON.stringify({ repo_url: 'u', branch: 'm', master: 'n1', slave })),
 });
 
 describe('assertMaster', () => {
-  it.each<[string, Existing | undefined, string[], boolean, RegExp | undefined]>([
+  it.each<[string, ExistingRecord | undefined, string[], boolean, RegExp | undefined]>([
     ['accepts a new app', undefined, ['n2'], false, undefined],
     ['rejects a failover of a new app', undefined, ['n2'], true, /The app does not exist/],
     ['accepts a live master', existing('n2'), ['n1', 'n2'], false, undefined],

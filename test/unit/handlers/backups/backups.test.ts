@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { backups } from '../../../../src/handlers/backups/backups.ts';
+import { backupsHandler } from '../../../../src/handlers/backups/backups.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 
 const { signal } = new AbortController();
@@ -17,7 +17,10 @@ const list = async (app: string) => all.filter((each) => app === '' || each.app 
 
 const idsAt = async (app: string, at: string) => {
   const memory = { backups: () => undefined };
-  const reply = await backups({ backups: { list } as unknown as Deps['backups'], memory })({ app, at }, call);
+  const reply = await backupsHandler({ backups: { list } as unknown as Deps['backups'], memory })(
+    { app, at },
+    call,
+  );
   return (reply.backups ?? []).map(({ id }) => id);
 };
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import type { LastBackups } from '../../../../src/backups/last.ts';
-import type { Proofs } from '../../../../src/backups/proofs.ts';
-import { backupProblems, proofProblems } from '../../../../src/handlers/backups/problems.ts';
+import type { VerificationState } from '../../../../src/backups/proofs.ts';
+import { backupProblems, verificationProblems } from '../../../../src/handlers/backups/problems.ts';
 import type { Problem } from '../../../../src/lib/problem.ts';
 
 const DAY_MS = 86_400_000;
@@ -90,7 +90,7 @@ it("reports failing and late backups of Consul's data", () => {
 const verified = (days: number) => ({ ...good(days), when: NOW - days * DAY_MS, took: 1, found: '' });
 const failedVerification = { tries: 1, when: NOW, error: 'it ended' };
 
-it.each<[string, Proofs | undefined, string[]]>([
+it.each<[string, VerificationState | undefined, string[]]>([
   ['no problem if it is recent', { good: verified(2) }, []],
   [
     'a failure, with the age of the last verified backup',
@@ -119,9 +119,11 @@ it.each<[string, Proofs | undefined, string[]]>([
   const base = { every: 0, since: NOW - 8 * DAY_MS, last };
   const state = { ...base, prove: 3 * DAY_MS, proofs: new Map(proofs ? [['shop', proofs]] : []) };
   const apps = [{ name: 'shop', index: 1, record }];
-  expect(messages(proofProblems(state, apps, NOW))).toEqual(problems);
+  expect(messages(verificationProblems(state, apps, NOW))).toEqual(problems);
   // A verification is never late without a schedule, or without a backup.
   const isLate = problems.length > 0 && !proofs?.failed;
-  expect(messages(proofProblems({ ...state, prove: 0 }, apps, NOW))).toEqual(isLate ? [] : problems);
-  expect(messages(proofProblems({ ...state, last: new Map() }, apps, NOW))).toEqual(isLate ? [] : problems);
+  expect(messages(verificationProblems({ ...state, prove: 0 }, apps, NOW))).toEqual(isLate ? [] : problems);
+  expect(messages(verificationProblems({ ...state, last: new Map() }, apps, NOW))).toEqual(
+    isLate ? [] : problems,
+  );
 });

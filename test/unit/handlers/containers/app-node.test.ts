@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
-import { nodeMeant } from '../../../../src/handlers/containers/app-containers.ts';
+import { resolveContainerNode } from '../../../../src/handlers/containers/app-containers.ts';
 
 const existing = {
   name: 'shop',
@@ -29,11 +29,11 @@ it.each([
   ['the master', 'n1', 'n1'],
   ['an additional node', 'n3', 'n3'],
 ])('a request for %s resolves to a node that runs the app', (_, requested, node) => {
-  expect(nodeMeant(existing, requested, members())).toBe(node);
+  expect(resolveContainerNode(existing, requested, members())).toBe(node);
 });
 
 it('an additional node can be requested while the master is down', () => {
-  expect(nodeMeant(existing, 'n2', members('n1'))).toBe('n2');
+  expect(resolveContainerNode(existing, 'n2', members('n1'))).toBe('n2');
 });
 
 it.each([
@@ -52,12 +52,12 @@ it.each([
   ],
 ])('rejects a request for %s', (_, requested, message, hint) => {
   const refused = expect.objectContaining({ code: 'refused', message, hint });
-  expect(() => nodeMeant(existing, requested, members('n2'))).toThrow(refused);
+  expect(() => resolveContainerNode(existing, requested, members('n2'))).toThrow(refused);
 });
 
 it('rejects a master that is down, whether or not the request names it', () => {
   for (const requested of ['', 'n1'])
-    expect(() => nodeMeant(existing, requested, members('n1'))).toThrow(
+    expect(() => resolveContainerNode(existing, requested, members('n1'))).toThrow(
       'n1, the master of shop, is down or unreachable.',
     );
 });

@@ -2,7 +2,10 @@ import { expect, it } from 'vitest';
 import type { KvEntry } from '../../../../src/consul/kv.ts';
 import type { Container } from '../../../../src/docker/containers.ts';
 import type { LogLine, LogOptions } from '../../../../src/docker/log-lines.ts';
-import { type FollowDeps, followLogs } from '../../../../src/handlers/containers/follow-logs.ts';
+import {
+  type ContainerLogDeps,
+  followContainerLogs,
+} from '../../../../src/handlers/containers/follow-logs.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createFeed } from '../../../support/feed.ts';
 
@@ -27,14 +30,14 @@ function fakeNode() {
         yield { stream: 'stdout', time: `time ${++runs}`, line, partial: false };
       },
     },
-  } as unknown as FollowDeps;
+  } as unknown as ContainerLogDeps;
   const master = (name: string) => {
     const value = JSON.stringify({ repo_url: 'https://h/shop', branch: 'master', master: name });
     records.put({ entries: [{ key: `app/${app}`, value, modifyIndex: 1, createIndex: 1 }] });
   };
   const over = new AbortController();
   const selector = { app, service: '', container: '', node: '' };
-  const log = followLogs(deps, selector, { tail: 5, since: undefined }, over.signal);
+  const log = followContainerLogs(deps, selector, { tail: 5, since: undefined }, over.signal);
   const next = async () => String((await log.next()).value?.line);
   return { containers, master, over, log, next };
 }

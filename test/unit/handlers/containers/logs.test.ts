@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { LogsRequest } from '../../../../src/generated/covey/v1/LogsRequest.ts';
-import { logs } from '../../../../src/handlers/containers/logs.ts';
+import { logsHandler } from '../../../../src/handlers/containers/logs.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
@@ -31,7 +31,7 @@ function cluster(...masters: string[]) {
       },
     }),
   } as unknown as Deps;
-  return { calls, read: logs(deps) };
+  return { calls, read: logsHandler(deps) };
 }
 
 it('follows an app to its new master from the first line, and fails if that node stops streaming', async () => {

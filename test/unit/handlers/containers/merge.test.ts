@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { createFunnel, inOrder } from '../../../../src/handlers/containers/merge.ts';
+import { createFunnel, mergeSorted } from '../../../../src/handlers/containers/merge.ts';
 
 const { signal } = new AbortController();
 
@@ -8,7 +8,7 @@ async function* streamOf(...items: string[]): AsyncGenerator<string, void> {
 }
 
 it('merges sources by key and preserves the order within each source', async () => {
-  const merged = inOrder([streamOf('a1', 'c1', 'b1'), streamOf(), streamOf('b2', 'd2')], (item) =>
+  const merged = mergeSorted([streamOf('a1', 'c1', 'b1'), streamOf(), streamOf('b2', 'd2')], (item) =>
     item.slice(0, 1),
   );
   expect(await Array.fromAsync(merged)).toEqual(['a1', 'b2', 'c1', 'b1', 'd2']);
@@ -25,10 +25,10 @@ it('closes all sources if one fails or the consumer stops reading', async () => 
       closed.push(name);
     }
   }
-  const broken = inOrder([source('a', true), source('b', false)], (item) => item);
+  const broken = mergeSorted([source('a', true), source('b', false)], (item) => item);
   await expect(Array.fromAsync(broken)).rejects.toThrow('broken');
   expect(closed).toEqual(['a', 'b']);
-  for await (const _ of inOrder([source('c', false), source('d', false)], (item) => item)) break;
+  for await (const _ of mergeSorted([source('c', false), source('d', false)], (item) => item)) break;
   expect(closed).toEqual(['a', 'b', 'c', 'd']);
 });
 

@@ -1,10 +1,17 @@
 import { expect, it } from 'vitest';
 import { formatInternalRoot } from '../../../../src/app/internal-root.ts';
-import { type CoordinatedOperation, coordinate } from '../../../../src/engine/operations/coordinate.ts';
+import {
+  type CoordinatedOperation,
+  createCoordinator,
+} from '../../../../src/engine/operations/coordinate.ts';
 import type { Step } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { certificates, internalRoot, rootCertificate } from '../../../../src/handlers/nodes/certificates.ts';
+import {
+  certificatesHandler,
+  internalRootHandler,
+  rootCertificateHandler,
+} from '../../../../src/handlers/nodes/certificates.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
 
@@ -16,9 +23,9 @@ const storage = {
   root: async () => root,
 };
 const fetchCertificates = (hosts: string[], encrypted = true) =>
-  Array.fromAsync(certificates({ storage, encrypted })({ hosts }, call));
+  Array.fromAsync(certificatesHandler({ storage, encrypted })({ hosts }, call));
 const fetchRoot = (fingerprint: string, encrypted = true) =>
-  internalRoot({ storage, encrypted })({ fingerprint }, call);
+  internalRootHandler({ storage, encrypted })({ fingerprint }, call);
 
 it('a node sends only the requested certificates that it has', async () => {
   expect(await fetchCertificates(['a.lab', 'b.lab'])).toEqual([siteCertificate]);
@@ -51,8 +58,10 @@ it("returns the cluster's root certificate once a node has published it", async 
     since: 'then',
   };
   const kv = (value?: string) => ({ get: async () => value && { value } }) as unknown as Deps['kv'];
-  expect(await rootCertificate({ kv: kv(formatInternalRoot(published)) })({}, call)).toEqual(published);
-  await expect(rootCertificate({ kv: kv() })({}, call)).rejects.toMatchObject({
+  expect(await rootCertificateHandler({ kv: kv(formatInternalRoot(published)) })({}, call)).toEqual(
+    published,
+  );
+  await expect(rootCertificateHandler({ kv: kv() })({}, call)).rejects.toMatchObject({
     code: 'not-found',
     message: "No node has published the root certificate of the cluster's internal CA yet.",
   });
@@ -64,7 +73,7 @@ const step = { id: 'certificates@node2', node: 'node2', action: { kind: 'certifi
 /** Returns the coordinator's performer, which delegates the steps of node2 to `performer`. */
 function coordinator(performer: Partial<Performer>) {
   const deps = { faults: { reach: async () => undefined } } as unknown as Deps;
-  return coordinate(deps, { app: 'shop', performer } as unknown as CoordinatedOperation).performer;
+  return createCoordinator(deps, { app: 'shop', performer } as unknown as CoordinatedOperation).performer;
 }
 
 it('the certificates step is skipped on an older node that does not support it', async () => {

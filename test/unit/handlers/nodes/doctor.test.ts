@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import type { Examined } from '../../../../src/doctor/check.ts';
+import type { CheckResult } from '../../../../src/doctor/check.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { doctor, doctorHere } from '../../../../src/handlers/nodes/doctor.ts';
+import { doctorHandler, nodeDoctorHandler } from '../../../../src/handlers/nodes/doctor.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
 const call = { signal: new AbortController().signal, caller: { name: 'ops', role: 'operator' as const } };
-const okResult: Examined = { check: 'store', state: 'ok', found: 'fine', hint: '' };
+const okResult: CheckResult = { check: 'store', state: 'ok', found: 'fine', hint: '' };
 
 /** Simulates a cluster in which n1 receives the call, n2 responds, n3 hangs and n4 has left. */
 function cluster(
@@ -33,12 +33,12 @@ function cluster(
     bounds: { examine: 50 },
   };
   return deps as unknown as Pick<Deps, 'node' | 'members' | 'peer' | 'bounds'> & {
-    examine: () => Promise<Examined[]>;
+    examine: () => Promise<CheckResult[]>;
   };
 }
 
 it('checks this node, the requested node or all nodes, and reports an unreachable peer as a finding', async () => {
-  const handler = doctor(cluster());
+  const handler = doctorHandler(cluster());
   expect(await handler({ node: '', all: false }, call)).toEqual({ findings: [{ node: 'n1', ...okResult }] });
   expect(await handler({ node: 'n1', all: false }, call)).toEqual({
     findings: [{ node: 'n1', ...okResult }],
@@ -68,20 +68,20 @@ it('checks this node, the requested node or all nodes, and reports an unreachabl
 
 it('checks this node even if Consul is unreachable', async () => {
   const deps = { ...cluster(), members: () => Promise.reject(new CoveyError('unavailable', 'no agent')) };
-  expect(await doctor(deps)({ node: '', all: true }, call)).toMatchObject({
+  expect(await doctorHandler(deps)({ node: '', all: true }, call)).toMatchObject({
     findings: [
       { node: 'n1', ...okResult },
       { node: 'n1', check: 'members', state: 'error' },
     ],
   });
-  expect(await doctorHere(deps)({ node: '', all: false }, call)).toEqual({
+  expect(await nodeDoctorHandler(deps)({ node: '', all: false }, call)).toEqual({
     findings: [{ node: 'n1', ...okResult }],
   });
 });
 
 it('is cancelled when the caller cancels', async () => {
   const controller = new AbortController();
-  const running = doctor({ ...cluster(), bounds: { examine: 60_000 } as Deps['bounds'] })(
+  const running = doctorHandler({ ...cluster(), bounds: { examine: 60_000 } as Deps['bounds'] })(
     { node: 'n3', all: false },
     { ...call, signal: controller.signal },
   );

@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import type { ClaimRecord } from '../../../../src/consul/claims.ts';
 import type { FiredEvent } from '../../../../src/generated/covey/v1/FiredEvent.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { event, events } from '../../../../src/handlers/nodes/event.ts';
+import { eventHandler, eventsHandler } from '../../../../src/handlers/nodes/event.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { createFeed } from '../../../support/feed.ts';
 
@@ -34,8 +34,9 @@ function setUp({ enabled = true, known = [] as ClaimRecord[] } = {}) {
     fired,
     log,
     put: records.put,
-    fire: (overrides: object = {}) => event(deps)({ ...request, ...overrides }, call)[Symbol.asyncIterator](),
-    list: (limit = 0) => events(deps)({ limit }, call),
+    fire: (overrides: object = {}) =>
+      eventHandler(deps)({ ...request, ...overrides }, call)[Symbol.asyncIterator](),
+    list: (limit = 0) => eventsHandler(deps)({ limit }, call),
   };
 }
 

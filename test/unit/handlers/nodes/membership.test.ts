@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import type { Member } from '../../../../src/consul/members.ts';
-import { newEntry } from '../../../../src/engine/journal.ts';
+import { newJournalEntry } from '../../../../src/engine/journal.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { leaveCluster, leaveHere, removeNode } from '../../../../src/handlers/nodes/leave.ts';
+import { leaveHandler, nodeLeaveHandler, removeNodeHandler } from '../../../../src/handlers/nodes/leave.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
@@ -22,7 +22,7 @@ function journal(committed: boolean, afterCommit: boolean): string {
   const action = { kind: 'stop', folder: '/deploy/a', project: 'a', images: {}, running: true } as const;
   const step = { id: 'stop@node4', node: 'node4', title: 'stop', afterCommit, action };
   const plan = { app: 'a', operation: 'deploy' as const, steps: [step], warnings: [] };
-  const entry = newEntry({ requestId: 'r', coordinator: 'node1', plan });
+  const entry = newJournalEntry({ requestId: 'r', coordinator: 'node1', plan });
   return JSON.stringify({ ...entry, committed });
 }
 
@@ -86,7 +86,7 @@ function cluster(states: States = alive, keys: Record<string, string> = {}) {
 
 describe('a live node', () => {
   const leave = (world: ReturnType<typeof cluster>, node = 'node4') =>
-    leaveCluster(world.deps)({ node }, call);
+    leaveHandler(world.deps)({ node }, call);
 
   it('whose response is lost has left only if Consul reports that it has', async () => {
     const world = cluster();
@@ -215,14 +215,15 @@ describe('a live node', () => {
 
   it('leaves when another peer requests it', async () => {
     const left = vi.fn();
-    const handler = leaveHere({ node: 'node4', membership: { leave: async () => void left() } });
+    const handler = nodeLeaveHandler({ node: 'node4', membership: { leave: async () => void left() } });
     expect(await handler({}, call)).toEqual({ node: 'node4' });
     expect(left).toHaveBeenCalledOnce();
   });
 });
 
 describe('removing a lost node', () => {
-  const remove = (world: ReturnType<typeof cluster>) => removeNode(world.deps)({ node: 'node4' }, call);
+  const remove = (world: ReturnType<typeof cluster>) =>
+    removeNodeHandler(world.deps)({ node: 'node4' }, call);
 
   it.each<[string, Member['state'], string]>([
     ['removes a failed node from the cluster', 'failed', 'remove node4'],

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Member } from '../../../../src/consul/members.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { forgetHere, removeNode } from '../../../../src/handlers/nodes/leave.ts';
+import { forgetHandler, removeNodeHandler } from '../../../../src/handlers/nodes/leave.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
@@ -48,7 +48,7 @@ function cluster(responses: Record<string, Responses>, localState: Member['state
     bounds: { acknowledge: 1_000 },
   };
   const world = deps as unknown as Deps;
-  const remove = (context = call) => removeNode(world)({ node: 'node4' }, context);
+  const remove = (context = call) => removeNodeHandler(world)({ node: 'node4' }, context);
   return { calls, remove, world };
 }
 
@@ -106,7 +106,7 @@ describe('the Forget call', () => {
   function peer(state: Member['state'] | undefined, onRemove: () => Member['state'] | undefined) {
     let now = state;
     let count = 0;
-    const forget = forgetHere({
+    const forget = forgetHandler({
       members: async () => (now === undefined ? [] : [member('node4', now)]),
       membership: {
         remove: async (node, { forget: off }) => {
@@ -137,7 +137,7 @@ describe('the Forget call', () => {
     };
     expect(await peer('left', refuse).forgetNode()).toEqual({ listed: true });
     let state: Member['state'] | undefined = 'left';
-    const forget = forgetHere({
+    const forget = forgetHandler({
       members: async () => (state === undefined ? [] : [member('node4', state)]),
       membership: { remove: async () => refuse() },
     });

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { lockKey, OPERATIONS_PREFIX } from '../../../../src/app/keys.ts';
 import type { Progress } from '../../../../src/generated/covey/v1/Progress.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { createProgressLog, steps } from '../../../../src/handlers/operations/progress-log.ts';
+import { createProgressLog, stepsHandler } from '../../../../src/handlers/operations/progress-log.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
 import { fakePeers } from '../../../support/peers.ts';
@@ -99,7 +99,7 @@ test('streams the steps from the node that coordinates or coordinated the operat
       },
     }),
   } as unknown as Deps;
-  const stepsOf = (id: string) => Array.fromAsync(steps(deps)({ app: APP, id }, call));
+  const stepsOf = (id: string) => Array.fromAsync(stepsHandler(deps)({ app: APP, id }, call));
   expect(await stepsOf('old')).toEqual([{ warning: 'n2' }]);
   expect(await stepsOf('new')).toEqual([{ warning: 'n3' }]);
   await expect(stepsOf('none')).rejects.toMatchObject({ message: `There is no operation none on ${APP}.` });

@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { ActionOptions } from '../../../../src/engine/actions/action.ts';
-import { createTurns } from '../../../../src/engine/guards/turns.ts';
+import { createStepTurns } from '../../../../src/engine/guards/turns.ts';
 import type { StepRequest__Output } from '../../../../src/generated/covey/v1/StepRequest.ts';
-import { runStep, undoStep } from '../../../../src/handlers/operations/run-step.ts';
+import { runStepHandler, undoStepHandler } from '../../../../src/handlers/operations/run-step.ts';
 
 /** Fakes a node whose actions run until the test ends them, even after an abort. */
 function node() {
@@ -24,11 +24,11 @@ function node() {
     },
     fences: { pass: async () => undefined },
     faults: { reach: async () => undefined },
-    turns: createTurns(),
+    turns: createStepTurns(),
     watch: () => undefined,
   };
   const ask =
-    (handler: ReturnType<typeof runStep>) =>
+    (handler: ReturnType<typeof runStepHandler>) =>
     (app: string, fence: number, signal = never) => {
       const action = JSON.stringify({ kind: 'keep', volumes: [] });
       const request = { app, fence, operationId: 'o', action, result: '' } as StepRequest__Output;
@@ -39,7 +39,7 @@ function node() {
       return done.catch((thrown: Error) => thrown.message);
     };
   const has = (name: string) => expect.poll(() => running.has(name)).toBe(true);
-  return { log, running, has, run: ask(runStep(deps)), undo: ask(undoStep(deps)) };
+  return { log, running, has, run: ask(runStepHandler(deps)), undo: ask(undoStepHandler(deps)) };
 }
 
 const never = new AbortController().signal;
@@ -116,11 +116,11 @@ describe('the heartbeat of a step', () => {
       for (const word of words) report(-1, word);
       await promise;
     };
-    const handler = runStep({
+    const handler = runStepHandler({
       actions: { run: script, undo: async () => undefined },
       fences: { pass: async () => undefined },
       faults: { reach: async () => undefined },
-      turns: createTurns(),
+      turns: createStepTurns(),
       watch: () => undefined,
     });
     const action = JSON.stringify({ kind: 'keep', volumes: [] });

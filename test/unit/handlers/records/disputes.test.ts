@@ -1,26 +1,26 @@
 import { describe, expect, it } from 'vitest';
 import { recordSchema } from '../../../../src/app/record.ts';
 import { formatReleases, parseReleases } from '../../../../src/app/releases.ts';
-import { createGate, withKnown } from '../../../../src/cluster/gate.ts';
+import { createRecordGate, withLastKnownRecords } from '../../../../src/cluster/gate.ts';
 import { viewOf } from '../../../../src/cluster/view.ts';
 import type { Lock } from '../../../../src/consul/lock.ts';
-import { newEntry } from '../../../../src/engine/journal.ts';
-import { lastDestroyed, restoreKnownRecord } from '../../../../src/engine/operations/known-record.ts';
-import { recover } from '../../../../src/engine/operations/recover.ts';
+import { newJournalEntry } from '../../../../src/engine/journal.ts';
+import { loadDestroyedRevision, restoreKnownRecord } from '../../../../src/engine/operations/known-record.ts';
+import { recoverOperation } from '../../../../src/engine/operations/recover.ts';
 import type { Action, Plan, Step } from '../../../../src/engine/plan.ts';
 import type { Performer } from '../../../../src/engine/runner.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { records, settleRecords } from '../../../../src/handlers/records/disputes.ts';
+import { recordsHandler, settleRecordsHandler } from '../../../../src/handlers/records/disputes.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { APP_KEY_PREFIXES } from '../../../support/app-keys.ts';
-import { plainKv } from '../../../support/plain-kv.ts';
+import { fakeKv } from '../../../support/plain-kv.ts';
 import { statusFrom } from '../../../support/status.ts';
 
 const logger = createLogger({ level: 'silent' });
 const { signal } = new AbortController();
 const call = { signal, caller: { name: 'ann', role: 'operator' } } as Parameters<
-  ReturnType<typeof records>
+  ReturnType<typeof recordsHandler>
 >[1];
 const record = (revision: number, master: string, more: object = {}) =>
   JSON.stringify({ repo_url: 'r', branch: 'b', master, revision, ...more });
@@ -44,8 +44,8 @@ async function setUpConflicts({
   more?: object;
   data?: Data;
 } = {}) {
-  const said = plainKv();
-  const gate = createGate({ kv: said, logger, signal }, undefined);
+  const said = fakeKv();
+  const gate = createRecordGate({ kv: said, logger, signal }, undefined);
   const look = async () => {
     const [apps, known] = [await said.list('app/'), await said.list('covey/known/')];
     return viewOf(gate({ apps, known, maintenance: [], members: [] }));
@@ -66,7 +66,7 @@ async function setUpConflicts({
   const deps = {
     node: 'n1',
     logger,
-    kv: withKnown(said),
+    kv: withLastKnownRecords(said),
     deployRoot: '/deploy',
     members: async () => [
       { name: 'n1', address: '', state: isThere ? 'alive' : 'failed' },
@@ -127,12 +127,12 @@ const container = {
   lasting: false,
 };
 
-const textOf = async (kv: ReturnType<typeof plainKv>, key: string) => (await kv.get(key))?.value;
+const textOf = async (kv: ReturnType<typeof fakeKv>, key: string) => (await kv.get(key))?.value;
 
 it("lists the last known and Consul's record of each app, and reports them in the status", async () => {
   const { deps } = await setUpConflicts();
   const [n1, n2] = ['n1', 'n2'].map((master) => ({ master, slave: '', commit: '', deployDate: '' }));
-  expect(await records(deps)({}, call)).toEqual({
+  expect(await recordsHandler(deps)({}, call)).toEqual({
     records: [
       { app: 'blog', known: n2, consul: null, volumes: [] },
       { app: 'shop', known: n2, consul: n1, volumes: [] },
@@ -153,7 +153,7 @@ it("lists the last known and Consul's record of each app, and reports them in th
 
 it('restores the last known records verbatim', async () => {
   const { said, deps, look, locked } = await setUpConflicts();
-  const reply = await settleRecords(deps)({ apps: [], accept: false }, call);
+  const reply = await settleRecordsHandler(deps)({ apps: [], accept: false }, call);
   expect(reply.records?.map(({ app }) => app)).toEqual(['blog', 'shop']);
   expect(locked).toEqual(['lock/app/blog', 'lock/app/shop']);
   for (const app of ['blog', 'shop']) expect(await textOf(said, `app/${app}`)).toBe(record(5, 'n2'));
@@ -178,7 +178,7 @@ describe("restoring a record whose release is newer than Consul's backup", () =>
   const restored = async (data: Data) => {
     const all = await setUpConflicts({ more, data });
     all.said.write('covey/releases/shop', storedReleases);
-    await settleRecords(all.deps)({ apps: ['shop'], accept: false }, call);
+    await settleRecordsHandler(all.deps)({ apps: ['shop'], accept: false }, call);
     expect(await textOf(all.said, 'app/shop')).toBe(record(5, 'n2', more));
     return { ...all, releases: await textOf(all.said, 'covey/releases/shop') };
   };
@@ -204,44 +204,46 @@ describe("restoring a record whose release is newer than Consul's backup", () =>
 
 it("accepts Consul's record of only the named app, and no node reverts to the old record", async () => {
   const { said, deps, look } = await setUpConflicts();
-  await settleRecords(deps)({ apps: ['shop'], accept: true }, call);
+  await settleRecordsHandler(deps)({ apps: ['shop'], accept: true }, call);
   let now = await look();
   expect(now.apps).toMatchObject([{ name: 'blog' }, { name: 'shop', record: { master: 'n1' } }]);
   expect(now.disputes).toMatchObject([{ app: 'blog' }]);
   // A node that was down and has only the previously known record.
-  const late = createGate(
+  const late = createRecordGate(
     { kv: said, logger, signal },
     { apps: [{ key: 'app/shop', value: record(5, 'n2'), modifyIndex: 900 }], maintenance: [], members: [] },
   );
   const sources = { apps: await said.list('app/'), known: [], maintenance: [], members: [] };
   expect(late(sources)).toMatchObject({ disputes: [], apps: [{ key: 'app/shop' }] });
-  await settleRecords(deps)({ apps: ['blog'], accept: true }, call);
+  await settleRecordsHandler(deps)({ apps: ['blog'], accept: true }, call);
   now = await look();
   expect([now.apps.map(({ name }) => name), now.disputes]).toEqual([['shop'], undefined]);
-  expect(await lastDestroyed(deps, 'blog', signal)).toBe(5);
+  expect(await loadDestroyedRevision(deps, 'blog', signal)).toBe(5);
 });
 
 it("changes nothing if one app has no conflict, or if Consul's record has changed since", async () => {
   const { said, deps } = await setUpConflicts();
   const before = new Map(said.entries);
-  await expect(settleRecords(deps)({ apps: ['blog', 'wiki'], accept: true }, call)).rejects.toMatchObject({
+  await expect(
+    settleRecordsHandler(deps)({ apps: ['blog', 'wiki'], accept: true }, call),
+  ).rejects.toMatchObject({
     code: 'not-found',
   });
   expect(said.entries).toEqual(before);
   said.write('app/shop', record(4, 'n3'));
-  await expect(settleRecords(deps)({ apps: ['shop'], accept: true }, call)).rejects.toMatchObject({
+  await expect(settleRecordsHandler(deps)({ apps: ['shop'], accept: true }, call)).rejects.toMatchObject({
     code: 'conflict',
   });
   expect(await textOf(said, 'app/shop')).toBe(record(4, 'n3'));
   // A restore works whatever Consul has now, because the last known record is unchanged.
-  await settleRecords(deps)({ apps: ['shop'], accept: false }, call);
+  await settleRecordsHandler(deps)({ apps: ['shop'], accept: false }, call);
   expect(await textOf(said, 'app/shop')).toBe(record(5, 'n2'));
 });
 
 it("rejects Consul's record if its master is not alive", async () => {
   const { said, deps } = await setUpConflicts({ isThere: false });
   const before = new Map(said.entries);
-  await expect(settleRecords(deps)({ apps: [], accept: true }, call)).rejects.toMatchObject({
+  await expect(settleRecordsHandler(deps)({ apps: [], accept: true }, call)).rejects.toMatchObject({
     code: 'refused',
     message: expect.stringContaining('Cannot use n1 as the master: Consul reports the node as'),
   });
@@ -254,8 +256,8 @@ describe('accepting a record that names another master', () => {
   const of = async (data: Data) => {
     const { said, deps } = await setUpConflicts({ more, data });
     const before = new Map(said.entries);
-    const { records: all = [] } = await records(deps)({}, call);
-    const accepted = settleRecords(deps)({ apps: ['shop'], accept: true }, call);
+    const { records: all = [] } = await recordsHandler(deps)({}, call);
+    const accepted = settleRecordsHandler(deps)({ apps: ['shop'], accept: true }, call);
     return { before, said, accepted, shop: all.find(({ app }) => app === 'shop') };
   };
 
@@ -305,7 +307,7 @@ it('restores the last known record once before an operation', async () => {
 });
 
 it('recovery drops a journal from an older backup even before a node has published the conflict', async () => {
-  const said = plainKv();
+  const said = fakeKv();
   said.write('app/shop', record(5, 'n2'));
   const remembered = await said.list('app/');
   said.write('app/shop', record(3, 'n1'));
@@ -318,7 +320,7 @@ it('recovery drops a journal from an older backup even before a node has publish
   } as const;
   const steps = [{ id: 'stop@n1', node: 'n1', title: 'stop', afterCommit: false, action }];
   const plan = { app: 'shop', operation: 'deploy', steps, warnings: [] } satisfies Plan;
-  const entry = newEntry({ requestId: 'r', coordinator: 'n1', plan });
+  const entry = newJournalEntry({ requestId: 'r', coordinator: 'n1', plan });
   said.write('covey/journal/shop', JSON.stringify({ ...entry, begun: ['stop@n1'] }));
   const undone: string[] = [];
   const performer: Performer = {
@@ -328,12 +330,12 @@ it('recovery drops a journal from an older backup even before a node has publish
   const deps = {
     node: 'n1',
     logger,
-    kv: withKnown(said, () => remembered),
+    kv: withLastKnownRecords(said, () => remembered),
     bounds: { undo: 1_000 },
     members: async () => [{ name: 'n1', address: '', state: 'alive' }],
   } as unknown as Deps;
   const lock = { guard: { op: 'check-session', key: 'lock', session: 's' }, signal } as unknown as Lock;
   const options = { app: 'shop', isAll: true, isMasterLost: false, onChange: () => undefined };
-  await recover(deps, { ...options, lock, performer, logger });
+  await recoverOperation(deps, { ...options, lock, performer, logger });
   expect([undone, await said.list('covey/journal/')]).toEqual([[], []]);
 });

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import { formatReleases } from '../../../../src/app/releases.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { releases } from '../../../../src/handlers/releases/releases.ts';
+import { releasesHandler } from '../../../../src/handlers/releases/releases.ts';
 
 test('lists the releases of all apps without querying a node, even if one list is unreadable', async () => {
   const text = JSON.stringify({
@@ -18,7 +18,10 @@ test('lists the releases of all apps without querying a node, even if one list i
   const entries = Object.entries(stored).map(([app, value]) => ({ key: `covey/releases/${app}`, value }));
   const deps = { kv: { list: async () => entries } } as unknown as Deps;
   const { signal } = new AbortController();
-  const reply = await releases(deps)({ app: '' }, { signal, caller: { name: 'alice', role: 'operator' } });
+  const reply = await releasesHandler(deps)(
+    { app: '' },
+    { signal, caller: { name: 'alice', role: 'operator' } },
+  );
   expect(reply).toMatchObject({
     releases: [
       { app: 'blog', deployId: 'id', commit: 'c0ffee', endedAt: 0 },

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import { formatReleases } from '../../../../src/app/releases.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { locateImages, releases } from '../../../../src/handlers/releases/releases.ts';
+import { locateImages, releasesHandler } from '../../../../src/handlers/releases/releases.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
@@ -55,7 +55,7 @@ describe("the source of a release's images", () => {
     ['is empty without certificates', [{ n1: ['web'], n2: both, n3: both }, true], undefined],
   ])('%s', async (_, args, from) => {
     const { deps, asked } = cluster(...args);
-    const { releases: [row, unknown] = [] } = await releases(deps)({ app: 'shop' }, call);
+    const { releases: [row, unknown] = [] } = await releasesHandler(deps)({ app: 'shop' }, call);
     expect([row?.hasImages, row?.imagesFrom]).toEqual([from === 'n1', from === 'n1' ? '' : (from ?? '')]);
     expect([unknown?.hasImages, unknown?.imagesFrom]).toEqual([false, '']);
     if (from === 'n1') expect(asked).toEqual(['n1']);
@@ -67,7 +67,7 @@ describe("the source of a release's images", () => {
 
   it('is empty if the master is unreachable', async () => {
     const { deps } = cluster({ n2: both });
-    const { problem, releases: rows = [] } = await releases(deps)({ app: 'shop' }, call);
+    const { problem, releases: rows = [] } = await releasesHandler(deps)({ app: 'shop' }, call);
     expect([problem, rows[0]?.hasImages, rows[0]?.imagesFrom]).toEqual(['n1: n1 is away', false, '']);
   });
 });

@@ -2,12 +2,20 @@ import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import type { PastRelease } from '../../../../src/app/releases.ts';
 import { formatReleases } from '../../../../src/app/releases.ts';
-import { loadReleases, namedByReleases, releasesOrNew } from '../../../../src/cluster/releases.ts';
+import {
+  loadReleases,
+  loadReleasesOrEmpty,
+  loadRollbackSnapshots,
+} from '../../../../src/cluster/releases.ts';
 import { releasesAfter } from '../../../../src/engine/operations/change.ts';
-import type { Results } from '../../../../src/engine/results.ts';
-import { rollback } from '../../../../src/handlers/apps/rollback.ts';
+import type { StepResults } from '../../../../src/engine/results.ts';
+import { rollbackHandler } from '../../../../src/handlers/apps/rollback.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { assertHeld, choicesOf, findTarget } from '../../../../src/handlers/releases/releases.ts';
+import {
+  assertSnapshotsOnMaster,
+  findRollbackTarget,
+  releaseSnapshotChoices,
+} from '../../../../src/handlers/releases/releases.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
@@ -25,8 +33,8 @@ const past: PastRelease = {
 };
 
 it('rejects a rollback if the app was deployed after the plan was shown', () => {
-  expect(findTarget(existing, [past], { to: '', from: 'now' })).toBe(past);
-  expect(() => findTarget(existing, [past], { to: '', from: 'before' })).toThrow(
+  expect(findRollbackTarget(existing, [past], { to: '', from: 'now' })).toBe(past);
+  expect(() => findRollbackTarget(existing, [past], { to: '', from: 'before' })).toThrow(
     expect.objectContaining({
       code: 'conflict',
       message: 'shop was deployed after the plan was shown: it runs release now, not before.',
@@ -37,14 +45,14 @@ it('rejects a rollback if the app was deployed after the plan was shown', () => 
 it('rejects a rollback with both --code-only and --data-only', () => {
   const request = { app: 'shop', codeOnly: true, dataOnly: true };
   const call = { signal, caller: { name: 'alice', role: 'operator' } };
-  const args = [request, call] as unknown as Parameters<ReturnType<typeof rollback>>;
-  expect(() => rollback({} as Deps)(...args)).toThrow(
+  const args = [request, call] as unknown as Parameters<ReturnType<typeof rollbackHandler>>;
+  expect(() => rollbackHandler({} as Deps)(...args)).toThrow(
     '`--code-only` and `--data-only` cannot be used together.',
   );
 });
 
 it('rejects a rollback to a snapshot that the master lacks, and names the nodes that have it', async () => {
-  const choices = choicesOf(past, ['db']);
+  const choices = releaseSnapshotChoices(past, ['db']);
   const snapshots = choices.map(({ snapshot }) => snapshot.name);
   const deps = {
     bounds: { observe: 1_000 },
@@ -56,14 +64,16 @@ it('rejects a rollback to a snapshot that the master lacks, and names the nodes 
     }),
   } as unknown as Deps;
   const options = { existing, target: past, choices, signal };
-  await assertHeld(deps, { ...options, held: { snapshots }, live: ['n1'] });
+  await assertSnapshotsOnMaster(deps, { ...options, held: { snapshots }, live: ['n1'] });
   const lacks = 'n1, the master of shop, is missing snapshot db@2026-03-01T10:00:00.000000 of volume db';
-  await expect(assertHeld(deps, { ...options, held: {}, live: ['n1', 'n2', 'n3'] })).rejects.toMatchObject({
+  await expect(
+    assertSnapshotsOnMaster(deps, { ...options, held: {}, live: ['n1', 'n2', 'n3'] }),
+  ).rejects.toMatchObject({
     code: 'refused',
     message: `${lacks} (found on n2).`,
     hint: expect.stringContaining('--code-only'),
   });
-  await expect(assertHeld(deps, { ...options, held: {}, live: ['n1'] })).rejects.toMatchObject({
+  await expect(assertSnapshotsOnMaster(deps, { ...options, held: {}, live: ['n1'] })).rejects.toMatchObject({
     message: `${lacks} (not found on any live node).`,
   });
 });
@@ -74,18 +84,18 @@ describe('loading the list of releases', () => {
   it('an unreadable list blocks a rollback and a purge, but not a deploy', async () => {
     const warnings: string[] = [];
     expect(
-      await releasesOrNew(kv, 'shop', { signal, warn: (warning) => warnings.push(warning.message) }),
+      await loadReleasesOrEmpty(kv, 'shop', { signal, warn: (warning) => warnings.push(warning.message) }),
     ).toEqual([]);
     expect(warnings).toEqual([
       'Cannot parse the list of releases in the Consul key covey/releases/shop. A new list is started, without the earlier releases.',
     ]);
     await expect(loadReleases(kv, 'shop', signal)).rejects.toMatchObject({ code: 'invalid' });
-    expect(await namedByReleases(kv, 'shop', signal)).toBeNull();
+    expect(await loadRollbackSnapshots(kv, 'shop', signal)).toBeNull();
   });
 
   it('a deploy fails if Consul is unavailable', async () => {
     const unavailable = { get: () => Promise.reject(new CoveyError('unavailable', 'no leader')) };
-    await expect(releasesOrNew(unavailable, 'shop', { signal, warn: () => undefined })).rejects.toThrow(
+    await expect(loadReleasesOrEmpty(unavailable, 'shop', { signal, warn: () => undefined })).rejects.toThrow(
       'no leader',
     );
   });
@@ -108,7 +118,7 @@ it('the commit stores the images and snapshots that the steps returned', () => {
     ['build@n1', { images: { 'shop-web': 'i2' }, services: { web: 'i2' }, added: [] }],
     ['snapshot@n1', { snapshots: { db: 'db@2' } }],
   ]);
-  const stored = (stepResults: Results) => formatReleases(releasesAfter(release, records, stepResults));
+  const stored = (stepResults: StepResults) => formatReleases(releasesAfter(release, records, stepResults));
   const { releases } = JSON.parse(stored(results)) as { releases: PastRelease[] };
   expect(releases.map(({ record: { deploy_id: id } }) => id)).toEqual(['then', 'now', 'next']);
   expect(releases[1]).toMatchObject({

@@ -3,12 +3,16 @@ import { limitsSchema } from '../../../../src/access/people.ts';
 import { formatRecord, recordSchema } from '../../../../src/app/record.ts';
 import type { Release } from '../../../../src/app/release.ts';
 import { withChangedSecrets } from '../../../../src/handlers/secrets/changed.ts';
-import { removeSecret, secrets, setSecret } from '../../../../src/handlers/secrets/secrets.ts';
+import {
+  removeSecretHandler,
+  secretsHandler,
+  setSecretHandler,
+} from '../../../../src/handlers/secrets/secrets.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
-import { newKey } from '../../../../src/secrets/cipher.ts';
+import { generateSecretKey } from '../../../../src/secrets/cipher.ts';
 import { createVault } from '../../../../src/secrets/vault.ts';
-import { plainKv } from '../../../support/plain-kv.ts';
+import { fakeKv } from '../../../support/plain-kv.ts';
 
 const call: CallContext = {
   signal: new AbortController().signal,
@@ -20,8 +24,8 @@ const secretValue = { value: Buffer.from('correct horse'), place: '' };
 
 /** Simulates a cluster in which the running release uses the secrets `db-password` and `key`. */
 function cluster({ deployed = true } = {}) {
-  const kv = plainKv();
-  const key = newKey();
+  const kv = fakeKv();
+  const key = generateSecretKey();
   const keys = { of: async () => key, make: async () => key, spread: async () => [] };
   const vault = createVault({ node: 'node1', kv, keys });
   const log: string[] = [];
@@ -38,11 +42,11 @@ function cluster({ deployed = true } = {}) {
     log,
     vault,
     record,
-    set: setSecret(deps),
-    remove: removeSecret(deps),
-    list: async () => (await secrets(deps)(byName, call)).secrets,
+    set: setSecretHandler(deps),
+    remove: removeSecretHandler(deps),
+    list: async () => (await secretsHandler(deps)(byName, call)).secrets,
     listFor: async (context: CallContext) =>
-      (await secrets(deps)({ app: '', repo, branch }, context)).secrets,
+      (await secretsHandler(deps)({ app: '', repo, branch }, context)).secrets,
   };
 }
 

@@ -2,13 +2,13 @@ import { expect, it } from 'vitest';
 import { describeRelease } from '../../../../src/app/definition/describe.ts';
 import { secretWarnings } from '../../../../src/handlers/secrets/unreceived.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
-import type { Kept } from '../../../../src/secrets/kept.ts';
+import type { StoredSecret } from '../../../../src/secrets/kept.ts';
 import { aWarning } from '../../../support/warnings.ts';
 
 const { signal } = new AbortController();
 const holder = { app: 'shop', owner: undefined };
 const vaultWith = (...names: string[]) => ({
-  list: async () => new Map(names.map((name) => [name, {} as Kept])),
+  list: async () => new Map(names.map((name) => [name, {} as StoredSecret])),
 });
 
 // The values are those that compose has filled in from a default and from .env.

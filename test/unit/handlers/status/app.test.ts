@@ -8,10 +8,10 @@ import {
 import { readApps } from '../../../../src/cluster/view.ts';
 import type { NodeStatus } from '../../../../src/generated/covey/v1/NodeStatus.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { app } from '../../../../src/handlers/status/apps.ts';
+import { appHandler } from '../../../../src/handlers/status/apps.ts';
 import { createProblemTimes } from '../../../../src/handlers/status/problem-times.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
-import { memoryOf } from '../../../support/memory.ts';
+import { fakeMemory } from '../../../support/memory.ts';
 import { fakePeers } from '../../../support/peers.ts';
 import { identities } from '../../../support/status.ts';
 
@@ -78,7 +78,7 @@ async function callApp(scenario: Scenario, name = NAME) {
   };
   const deps = {
     kv: { get: async (key: string) => find(key) },
-    memory: { ...memoryOf({ nodes }), view: () => view },
+    memory: { ...fakeMemory({ nodes }), view: () => view },
     peer: fakePeers({
       Snapshots: snapshots,
       Outdated: async () => ({ images: await outdated() }),
@@ -87,7 +87,7 @@ async function callApp(scenario: Scenario, name = NAME) {
     bounds: { observe: 1_000 },
   } as unknown as Deps;
   const { signal } = new AbortController();
-  return await app(deps)({ app: name }, { signal, caller: { name: 'alice', role: 'operator' } });
+  return await appHandler(deps)({ app: name }, { signal, caller: { name: 'alice', role: 'operator' } });
 }
 
 describe('the App call', () => {

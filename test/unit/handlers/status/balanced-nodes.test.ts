@@ -5,11 +5,11 @@ import type { ContainerStatus } from '../../../../src/generated/covey/v1/Contain
 import type { NodeStatus } from '../../../../src/generated/covey/v1/NodeStatus.ts';
 import { assertStoppable } from '../../../../src/handlers/apps/on-master.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { app, apps } from '../../../../src/handlers/status/apps.ts';
+import { appHandler, appsHandler } from '../../../../src/handlers/status/apps.ts';
 import { createProblemTimes } from '../../../../src/handlers/status/problem-times.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
-import { memoryOf } from '../../../support/memory.ts';
+import { fakeMemory } from '../../../support/memory.ts';
 import { fakePeers } from '../../../support/peers.ts';
 import { identities, statusFrom } from '../../../support/status.ts';
 
@@ -44,7 +44,7 @@ const call = { signal: new AbortController().signal } as CallContext;
 
 /** Returns the status that a peer computes from these node reports. */
 const statusOf = (nodes: NodeStatus[], shop = record(['n1', 'n2', 'n3'])) =>
-  statusFrom(memoryOf({ nodes, records: { shop } }));
+  statusFrom(fakeMemory({ nodes, records: { shop } }));
 /** Returns "NODE: STATE" for each node of the app, followed by its faults. */
 const states = async (...args: Parameters<typeof statusOf>) =>
   ((await statusOf(...args)).balanced ?? []).map(({ node, state, faults = [] }) =>
@@ -133,7 +133,7 @@ describe('an app on several nodes', () => {
     expect(await states([node('n1'), node('n2')])).toEqual(['n1: up', 'n2: up', 'n3: left']);
     const members = [{ name: 'n3', address: '10.0.0.3', state: 'left', server: true } as const];
     const records = { shop: record(['n1', 'n2', 'n3']) };
-    const memory = memoryOf({ nodes: [node('n1'), node('n2')], members, records });
+    const memory = fakeMemory({ nodes: [node('n1'), node('n2')], members, records });
     expect((await statusFrom(memory)).problems).toEqual([]);
   });
 
@@ -149,24 +149,24 @@ describe('an app on several nodes', () => {
 
   it('has the same balanced rows in Status, Apps and App', async () => {
     const nodes = [node('n1'), node('n2', []), unreachable];
-    const memory = memoryOf({ nodes, records: { shop: record(['n1', 'n2', 'n3']) } });
+    const memory = fakeMemory({ nodes, records: { shop: record(['n1', 'n2', 'n3']) } });
     const { balanced } = await statusOf(nodes);
-    expect((await apps({ memory })({}, call)).apps?.[0]?.balanced).toEqual(balanced);
+    expect((await appsHandler({ memory })({}, call)).apps?.[0]?.balanced).toEqual(balanced);
     const kv = { get: async () => undefined };
     const peer = fakePeers({ Snapshots: async () => ({}), Outdated: async () => ({ images: [] }) });
     const problemTimes = createProblemTimes();
     const deps = { memory, problemTimes, kv, peer, bounds: { observe: 1_000 } } as unknown as Deps;
-    const one = await app(deps)({ app: 'shop' }, call);
+    const one = await appHandler(deps)({ app: 'shop' }, call);
     expect(one.app?.balanced).toEqual(balanced);
     expect(identities(one.details)).toEqual(['service-down shop n2 web', 'app-node-unreachable shop n3']);
   });
 
   it('is listed with unknown states by a peer that has no node reports yet', async () => {
-    const memory = memoryOf({ records: { shop: record(['n1', 'n2']) } });
+    const memory = fakeMemory({ records: { shop: record(['n1', 'n2']) } });
     const noReports = () => {
       throw new CoveyError('unavailable', 'n1 has not heard from Consul yet who the members are.');
     };
-    const reply = await apps({ memory: { ...memory, nodes: noReports } })({}, call);
+    const reply = await appsHandler({ memory: { ...memory, nodes: noReports } })({}, call);
     expect(reply.apps?.[0]?.balanced?.map(({ state }) => state)).toEqual(['unknown', 'unknown']);
   });
 });
@@ -197,10 +197,9 @@ describe('a quorum service', () => {
       [{ service: 'db', role: 'replica', lagBytes: 5 }],
     ]);
     expect(problems).toEqual([]);
-    const { apps: rows = [] } = await apps({ memory: memoryOf({ nodes, records: { shop: postgres } }) })(
-      {},
-      call,
-    );
+    const { apps: rows = [] } = await appsHandler({
+      memory: fakeMemory({ nodes, records: { shop: postgres } }),
+    })({}, call);
     expect(rows).toMatchObject([{ even: true, quorum: [{ service: 'db', members: 3, well: 3, needed: 2 }] }]);
   });
 
@@ -212,11 +211,11 @@ describe('a quorum service', () => {
       outside: { volumes },
       schedules: [{ volume: 'shop_data' }],
     };
-    const memory = memoryOf({
+    const memory = fakeMemory({
       nodes: [node('n1')],
       records: { shop: JSON.stringify({ ...rest, ...overrides }) },
     });
-    expect((await apps({ memory })({}, call)).apps).toMatchObject([{ unreplicated: ['shop_cache'] }]);
+    expect((await appsHandler({ memory })({}, call)).apps).toMatchObject([{ unreplicated: ['shop_cache'] }]);
   });
 
   it.each<[string, string, string[], boolean]>([
@@ -229,7 +228,7 @@ describe('a quorum service', () => {
     "allows stopping the master's member only if the quorum can spare it: %s",
     (_, kind, healths, isRefused) => {
       const nodes = healths.map((health, at) => node(`n${at + 1}`, member('replica', health)));
-      const memory = memoryOf({ nodes, records: { shop: postgres } });
+      const memory = fakeMemory({ nodes, records: { shop: postgres } });
       const shop = { name: 'shop', index: 1, record: parseRecord('shop', postgres) };
       const stop = () =>
         assertStoppable({ memory }, shop, { steps: [{ action: { kind } }] } as unknown as Plan);

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import type { AppRecord } from '../../../../src/app/record.ts';
-import { inventory } from '../../../../src/handlers/status/inventory.ts';
+import { volumeInventory } from '../../../../src/handlers/status/inventory.ts';
 import { formatSnapshotName, parseSnapshotName } from '../../../../src/volumes/snapshot-name.ts';
-import type { Snapshot } from '../../../../src/volumes/store.ts';
-import type { Trouble } from '../../../../src/volumes/tell.ts';
+import type { VolumeSnapshot } from '../../../../src/volumes/store.ts';
+import type { VolumeLeftover } from '../../../../src/volumes/tell.ts';
 import { app, HOUR } from '../volume-pictures.ts';
 
 describe('the volume inventory', () => {
   const at = (hour: number) => Date.UTC(2026, 0, 1, hour) * 1000;
-  const snapshot = (name: string, readonly = true): Snapshot => {
+  const snapshot = (name: string, readonly = true): VolumeSnapshot => {
     const parsed = parseSnapshotName(name);
     if (!parsed) throw new Error(name);
     const subvolume = {
@@ -27,15 +27,15 @@ describe('the volume inventory', () => {
     overrides: Partial<AppRecord>,
     options: {
       live?: string[];
-      snapshots?: Snapshot[];
+      snapshots?: VolumeSnapshot[];
       node?: string;
       common?: string[];
       doubt?: string[];
-      troubles?: Trouble[];
+      troubles?: VolumeLeftover[];
       origins?: string[];
     },
   ) =>
-    inventory({
+    volumeInventory({
       node: options.node ?? 'node1',
       view: { apps: [app(overrides)], maintenance: new Set(), members: [] },
       live: options.live ?? [],
@@ -77,7 +77,7 @@ describe('the volume inventory', () => {
   it('includes diverged snapshots of a volume that the app no longer declares', () => {
     const [mine, others] = ['shop_gone', 'shopping_gone'].map((name) =>
       snapshot(formatSnapshotName(name, at(1), 'diverged')),
-    ) as [Snapshot, Snapshot];
+    ) as [VolumeSnapshot, VolumeSnapshot];
     const found = inventoryOf({ volumes: [] }, { snapshots: [mine, others], node: 'node3' });
     expect(found).toEqual([{ ...base, volume: 'shop_gone', snapshots: 1, diverged: [mine.name] }]);
   });

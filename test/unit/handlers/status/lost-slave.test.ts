@@ -3,7 +3,7 @@ import { describeRelease } from '../../../../src/app/definition/describe.ts';
 import { identify } from '../../../../src/app/identity.ts';
 import { type AppRecord, formatRecord } from '../../../../src/app/record.ts';
 import { nextRecord } from '../../../../src/handlers/apps/deploy/next-record.ts';
-import { memoryOf } from '../../../support/memory.ts';
+import { fakeMemory } from '../../../support/memory.ts';
 import { statusFrom } from '../../../support/status.ts';
 
 const identity = identify('https://h/shop', 'main');
@@ -28,7 +28,7 @@ async function problemsAfter(...deploys: Deploy[]) {
   }
   const containers = [{ app: name, service: 'web', state: 'running' }];
   const nodes = ['n1', 'n2', 'n3'].map((node) => ({ name: node, reachable: true, containers }));
-  const memory = memoryOf({ nodes, records: { [name]: formatRecord(record as AppRecord) } });
+  const memory = fakeMemory({ nodes, records: { [name]: formatRecord(record as AppRecord) } });
   return (await statusFrom(memory)).problems;
 }
 

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
-import { cutStatus } from '../../../../src/access/cuts.ts';
-import { createSight } from '../../../../src/access/sight.ts';
-import { seenApp } from '../../../../src/cluster/tenant-sight.ts';
-import { examine } from '../../../../src/doctor/check.ts';
+import { filterStatusForTenant } from '../../../../src/access/cuts.ts';
+import { createTenantView } from '../../../../src/access/sight.ts';
+import { toTenantViewApp } from '../../../../src/cluster/tenant-sight.ts';
+import { runChecks } from '../../../../src/doctor/check.ts';
 import type { Finding } from '../../../../src/generated/covey/v1/Finding.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { commands } from '../../../../src/peer/schedule/commands.ts';
-import { memoryOf } from '../../../support/memory.ts';
-import { plainKv } from '../../../support/plain-kv.ts';
+import { cronJobs } from '../../../../src/peer/schedule/commands.ts';
+import { fakeMemory } from '../../../support/memory.ts';
+import { fakeKv } from '../../../support/plain-kv.ts';
 import { identities, statusFrom } from '../../../support/status.ts';
 
 const { signal } = new AbortController();
@@ -20,26 +20,26 @@ const records = { shop: record({ owner: 'anna', cron, update: times }), api: rec
 
 /** Returns the status of a node with these findings: in full, and as the tenant anna sees it. */
 async function statusWith(findings: Finding[]) {
-  const memory = memoryOf({ records, nodes: [{ name: 'n1', reachable: true, containers, findings }] });
+  const memory = fakeMemory({ records, nodes: [{ name: 'n1', reachable: true, containers, findings }] });
   const full = await statusFrom(memory);
-  const tenantView = createSight('anna', { apps: memory.view().apps.map(seenApp), nodes: [] });
-  return { full, anna: cutStatus(full, tenantView) };
+  const tenantView = createTenantView('anna', { apps: memory.view().apps.map(toTenantViewApp), nodes: [] });
+  return { full, anna: filterStatusForTenant(full, tenantView) };
 }
 
 it('each failed cron job and update is a problem, and a tenant sees only those of their apps', async () => {
-  const kv = plainKv();
+  const kv = fakeKv();
   const failed = (error: string) => ({ schedule: '', at: 1, error });
   kv.write('covey/cron/shop', JSON.stringify({ mail: failed('no route'), ':update': failed('update: 429') }));
   kv.write('covey/cron/api', JSON.stringify({ mail: failed('shop rejected the password hunter2') }));
-  const scheduler = commands({
+  const scheduler = cronJobs({
     node: 'n1',
     kv,
     engine: { containers: async () => [], exec: () => expect.unreachable() },
     logger: createLogger({ level: 'silent' }),
     update: () => expect.unreachable(),
   });
-  await scheduler.jobs(memoryOf({ records }).view());
-  const [finding] = await examine(scheduler.checks, signal);
+  await scheduler.jobs(fakeMemory({ records }).view());
+  const [finding] = await runChecks(scheduler.checks, signal);
   const { full, anna } = await statusWith([...(finding?.apps ?? [])]);
   expect(identities(full.details)).toEqual([
     'cron-job-failed shop n1 mail',
@@ -72,7 +72,7 @@ it('a finding about a swarm key has no app', async () => {
 
 it('a host whose apps run on different nodes is a problem of each app', async () => {
   const domains = ['shop.example'];
-  const memory = memoryOf({
+  const memory = fakeMemory({
     records: { shop: record({ domains }), api: record({ domains, master: 'n2' }) },
     nodes: ['n1', 'n2'].map((name) => ({ name, reachable: true, containers })),
   });

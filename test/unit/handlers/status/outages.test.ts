@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import { cutStatus } from '../../../../src/access/cuts.ts';
-import { createSight } from '../../../../src/access/sight.ts';
-import { seenApp } from '../../../../src/cluster/tenant-sight.ts';
+import { filterStatusForTenant } from '../../../../src/access/cuts.ts';
+import { createTenantView } from '../../../../src/access/sight.ts';
+import { toTenantViewApp } from '../../../../src/cluster/tenant-sight.ts';
 import type { Member } from '../../../../src/consul/members.ts';
-import { apps } from '../../../../src/handlers/status/apps.ts';
+import { appsHandler } from '../../../../src/handlers/status/apps.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
-import { memoryOf, type Remembered } from '../../../support/memory.ts';
+import { fakeMemory, type MemoryState } from '../../../support/memory.ts';
 import { identities, statusFrom } from '../../../support/status.ts';
 
 const call = { signal: new AbortController().signal } as CallContext;
-const statusOf = (cluster: Remembered) => statusFrom(memoryOf(cluster), 'n2');
-const problemsOf = async (cluster: Remembered) => (await statusOf(cluster)).problems;
-const statesOf = async (cluster: Remembered) =>
-  (await apps({ memory: memoryOf(cluster) })({}, call)).apps?.map(({ state }) => state);
+const statusOf = (cluster: MemoryState) => statusFrom(fakeMemory(cluster), 'n2');
+const problemsOf = async (cluster: MemoryState) => (await statusOf(cluster)).problems;
+const statesOf = async (cluster: MemoryState) =>
+  (await appsHandler({ memory: fakeMemory(cluster) })({}, call)).apps?.map(({ state }) => state);
 
 const REPO = 'https://git.example.com/shop';
 const record = (fields: object = {}) =>
@@ -92,8 +92,11 @@ describe('an app whose master is dead', () => {
       blog: record({ owner: 'bob', repo_url: 'https://h/b' }),
     };
     const scenario = cluster(['n1'], records);
-    const tenantView = createSight('anna', { apps: memoryOf(scenario).view().apps.map(seenApp), nodes: [] });
-    expect(cutStatus(await statusOf(scenario), tenantView)).toMatchObject({
+    const tenantView = createTenantView('anna', {
+      apps: fakeMemory(scenario).view().apps.map(toTenantViewApp),
+      nodes: [],
+    });
+    expect(filterStatusForTenant(await statusOf(scenario), tenantView)).toMatchObject({
       problems: [expect.stringMatching(/^shop is down/)],
       kinds: ['master'],
     });

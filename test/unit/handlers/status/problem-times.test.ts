@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { createProblemTimes } from '../../../../src/handlers/status/problem-times.ts';
 import { statusProblem } from '../../../../src/handlers/status/reasons.ts';
 import type { Problem } from '../../../../src/lib/problem.ts';
-import { memoryOf } from '../../../support/memory.ts';
+import { fakeMemory } from '../../../support/memory.ts';
 import { statusFrom } from '../../../support/status.ts';
 
 const MINUTE = 60_000;
@@ -103,7 +103,7 @@ test('Status has the start time of a problem whose cause changes, and its fields
   const { times, clock } = tracking();
   const statusAt = (minute: number, error: string) => {
     clock.minute = minute;
-    return statusFrom(memoryOf({ nodes: [{ name: 'n2', reachable: error === '', error }] }), 'n1', times);
+    return statusFrom(fakeMemory({ nodes: [{ name: 'n2', reachable: error === '', error }] }), 'n1', times);
   };
   const problem = { reason: 'peer-unreachable', node: 'n2', since: 100 * MINUTE, message: 'Timeout.' };
   await statusAt(100, 'Connection refused.');

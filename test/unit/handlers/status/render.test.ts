@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { render, renderHere } from '../../../../src/handlers/status/render.ts';
-import type { Texts } from '../../../../src/proxy/texts.ts';
+import { nodeRenderHandler, renderHandler } from '../../../../src/handlers/status/render.ts';
+import type { ProxyFiles } from '../../../../src/proxy/texts.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
 const call = { signal: new AbortController().signal, caller: { name: 'ops', role: 'operator' as const } };
 const request = { app: '', node: '', diff: false };
-const texts = (overrides: Partial<Texts> = {}): Texts => ({
+const texts = (overrides: Partial<ProxyFiles> = {}): ProxyFiles => ({
   'haproxy.cfg': 'global\n',
   'domains.map': 'a node-n1\n',
   Caddyfile: 'a {\n}\n',
@@ -29,7 +29,7 @@ function cluster(records: Record<string, string>) {
       Render: async (node: string) => ({ node }),
     }),
   };
-  return render(deps as unknown as Deps);
+  return renderHandler(deps as unknown as Deps);
 }
 const record = JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n2' });
 
@@ -47,7 +47,7 @@ it("forwards to the requested node, else to the app's master, else to this node"
 
 it('returns all files, or with --diff only those that differ', async () => {
   const inspectedApps: (string | undefined)[] = [];
-  const handler = renderHere({
+  const handler = nodeRenderHandler({
     node: 'n1',
     show: async (app) => {
       inspectedApps.push(app);
@@ -68,7 +68,10 @@ it('returns all files, or with --diff only those that differ', async () => {
 
 it('reports a difference only if a file differs or a part is in quarantine', async () => {
   const refused: { app: string; part: 'record'; error: string }[] = [];
-  const handler = renderHere({ node: 'n1', show: async () => ({ wanted: texts(), live: texts(), refused }) });
+  const handler = nodeRenderHandler({
+    node: 'n1',
+    show: async () => ({ wanted: texts(), live: texts(), refused }),
+  });
   expect(await handler({ ...request, diff: true }, call)).toEqual({
     node: 'n1',
     files: [],

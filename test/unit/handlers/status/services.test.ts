@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { readApp } from '../../../../src/cluster/view.ts';
 import type { ContainerStatus } from '../../../../src/generated/covey/v1/ContainerStatus.ts';
-import { servicesHere } from '../../../../src/handlers/status/services.ts';
-import { memoryOf } from '../../../support/memory.ts';
+import { localServiceStates } from '../../../../src/handlers/status/services.ts';
+import { fakeMemory } from '../../../support/memory.ts';
 import { identities, statusFrom } from '../../../support/status.ts';
 
 const fields = {
@@ -36,7 +36,7 @@ async function problems(containers: ContainerStatus[], overrides: object = {}) {
     containers: name === 'n1' ? containers : [],
   }));
   const records = { shop: JSON.stringify({ ...fields, ...overrides }) };
-  return identities((await statusFrom(memoryOf({ nodes, records }))).details);
+  return identities((await statusFrom(fakeMemory({ nodes, records }))).details);
 }
 
 describe("a service on an app's master", () => {
@@ -78,13 +78,13 @@ describe("a service on an app's master", () => {
 describe('the local service states', () => {
   const apps = (overrides: object = {}) => [readApp('shop', JSON.stringify({ ...fields, ...overrides }), 1)];
   const statesOn = (node: string, containers: ContainerStatus[], overrides: object = {}) =>
-    servicesHere(node, apps(overrides), containers).map(({ service, runs }) => `${service} ${runs}`);
+    localServiceStates(node, apps(overrides), containers).map(({ service, runs }) => `${service} ${runs}`);
 
   it('cover all services on the master, and only the balanced ones on an additional node', () => {
     expect(statesOn('n1', [web, db])).toEqual(['web true', 'db true']);
     expect(statesOn('n2', [])).toEqual([]);
     expect(statesOn('n3', [], { balanced })).toEqual(['web false']);
-    expect(servicesHere('n1', [readApp('shop', '{', 1)], [])).toEqual([]);
+    expect(localServiceStates('n1', [readApp('shop', '{', 1)], [])).toEqual([]);
   });
 
   it.each<[string, ContainerStatus[], boolean]>([

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 import type { Quarantine } from '../../../../src/generated/covey/v1/Quarantine.ts';
-import { nodes } from '../../../../src/handlers/nodes/list.ts';
+import { nodesHandler } from '../../../../src/handlers/nodes/list.ts';
 import type { CallContext } from '../../../../src/rpc/handler.ts';
-import { memoryOf, type Remembered } from '../../../support/memory.ts';
+import { fakeMemory, type MemoryState } from '../../../support/memory.ts';
 import { identities, statusFrom } from '../../../support/status.ts';
 
 const call = { signal: new AbortController().signal } as CallContext;
-const problems = async (remembered: Remembered) =>
-  identities((await statusFrom(memoryOf(remembered))).details);
+const problems = async (remembered: MemoryState) =>
+  identities((await statusFrom(fakeMemory(remembered))).details);
 
 const record = JSON.stringify({ repo_url: 'r', branch: 'b', master: 'n1' });
 const container = { app: 'shop', service: 'web', name: 'shop-web-1', state: 'running', health: '' };
@@ -47,7 +47,7 @@ it('derives problems, kinds and notices from the details, each on one line', asy
     { name: 'n2', reachable: false, error: 'The peer of n2 is unreachable: refused' },
   ];
   const { details, problems, kinds, notices } = await statusFrom(
-    memoryOf({ nodes, records: { shop: record } }),
+    fakeMemory({ nodes, records: { shop: record } }),
   );
   expect(details?.[1]).toEqual({
     kind: 'service',
@@ -99,7 +99,7 @@ it('reports every role that a record assigns to a node that Consul has forgotten
 it('reports a blocked volume and nested subvolumes', async () => {
   const volume = { app: 'shop', volume: 'shop_db' };
   const volumes = [{ ...volume, subvolumes: ['a\nb'], trouble: '/x is in the way' }, volume];
-  const reply = await statusFrom(memoryOf({ nodes: [{ ...healthy, volumes }] }));
+  const reply = await statusFrom(fakeMemory({ nodes: [{ ...healthy, volumes }] }));
   expect(identities(reply.details)).toEqual([
     'volume-blocked shop n1 shop_db',
     'nested-subvolumes shop n1 shop_db',
@@ -130,7 +130,7 @@ it('reports only that Consul is unreachable, and uses the cached state', async (
 
 it("the node list has each node's report, and includes nodes that have left", async () => {
   const load = { cpus: 2 };
-  const memory = memoryOf({
+  const memory = fakeMemory({
     nodes: [{ ...healthy, version: '1.2.3', commit: '0123abcd', load }],
     members: [
       { name: 'n1', address: '10.0.0.1', state: 'alive', server: true },
@@ -147,7 +147,7 @@ it("the node list has each node's report, and includes nodes that have left", as
       }),
     },
   });
-  expect((await nodes({ memory })({}, call)).nodes).toEqual([
+  expect((await nodesHandler({ memory })({}, call)).nodes).toEqual([
     {
       name: 'n1',
       address: '10.0.0.1',
@@ -185,7 +185,7 @@ it("reports a node's failed checks as problems and its warnings as notices", asy
     { ...healthy, containers: [], findings },
     { name: 'n2', reachable: false, findings },
   ];
-  const reply = await statusFrom(memoryOf({ nodes }));
+  const reply = await statusFrom(fakeMemory({ nodes }));
   expect(reply.problems).toEqual([
     'The check "host disk" failed on n1: it is full. Run `covey doctor n1` to see how to fix it.',
   ]);
@@ -202,12 +202,12 @@ it("returns the owner of each tenant's app", async () => {
     wiki: record,
     bad: 'no JSON',
   };
-  const reply = await statusFrom(memoryOf({ nodes: [healthy], records }));
+  const reply = await statusFrom(fakeMemory({ nodes: [healthy], records }));
   expect(reply.owners).toEqual({ shop: 'agency' });
 });
 
 it('reports the apps whose maintenance mode was restored after Consul lost it', async () => {
-  const memory = memoryOf({ nodes: [], records: { blog: record, shop: record, wiki: record } });
+  const memory = fakeMemory({ nodes: [], records: { blog: record, shop: record, wiki: record } });
   const view = { ...memory.view(), maintenance: new Set(['shop', 'wiki']), kept: ['blog', 'gone', 'shop'] };
   const { notices } = await statusFrom({ ...memory, view: () => view });
   expect(notices).toEqual([

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
-import { situationOf } from '../../../../src/handlers/status/takeover-readiness.ts';
-import type { SeenLease } from '../../../../src/lease/signs.ts';
-import { memoryOf, type Remembered } from '../../../support/memory.ts';
+import { failoverSituationOf } from '../../../../src/handlers/status/takeover-readiness.ts';
+import type { ObservedLease } from '../../../../src/lease/signs.ts';
+import { fakeMemory, type MemoryState } from '../../../support/memory.ts';
 import { statusFrom } from '../../../support/status.ts';
 
 const takeover = { after: '10s', max_age: '1h' };
@@ -24,14 +24,14 @@ const volume = (at: number, overrides: object = {}) => ({
   ...overrides,
 });
 const container = { app: 'a', service: 'web', name: 'a-web-1', state: 'running', health: '' };
-const observedLease: SeenLease = {
+const observedLease: ObservedLease = {
   silentFor: 1_000,
   hasChanged: true,
   seenAfter: 0,
   lease: { incarnation: 'x', counter: 1, apps: ['a'], guarded: true },
 };
 const node = (name: string, overrides: object = {}) => ({ name, reachable: true, ...overrides });
-const ready: Remembered = {
+const ready: MemoryState = {
   nodes: [
     node('node1', { containers: [container] }),
     node('node2', { volumes: [volume(now - 60_000)] }),
@@ -40,8 +40,8 @@ const ready: Remembered = {
   records: { a: record() },
   leases: { node1: observedLease },
 };
-const notices = async (overrides: Remembered = {}) =>
-  (await statusFrom(memoryOf({ ...ready, ...overrides }), 'node3')).notices;
+const notices = async (overrides: MemoryState = {}) =>
+  (await statusFrom(fakeMemory({ ...ready, ...overrides }), 'node3')).notices;
 
 it('the status reports a slave without the release only while the slave is reachable', async () => {
   const lacking = [{ app: 'a', error: "Docker's disk is full" }];
@@ -59,7 +59,7 @@ describe('the status', () => {
     expect(await notices({ records: { a: record({ takeover: null }) }, leases: {} })).toEqual([]);
   });
 
-  it.each<[string, Remembered, string]>([
+  it.each<[string, MemoryState, string]>([
     [
       'the age of the replica is unknown',
       {
@@ -119,9 +119,9 @@ describe('the status', () => {
 });
 
 describe('the age of a replica', () => {
-  const ageWith = (nodes: Remembered['nodes']) =>
-    situationOf(
-      memoryOf({ ...ready, nodes: nodes ?? [] }),
+  const ageWith = (nodes: MemoryState['nodes']) =>
+    failoverSituationOf(
+      fakeMemory({ ...ready, nodes: nodes ?? [] }),
       { name: 'a', record: parseRecord('a', record()) },
       now,
     )?.volumes[0]?.age;
@@ -156,9 +156,9 @@ describe('the age of a replica', () => {
 
 it('only other reachable nodes count as reaching the master', () => {
   const reach = [{ node: 'node1', reached: true }];
-  const memory = (nodes: Remembered['nodes']) => memoryOf({ ...ready, nodes: nodes ?? [] });
+  const memory = (nodes: MemoryState['nodes']) => fakeMemory({ ...ready, nodes: nodes ?? [] });
   const app = { name: 'a', record: parseRecord('a', record()) };
-  const reachedBy = (nodes: Remembered['nodes']) => situationOf(memory(nodes), app, now)?.reachedBy;
+  const reachedBy = (nodes: MemoryState['nodes']) => failoverSituationOf(memory(nodes), app, now)?.reachedBy;
   expect(reachedBy([node('node1', { reach }), node('node2', { reach }), node('node3')])).toEqual(['node2']);
   expect(reachedBy([node('node3', { reach, reachable: false })])).toEqual([]);
   expect(reachedBy([node('node3', { reach: [{ node: 'node1', reached: false }] })])).toEqual([]);

@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import type { Container } from '../../../../src/docker/containers.ts';
 import type { TrafficReply__Output as NodeReply } from '../../../../src/generated/covey/v1/TrafficReply.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { traffic, trafficHere } from '../../../../src/handlers/status/traffic.ts';
+import { nodeTrafficHandler, trafficHandler } from '../../../../src/handlers/status/traffic.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
-import { memoryOf } from '../../../support/memory.ts';
+import { fakeMemory } from '../../../support/memory.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
 const APP = 'shop_main.11111';
@@ -27,7 +27,7 @@ const past = (node: string, cpu: number[]) => ({ node, cpu, memoryMb: cpu, lagS:
 async function callTraffic(byNode: Record<string, Partial<NodeReply> | CoveyError>, app = APP) {
   const record = JSON.stringify({ repo_url: 'https://h/shop', branch: 'main', master: 'n1' });
   const deps = {
-    memory: memoryOf({
+    memory: fakeMemory({
       nodes: Object.keys(byNode).map((name) => ({ name })),
       members: [...Object.keys(byNode), 'dead'].map((name) => ({
         name,
@@ -47,7 +47,7 @@ async function callTraffic(byNode: Record<string, Partial<NodeReply> | CoveyErro
     }),
     bounds: { observe: 1_000 },
   } as unknown as Deps;
-  return traffic(deps)({ app }, context);
+  return trafficHandler(deps)({ app }, context);
 }
 
 test('merges the traffic of all live nodes, and aligns series that end at different intervals', async () => {
@@ -87,14 +87,15 @@ test('fails with not-found for an unknown app', async () => {
 test("a node sums the usage of each service's containers, and omits a service that it cannot measure", async () => {
   const container = (id: string, service: string, overrides = {}) =>
     ({ id, service, state: 'running', oneOff: false, ...overrides }) as Container;
-  const handler = trafficHere({
+  const handler = nodeTrafficHandler({
     node: 'n1',
     engine: {
       containers: async () => [
         ...[container('1', 'web'), container('2', 'web'), container('3', 'db'), container('4', 'odd')],
         ...[container('5', 'web', { state: 'exited' }), container('6', 'web', { oneOff: true })],
       ],
-      usage: async (id) => (id === '4' ? undefined : { cpu: 10 * Number(id), diskBytes: 0, memory: Number(id) }),
+      usage: async (id) =>
+        id === '4' ? undefined : { cpu: 10 * Number(id), diskBytes: 0, memory: Number(id) },
     },
     sites: () => ({ since: 3, sites: [site('a.example', [1])], past: [] }),
     held: async () => [certificate(3)],

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { FilesRequest__Output as FilesRequest } from '../../../../src/generated/covey/v1/FilesRequest.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { files, filesHere } from '../../../../src/handlers/volumes/files.ts';
+import { filesHandler, volumeFilesHandler } from '../../../../src/handlers/volumes/files.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { lookAt } from '../../../../src/volumes/look.ts';
+import { readVolumePath } from '../../../../src/volumes/look.ts';
 import { fakePeers } from '../../../support/peers.ts';
 import { viewOfRecords } from '../../../support/records.ts';
 
@@ -39,8 +39,8 @@ function cluster(state = 'alive') {
     volumes: [VOLUME],
     deploy_id: 'id-1',
   };
-  const nodeHandler = filesHere({
-    lookAt,
+  const nodeHandler = volumeFilesHandler({
+    lookAt: readVolumePath,
     view: () => viewOfRecords(new Map([[APP, record]])),
     deployRoot: root,
     store: {
@@ -67,7 +67,7 @@ function cluster(state = 'alive') {
   } as unknown as Deps;
   const ask = (overrides: Partial<FilesRequest>) =>
     Array.fromAsync(
-      files(deps)(
+      filesHandler(deps)(
         {
           app: APP,
           volume: 'db',

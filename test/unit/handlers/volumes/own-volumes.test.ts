@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
 import {
-  assertAlone,
+  assertVolumesNotShared,
   fullSnapshotName,
-  ownVolumes,
-  replaceableVolumes,
+  resolveAppVolumes,
+  resolveReplaceableVolumes,
 } from '../../../../src/handlers/volumes/own-volumes.ts';
 
 const app = (name: string, overrides: object) => ({
@@ -24,7 +24,7 @@ it.each<[string, object, boolean]>([
   'replacing a volume is refused only if it has another writer; another app %s: %#',
   (_, overrides, isRefused) => {
     const records = { readable: [shop, app('blog', overrides)], unreadable: [] };
-    const replace = (volume: string) => () => assertAlone(shop, [volume], records);
+    const replace = (volume: string) => () => assertVolumesNotShared(shop, [volume], records);
     if (isRefused) expect(replace('data')).toThrow(/data is also used by blog/);
     else expect(replace('data')).not.toThrow();
     expect(replace('shop_db')).not.toThrow();
@@ -56,7 +56,7 @@ it.each<[string, string[], string[]]>([
   ['selected by its short name', ['shop_files'], ['data']],
   ['selected by its full name', ['shop_files'], ['shop_files', 'shop_data']],
 ])('the volume of a quorum service cannot be replaced: %s', (_, volumes, requested) => {
-  expect(() => replaceableVolumes(existing(volumes), requested)).toThrow(
+  expect(() => resolveReplaceableVolumes(existing(volumes), requested)).toThrow(
     expect.objectContaining({
       code: 'refused',
       message:
@@ -66,13 +66,13 @@ it.each<[string, string[], string[]]>([
 });
 
 it('the other volumes of an app with a quorum service can be replaced', () => {
-  expect(replaceableVolumes(existing(['shop_files']), [])).toEqual(['shop_files']);
+  expect(resolveReplaceableVolumes(existing(['shop_files']), [])).toEqual(['shop_files']);
 });
 
 it('a per-node volume can be selected for snapshots, reading and copying, but cannot be replaced', () => {
   const agent = app('shop', { balanced: { ...balanced, quorum: undefined }, schedules });
-  for (const each of [agent, existing([])]) expect(ownVolumes(each, ['data'])).toEqual(['shop_data']);
-  expect(() => replaceableVolumes(agent, [])).toThrow(
+  for (const each of [agent, existing([])]) expect(resolveAppVolumes(each, ['data'])).toEqual(['shop_data']);
+  expect(() => resolveReplaceableVolumes(agent, [])).toThrow(
     'Cannot replace volume shop_data of shop: each node of the app has its own copy.',
   );
 });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { type AppRecord, parseRecord } from '../../../../src/app/record.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { retentionHere, retentionOfAll } from '../../../../src/handlers/volumes/retention.ts';
+import { queryRetention, retentionHandler } from '../../../../src/handlers/volumes/retention.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import type { Purger } from '../../../../src/volumes/purge.ts';
 import { fakePeers } from '../../../support/peers.ts';
@@ -38,7 +38,7 @@ it('a node reports what a purge would remove from the volumes that the records a
     get: async (key: string) =>
       key === 'covey/releases/wiki' ? { key, value: '{', modifyIndex: 1, createIndex: 1 } : undefined,
   };
-  const handler = retentionHere({ node: 'node1', view, purger: { plan }, kv });
+  const handler = retentionHandler({ node: 'node1', view, purger: { plan }, kv });
   const expected = { node: 'node1', snapshots: 3, remove: ['db@1'] };
   const wiki = { ...expected, app: 'wiki', volume: 'pages', pattern: '5m:1h', held: '' };
   expect((await handler({ app: '' }, call)).retention).toEqual([
@@ -64,7 +64,7 @@ it('queries the master and the slave, and reports an unreachable node in its row
       },
     }),
   } as unknown as Pick<Deps, 'peer' | 'bounds'>;
-  expect(await retentionOfAll(deps, [app('shop')], 'shop', signal)).toEqual([
+  expect(await queryRetention(deps, [app('shop')], 'shop', signal)).toEqual([
     { app: 'shop', volume: 'db', node: 'node1', pattern, snapshots: 1, remove: [], held: '' },
     {
       app: 'shop',
@@ -87,5 +87,5 @@ it('also queries every node that has a per-node volume', async () => {
   const deps = { bounds: { examine: 1_000 }, peer } as unknown as Pick<Deps, 'peer' | 'bounds'>;
   const balanced = { nodes: ['node1', 'node3'], services: ['db'], hosts: [], volumes: ['db'] };
   const shop = app('shop', { slave: null, volumes: [], balanced, schedules: [{ volume: 'db' }] });
-  expect((await retentionOfAll(deps, [shop], '', signal)).map(({ node }) => node)).toEqual(balanced.nodes);
+  expect((await queryRetention(deps, [shop], '', signal)).map(({ node }) => node)).toEqual(balanced.nodes);
 });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { NodeSnapshotsReply } from '../../../../src/generated/covey/v1/NodeSnapshotsReply.ts';
 import type { Deps } from '../../../../src/handlers/deps.ts';
 import type { NodeDeps } from '../../../../src/handlers/nodes/node.ts';
-import { snapshots, snapshotsHere } from '../../../../src/handlers/volumes/snapshots.ts';
+import { nodeSnapshotsHandler, snapshotsHandler } from '../../../../src/handlers/volumes/snapshots.ts';
 import { fakePeers } from '../../../support/peers.ts';
 
 const APP = 'shop_master.ddb14';
@@ -38,7 +38,7 @@ function cluster(replies: Record<string, NodeSnapshotsReply>, records: Record<st
     }),
     bounds: { observe: 1_000 },
   } as unknown as Deps;
-  return { queries, list: (app: string, node = '') => snapshots(deps)({ app, node }, call) };
+  return { queries, list: (app: string, node = '') => snapshotsHandler(deps)({ app, node }, call) };
 }
 
 const withRecord = { [`app/${APP}`]: JSON.stringify(record) };
@@ -110,7 +110,7 @@ it('a node lists the snapshots of the project and the requested volumes, unfinis
     pulledAs: async (id: string) => `postgres@${id}`,
   };
   const listLocal = (project: string, volumes: string[] = [], origins = false) =>
-    snapshotsHere({ store, engine })({ project, volumes, images: ['here', 'gone'], origins }, call);
+    nodeSnapshotsHandler({ store, engine })({ project, volumes, images: ['here', 'gone'], origins }, call);
   expect(await listLocal('shopmasterddb14')).toEqual({
     snapshots: [OLD],
     unfinished: [NEW],

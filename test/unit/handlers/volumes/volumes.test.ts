@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { Deps } from '../../../../src/handlers/deps.ts';
-import { volumes } from '../../../../src/handlers/volumes/volumes.ts';
-import { memoryOf } from '../../../support/memory.ts';
+import { volumesHandler } from '../../../../src/handlers/volumes/volumes.ts';
+import { fakeMemory } from '../../../support/memory.ts';
 import { node, onMaster, record } from '../volume-pictures.ts';
 
 describe('the Volumes call', () => {
-  const memory = memoryOf({
+  const memory = fakeMemory({
     nodes: [node('node1', onMaster), { name: 'node2', reachable: false }],
     records: {
       shop: JSON.stringify(record()),
@@ -19,7 +19,7 @@ describe('the Volumes call', () => {
       signal: new AbortController().signal,
       caller: { name: 'alice', role: 'operator' as const },
     };
-    return (await volumes(deps)({ app: name, retention: false }, call)).volumes?.map(
+    return (await volumesHandler(deps)({ app: name, retention: false }, call)).volumes?.map(
       ({ app: appName, volume }) => [appName, volume],
     );
   };

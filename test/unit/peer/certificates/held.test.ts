@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
 import { readApp } from '../../../../src/cluster/view.ts';
-import { heldCertificates } from '../../../../src/peer/certificates/held.ts';
-import { DAY, makeAuthority } from '../../../support/certificates.ts';
+import { createCertificateLister } from '../../../../src/peer/certificates/held.ts';
+import { createSiteCa, DAY_MS } from '../../../support/certificates.ts';
 
 it("lists the issuer and expiry of an app's site certificates, and skips corrupt ones", async () => {
-  const { certificate } = await makeAuthority();
+  const { certificate } = await createSiteCa();
   const record = { repo_url: 'r', branch: 'b', master: 'n1', domains: ['a.example', 'b.example:8443'] };
-  const list = heldCertificates({
+  const list = createCertificateLister({
     view: () => ({ apps: [readApp('shop', JSON.stringify(record), 1)], maintenance: new Set(), members: [] }),
     storage: {
       certificates: async ([first = '', ...others]) => [
@@ -17,7 +17,7 @@ it("lists the issuer and expiry of an app's site certificates, and skips corrupt
   });
   const [own, ...others] = await list('shop');
   expect(own).toMatchObject({ host: 'a.example', issuer: expect.stringMatching(/covey/i) });
-  expect(own?.until).toBeGreaterThan(Date.now() + 700 * DAY);
+  expect(own?.until).toBeGreaterThan(Date.now() + 700 * DAY_MS);
   expect(others).toEqual([]);
   expect(await list('blog')).toEqual([]);
 });

@@ -5,17 +5,17 @@ import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { createReissuer } from '../../../../src/peer/certificates/reissue.ts';
+import { createCertificateReissuer } from '../../../../src/peer/certificates/reissue.ts';
 import type { CaddyConfig } from '../../../../src/proxy/caddy/config.ts';
 import { openCaddyStorage } from '../../../../src/proxy/certificates/storage.ts';
-import { type Authority, makeAuthority } from '../../../support/certificates.ts';
+import { createSiteCa, type SiteCa } from '../../../support/certificates.ts';
 
 const { signal } = new AbortController();
-let ours: Authority;
-let other: Authority;
+let ours: SiteCa;
+let other: SiteCa;
 beforeAll(async () => {
-  ours = await makeAuthority();
-  other = await makeAuthority();
+  ours = await createSiteCa();
+  other = await createSiteCa();
 });
 
 const certificates = z.object({
@@ -53,7 +53,7 @@ async function start(live: CaddyConfig | undefined, { retry = 60_000, longest = 
       if (!isStored) await storage.store({ ...issued, host, metadata: JSON.stringify({ sans: [host] }) });
     }
   };
-  const reissue = createReissuer({
+  const reissue = createCertificateReissuer({
     storage,
     detour: async (work) => {
       if (live === undefined) return false;

@@ -5,15 +5,15 @@ import { expect, it, onTestFinished } from 'vitest';
 import type { KvEntry } from '../../../../src/consul/kv.ts';
 import type { Member } from '../../../../src/consul/members.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { lookAtCertificates } from '../../../../src/peer/certificates/renewal.ts';
-import { initCa, issue } from '../../../../src/rpc/ca.ts';
+import { syncNodeCertificates } from '../../../../src/peer/certificates/renewal.ts';
+import { initCa, issueCertificate } from '../../../../src/rpc/ca.ts';
 import { openLiveTls } from '../../../../src/rpc/tls.ts';
 
 it('deletes the published certificates of nodes that have left, but not of failed nodes', async () => {
   const dir = await mkdtemp(join(tmpdir(), 'covey-renewal-'));
   onTestFinished(() => rm(dir, { recursive: true }));
   await initCa({ dir });
-  const { cert, key } = await issue({ name: 'node1', role: 'peer', dir, out: join(dir, 'node1') });
+  const { cert, key } = await issueCertificate({ name: 'node1', role: 'peer', dir, out: join(dir, 'node1') });
   const paths = { ca: join(dir, 'node1/ca.pem'), cert, key, renewed: join(dir, 'renewed.pem') };
   const logger = createLogger({ level: 'silent' });
   const tls = await openLiveTls({ paths, node: 'node1', logger });
@@ -35,6 +35,9 @@ it('deletes the published certificates of nodes that have left, but not of faile
   const states = { node1: 'alive', node2: 'failed', node3: 'left' };
   const members = async () =>
     Object.entries(states).map(([name, state]) => ({ name, state, address: '', server: true }) as Member);
-  await lookAtCertificates({ node: 'node1', paths, tls, kv, members, logger }, new AbortController().signal);
+  await syncNodeCertificates(
+    { node: 'node1', paths, tls, kv, members, logger },
+    new AbortController().signal,
+  );
   expect([...entries.keys()].toSorted()).toEqual(['covey/certificates/node1', 'covey/certificates/node2']);
 });

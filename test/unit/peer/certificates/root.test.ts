@@ -9,16 +9,16 @@ import type { KvEntry } from '../../../../src/consul/kv.ts';
 import type { Member } from '../../../../src/consul/members.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { followRoot } from '../../../../src/peer/certificates/root.ts';
+import { runInternalRootSync } from '../../../../src/peer/certificates/root.ts';
 import type { SiteCertificate } from '../../../../src/proxy/certificates/names.ts';
 import { openCaddyStorage } from '../../../../src/proxy/certificates/storage.ts';
-import { type Authority, makeAuthority } from '../../../support/certificates.ts';
+import { createSiteCa, type SiteCa } from '../../../support/certificates.ts';
 
-let first: Authority;
-let second: Authority;
+let first: SiteCa;
+let second: SiteCa;
 beforeAll(async () => {
-  first = await makeAuthority();
-  second = await makeAuthority();
+  first = await createSiteCa();
+  second = await createSiteCa();
 });
 
 /** A fake cluster: the Consul key of the root CA, and the root that each node can send. */
@@ -26,12 +26,12 @@ function cluster() {
   const kv: { entry: KvEntry | undefined } = { entry: undefined };
   const lost = new Set<string>();
   const asked: string[] = [];
-  const roots = new Map<string, () => Promise<Authority['root'] | undefined>>();
+  const roots = new Map<string, () => Promise<SiteCa['root'] | undefined>>();
   const live = { caddyfile: '' };
 
   async function start(
     node: string,
-    { own, path, keeps = [] }: { own?: Authority; path?: string; keeps?: SiteCertificate[] } = {},
+    { own, path, keeps = [] }: { own?: SiteCa; path?: string; keeps?: SiteCertificate[] } = {},
   ) {
     const directory = await mkdtemp(join(tmpdir(), 'covey-root-'));
     const storage = openCaddyStorage(path ?? directory);
@@ -43,7 +43,7 @@ function cluster() {
     const stop = new AbortController();
     let reloads = 0;
     const reissued: string[] = [];
-    const running = followRoot(
+    const running = runInternalRootSync(
       {
         node,
         kv: {
@@ -92,7 +92,7 @@ function cluster() {
   return { kv, lost, asked, live, start };
 }
 const publishedRoot = ({ kv }: ReturnType<typeof cluster>) => parseInternalRoot(kv.entry?.value ?? '');
-const expectRoot = (node: { storage: ReturnType<typeof openCaddyStorage> }, authority: Authority) =>
+const expectRoot = (node: { storage: ReturnType<typeof openCaddyStorage> }, authority: SiteCa) =>
   expect.poll(() => node.storage.root(), { interval: 5 }).toEqual(authority.root);
 
 it("the first node publishes its root as the cluster's, without the private key", async () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { failureStatus } from '../../../../src/peer/follow/statuses.ts';
+import { failedDeployStatus } from '../../../../src/peer/follow/statuses.ts';
 
 it.each([
   ['web exited with 3.\n    password=secret\nThe step "start" failed on n1.', 'web exited with 3.'],
@@ -10,5 +10,5 @@ it.each([
   ['update.sh was ended by SIGKILL: password=secret', 'update.sh was ended by SIGKILL.'],
   ['There is no such branch: next.', 'There is no such branch: next.'],
 ])('the commit status of the error %j contains no program output', (why, text) => {
-  expect(failureStatus({ why, reason: undefined }, false)).toEqual({ state: 'failure', text });
+  expect(failedDeployStatus({ why, reason: undefined }, false)).toEqual({ state: 'failure', text });
 });

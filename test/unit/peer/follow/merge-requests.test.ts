@@ -3,13 +3,13 @@ import { type Follow, formatFollow, parseFollow } from '../../../../src/app/foll
 import { identify } from '../../../../src/app/identity.ts';
 import type { MergeRequest } from '../../../../src/app/merge-requests.ts';
 import { type AppRecord, formatRecord, recordSchema } from '../../../../src/app/record.ts';
-import { readApp, type View } from '../../../../src/cluster/view.ts';
+import { type ClusterView, readApp } from '../../../../src/cluster/view.ts';
 import { CoveyError, type ErrorCode, type ErrorReason } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
-import { type MergeRequestDeps, mergeRequests } from '../../../../src/peer/follow/merge-requests.ts';
-import type { Report } from '../../../../src/peer/follow/reports.ts';
-import { plainKv } from '../../../support/plain-kv.ts';
+import { type MergeRequestJobDeps, mergeRequestJobs } from '../../../../src/peer/follow/merge-requests.ts';
+import type { CommitStatusReport } from '../../../../src/peer/follow/reports.ts';
+import { fakeKv } from '../../../support/plain-kv.ts';
 import { startSchedule } from '../../../support/schedule.ts';
 
 const repo = 'ssh://git@git.example.com/shop.git';
@@ -36,14 +36,14 @@ function start(
   } = {},
 ) {
   const { fails = {}, branches = ['main', 'cart'], there } = options;
-  const kv = plainKv();
+  const kv = fakeKv();
   const calls: string[] = [];
   const statusLines: string[] = [];
-  const reports: Report[] = [];
+  const reports: CommitStatusReport[] = [];
   const storedFollow = () => parseFollow('shop', kv.entries.get('covey/follow/shop')?.value ?? '');
   const follows = createWatched<ReadonlyMap<string, Follow>>(new Map());
   /** Returns the view that Consul's watches would deliver. */
-  const view = (): View => {
+  const view = (): ClusterView => {
     const apps = [...kv.entries.values()].filter(({ key }) => key.startsWith('app/'));
     return {
       apps: apps.map(({ key, value, modifyIndex }) => readApp(key.slice(4), value, modifyIndex)),
@@ -62,7 +62,7 @@ function start(
     const code = fails[name];
     if (code) throw new CoveyError(code, options.message ?? `${name} fails`, { reason: options.reason });
   };
-  const cluster: MergeRequestDeps['cluster'] = {
+  const cluster: MergeRequestJobDeps['cluster'] = {
     async *Deploy({ branch, master, trial }, { caller }) {
       call('Deploy', ` ${branch} on ${master} by ${caller.name}`);
       yield {};
@@ -87,7 +87,7 @@ function start(
   kv.write('covey/follow/shop', JSON.stringify(all));
   if (there) record(there);
   follows.set(new Map([['shop', storedFollow()]]));
-  const kind = mergeRequests({
+  const kind = mergeRequestJobs({
     node: 'n1',
     kv,
     follows,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isStopped } from '../../../../src/peer/follow/stopped.ts';
+import { isStoppedByUser } from '../../../../src/peer/follow/stopped.ts';
 
 const always = { oneOff: false, restartable: true, alwaysRestarted: true };
 const never = { oneOff: false, restartable: false, alwaysRestarted: false };
@@ -28,5 +28,5 @@ it.each([
     true,
   ],
 ] as const)('%s', (_, record, containers, expected) => {
-  expect(isStopped(record, containers)).toBe(expected);
+  expect(isStoppedByUser(record, containers)).toBe(expected);
 });

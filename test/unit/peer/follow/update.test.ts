@@ -3,8 +3,8 @@ import { formatRecord, recordSchema } from '../../../../src/app/record.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { updateByClock } from '../../../../src/peer/follow/update.ts';
-import { plainKv } from '../../../support/plain-kv.ts';
+import { createScheduledUpdate } from '../../../../src/peer/follow/update.ts';
+import { fakeKv } from '../../../support/plain-kv.ts';
 
 const { signal } = new AbortController();
 const fields = {
@@ -31,7 +31,7 @@ async function update(
   } = {},
 ) {
   const { images = [newer], tried, containers = [web], ends, off, last, nobodys } = options;
-  const kv = plainKv();
+  const kv = fakeKv();
   kv.write('app/shop', formatRecord(nobodys ? { ...record, deployed_by: null } : record));
   if (off) kv.write('maintenance/shop', '');
   if (last) {
@@ -49,7 +49,7 @@ async function update(
     kv.write('covey/history/shop', JSON.stringify({ operations: [{ ...ended, operation: last }] }));
   }
   const deploys: unknown[] = [];
-  const run = updateByClock({
+  const run = createScheduledUpdate({
     kv,
     logger: createLogger({ level: 'silent' }),
     engine: { containers: async () => containers },

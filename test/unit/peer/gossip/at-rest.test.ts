@@ -1,18 +1,18 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
-import type { Members } from '../../../../src/consul/members.ts';
+import type { ConsulMembers } from '../../../../src/consul/members.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
 import { createNodeGossip } from '../../../../src/peer/gossip/gossip.ts';
-import type { Channels } from '../../../../src/rpc/channels.ts';
+import type { PeerChannels } from '../../../../src/rpc/channels.ts';
 
 it('a node without changes sends no gossip until the next exchange', async () => {
-  const watch: Members['watch'] = async function* (signal) {
+  const watch: ConsulMembers['watch'] = async function* (signal) {
     yield ['node1', 'node2'].map((name) => ({ name, state: 'alive', address: '10.0.0.1', server: true }));
     await new Promise((resolve) => signal.addEventListener('abort', resolve));
   };
   const call = async () => ({ want: [], deltas: [], timeMs: Date.now() });
-  const channels = { to: () => ({ call }), keep: () => undefined } as unknown as Channels;
+  const channels = { to: () => ({ call }), keep: () => undefined } as unknown as PeerChannels;
   let rounds = 0;
   const gossip = createNodeGossip({
     node: 'node1',

@@ -1,10 +1,10 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { parseRetention } from '../../../../src/lib/durations.ts';
-import { createClocks } from '../../../../src/peer/gossip/clocks.ts';
-import { clockDoubt, createPurger } from '../../../../src/volumes/purge.ts';
+import { createPeerClocks } from '../../../../src/peer/gossip/clocks.ts';
+import { createPurger, findClockProblem } from '../../../../src/volumes/purge.ts';
 import { formatSnapshotName, parseSnapshotName } from '../../../../src/volumes/snapshot-name.ts';
-import type { Snapshot } from '../../../../src/volumes/store.ts';
-import { volumeGuard } from '../../../../src/volumes/transfer/guard.ts';
+import type { VolumeSnapshot } from '../../../../src/volumes/store.ts';
+import { createVolumeGuard } from '../../../../src/volumes/transfer/guard.ts';
 
 const HOUR = 3_600_000;
 const NOW = Date.UTC(2026, 2, 1, 10);
@@ -14,7 +14,7 @@ const NOW = Date.UTC(2026, 2, 1, 10);
  */
 function setUp(mine: number, others: Record<string, number>) {
   const clock = { passed: 0, mine };
-  const clocks = createClocks({
+  const clocks = createPeerClocks({
     node: 'node1',
     now: () => NOW + clock.passed + clock.mine,
     time: { now: () => 5_000 + clock.passed },
@@ -103,17 +103,17 @@ it('a purge removes nothing while the clock is a year ahead, and old snapshots o
   const ages = [...Array(24).keys()].map((hour) => hour * HOUR);
   const all = [...ages, 200 * 24 * HOUR, 201 * 24 * HOUR].map((age) => {
     const name = formatSnapshotName('db', (NOW - age) * 1000);
-    return { ...parseSnapshotName(name), subvolume: { readonly: true } } as Snapshot;
+    return { ...parseSnapshotName(name), subvolume: { readonly: true } } as VolumeSnapshot;
   });
-  const clocks = createClocks({ node: 'node1' });
+  const clocks = createPeerClocks({ node: 'node1' });
   for (const node of ['node2', 'node3']) clocks.recordReply(node, NOW, 1);
   const purger = createPurger({
     store: { snapshots: async () => all, removeSnapshot: async () => true },
     pins: { isPinned: () => false, common: () => [] },
     replicas: { snapshots: () => [] },
-    guard: volumeGuard(),
+    guard: createVolumeGuard(),
     doubt: (_, snapshots) =>
-      clockDoubt({
+      findClockProblem({
         standing: { ...clocks.compare(), hasOthers: true },
         snapshots,
         dueAt: NOW,

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { createContacts, reachFacts } from '../../../../src/peer/gossip/contacts.ts';
+import { createNodeContacts, reachFacts } from '../../../../src/peer/gossip/contacts.ts';
 
 function makeContacts() {
   const clock = { now: 1_000 };
-  return { clock, contacts: createContacts(() => clock.now) };
+  return { clock, contacts: createNodeContacts(() => clock.now) };
 }
 
 it('a node is unreachable after two failed exchanges in a row, dated from the first', () => {

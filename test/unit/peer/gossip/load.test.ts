@@ -1,6 +1,6 @@
 import { tmpdir } from 'node:os';
 import { expect, it } from 'vitest';
-import { createLoadMeter, crossed } from '../../../../src/peer/gossip/load.ts';
+import { createLoadMeter, totalNetworkBytes } from '../../../../src/peer/gossip/load.ts';
 
 /** The kernel's format: eight columns for received traffic, then eight for sent traffic. */
 const DEVICES = `Inter-|   Receive                                                |  Transmit
@@ -14,7 +14,7 @@ eth0.12: 9 5 0 0 0 0 0 0 9 7 0 0 0 0 0 0
 `;
 
 it('counts only the traffic of physical interfaces', () => {
-  expect(crossed(DEVICES)).toBe(4_870);
+  expect(totalNetworkBytes(DEVICES)).toBe(4_870);
 });
 
 it('measures the load of this machine', async () => {

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { readApp, type View } from '../../../../src/cluster/view.ts';
+import { type ClusterView, readApp } from '../../../../src/cluster/view.ts';
 import type { Member } from '../../../../src/consul/members.ts';
 import type { NodeState } from '../../../../src/gossip/node-state.ts';
-import { createSigns } from '../../../../src/lease/signs.ts';
+import { createLeaseObserver } from '../../../../src/lease/signs.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
-import type { Fact, Kind } from '../../../../src/observed/facts.ts';
-import type { Contact } from '../../../../src/peer/gossip/contacts.ts';
-import { createMemory } from '../../../../src/peer/gossip/memory.ts';
+import type { Fact, FactKind } from '../../../../src/observed/facts.ts';
+import type { NodeContact } from '../../../../src/peer/gossip/contacts.ts';
+import { createClusterMemory } from '../../../../src/peer/gossip/memory.ts';
 
-type Facts = { [K in Kind]?: Fact<K> };
+type Facts = { [K in FactKind]?: Fact<K> };
 
 const state = (node: string, facts: Facts): [string, NodeState] => [
   node,
@@ -29,19 +29,19 @@ const member = (name: string, memberState: Member['state'] = 'alive'): Member =>
   server: true,
 });
 const serving = { serving: { generation: 7 } };
-const reached: Contact = { reached: true, since: 1, failures: 0 };
-const lost: Contact = { reached: false, since: 1, failures: 2, error: new Error('refused') };
+const reached: NodeContact = { reached: true, since: 1, failures: 0 };
+const lost: NodeContact = { reached: false, since: 1, failures: 2, error: new Error('refused') };
 
 const make = (options: {
   states?: [string, NodeState][];
   members?: Member[] | undefined;
-  contacts?: Record<string, Contact>;
+  contacts?: Record<string, NodeContact>;
   answers?: boolean;
-  view?: View;
+  view?: ClusterView;
   /** The offset of each node's clock, in milliseconds. */
   ahead?: Record<string, number>;
 }) =>
-  createMemory({
+  createClusterMemory({
     node: 'n1',
     gossip: {
       states: () => new Map(options.states),
@@ -54,7 +54,7 @@ const make = (options: {
     view: () => options.view,
     backups: () => undefined,
     changed: createWatched<void>(undefined),
-    signs: createSigns(() => 0),
+    signs: createLeaseObserver(() => 0),
     follows: () => new Map(),
   });
 

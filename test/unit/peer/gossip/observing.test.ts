@@ -2,15 +2,21 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import type { Quarantined } from '../../../../src/cluster/served.ts';
-import { readApp, recordedIn, type View } from '../../../../src/cluster/view.ts';
+import type { QuarantinedPart } from '../../../../src/cluster/served.ts';
+import { type ClusterView, readApp, recordedAppsIn } from '../../../../src/cluster/view.ts';
 import type { Container } from '../../../../src/docker/containers.ts';
-import { type AppFinding, combineAppFindings, error, ok, warning } from '../../../../src/doctor/check.ts';
+import {
+  type AppFinding,
+  combineAppFindings,
+  errorFinding,
+  okFinding,
+  warningFinding,
+} from '../../../../src/doctor/check.ts';
 import { volumeProblems } from '../../../../src/handlers/volumes/problems.ts';
 import { volumeRows } from '../../../../src/handlers/volumes/volumes.ts';
 import type { Logger } from '../../../../src/lib/logger.ts';
-import { createTeller, toldBy } from '../../../../src/observed/told.ts';
-import { createObserving } from '../../../../src/peer/gossip/observing.ts';
+import { createFactPublisher, publishedFactsOf } from '../../../../src/observed/told.ts';
+import { createNodeObserver } from '../../../../src/peer/gossip/observing.ts';
 
 let root: string;
 const stop = { controller: new AbortController() };
@@ -36,7 +42,7 @@ const record = JSON.stringify({
   slave: 'n2',
   volumes: ['shop_db'],
 });
-const view: View = { apps: [readApp('shop', record, 7)], maintenance: new Set(), members: [] };
+const view: ClusterView = { apps: [readApp('shop', record, 7)], maintenance: new Set(), members: [] };
 const container = (project: string, more: Partial<Container> = {}) =>
   ({
     project,
@@ -52,15 +58,15 @@ const container = (project: string, more: Partial<Container> = {}) =>
 
 const tenant = { tenant: 'agency', diskBytes: 5, imageBytes: 7 };
 
-function start(quarantines: Quarantined[] = [], appFindings: AppFinding[] = []) {
+function start(quarantines: QuarantinedPart[] = [], appFindings: AppFinding[] = []) {
   const entries = new Map<string, string | undefined>();
   const live: string[] = [];
   const provisional: string[] = [];
   const replicated = { at: 5 };
   let scans = 0;
   const currentContainers = new Map<string, Container>();
-  const { publish } = createTeller((key, value) => entries.set(key, value));
-  const observing = createObserving({
+  const { publish } = createFactPublisher((key, value) => entries.set(key, value));
+  const observing = createNodeObserver({
     node: 'n1',
     container: async (name) => currentContainers.get(name),
     publish,
@@ -83,15 +89,15 @@ function start(quarantines: Quarantined[] = [], appFindings: AppFinding[] = []) 
     onVolumes: () => undefined,
     tenants: () => [tenant],
     checks: [
-      { name: 'well', hint: '', run: async () => ok('all is') },
-      { name: 'disk', hint: '', run: async () => warning('it is nearly full', 'make room') },
+      { name: 'well', hint: '', run: async () => okFinding('all is') },
+      { name: 'disk', hint: '', run: async () => warningFinding('it is nearly full', 'make room') },
       { name: 'jobs', hint: '', run: async () => combineAppFindings(appFindings, 'none failed') },
     ],
     logger: { warn: (message: unknown) => warnings.push(message) } as unknown as Logger,
   });
   running = observing.run(stop.controller.signal);
   const published = () =>
-    toldBy({
+    publishedFactsOf({
       stamp: { node: 'n1', incarnation: 1, version: 1, floor: 0, goneAt: 0 },
       entries: [...entries].map(([key, value]) => ({ key, value, version: 1 })),
     });
@@ -245,7 +251,7 @@ it('publishes failed checks and the disk usage of tenants', async () => {
 
 it('gossips a separate finding for each app and subject, and none that combines them', async () => {
   const failed = (app: string, subject: string): AppFinding => ({
-    ...error(`${subject} of ${app} failed`, 'retry'),
+    ...errorFinding(`${subject} of ${app} failed`, 'retry'),
     app,
     subject,
     reason: 'cron-job-failed',
@@ -270,7 +276,7 @@ it('reports a replicated volume that Docker mounts from outside the store', asyn
   expect(volumeProblems(nodes)).toMatchObject([
     { reason: 'volume-not-on-btrfs', app: 'shop', node: 'n1', volume: 'shop_db', fix: expect.any(String) },
   ]);
-  expect(volumeRows(recordedIn(view), nodes, 0)).toMatchObject([
+  expect(volumeRows(recordedAppsIn(view), nodes, 0)).toMatchObject([
     { intervalMs: 0, error: expect.stringContaining('not on BTRFS. Deploy the app again') },
   ]);
   mounting(path.join(root, 'volumes', 'shop_db'));

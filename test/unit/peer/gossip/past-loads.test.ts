@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { unknown } from '../../../../src/gossip/node-state.ts';
-import { createPastLoads } from '../../../../src/peer/gossip/past-loads.ts';
+import { emptyStamp } from '../../../../src/gossip/node-state.ts';
+import { createLoadHistory } from '../../../../src/peer/gossip/past-loads.ts';
 
 const MINUTE = 60_000;
 const GIB = 1024 ** 3;
@@ -9,7 +9,7 @@ const GIB = 1024 ** 3;
 function setUp() {
   const now = { time: 0, load: 1, reached: true };
   const state = (name: string) => ({
-    stamp: unknown(name),
+    stamp: emptyStamp(name),
     entries: [
       {
         key: 'load',
@@ -30,7 +30,7 @@ function setUp() {
     states: () => new Map(['node1', 'node2'].map((name) => [name, state(name)])),
     contacts: () => new Map([['node2', { reached: now.reached, since: 0 }]]),
   };
-  const loads = createPastLoads({ node: 'node1', ...gossip } as never, () => now.time);
+  const loads = createLoadHistory({ node: 'node1', ...gossip } as never, () => now.time);
   const of = (name: string) => {
     const found = loads.reply().nodes?.find((each) => each.name === name);
     return found?.cpu?.map(Number);

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { readApp } from '../../../../src/cluster/view.ts';
 import type { Container } from '../../../../src/docker/containers.ts';
 import type { Fact } from '../../../../src/observed/facts.ts';
-import { createAppsPast } from '../../../../src/peer/gossip/past-use.ts';
+import { createAppUsageHistory } from '../../../../src/peer/gossip/past-use.ts';
 
 const MINUTE = 60_000;
 const { signal } = new AbortController();
@@ -12,7 +12,7 @@ const container = (id: string, more = {}) =>
 it("stores an app's peak usage and replica age for each ten minutes", async () => {
   let now = 0;
   const used: Record<string, number> = { web: 0, db: 1_000, task: 9e9, odd: 9e9 };
-  const history = createAppsPast(
+  const history = createAppUsageHistory(
     {
       node: 'n1',
       engine: {

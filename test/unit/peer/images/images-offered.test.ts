@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { duplexPair, Readable } from 'node:stream';
 import { afterEach, describe, expect, it } from 'vitest';
-import { PLAIN_LAYER } from '../../../../src/docker/images/stored-images.ts';
-import { createImageTaker, type TakerDeps } from '../../../../src/peer/images/take.ts';
-import { createLink, type Link } from '../../../../src/volumes/transfer/link.ts';
+import { UNCOMPRESSED_LAYER_TYPE } from '../../../../src/docker/images/stored-images.ts';
+import { createImageFetcher, type ImageFetcherDeps } from '../../../../src/peer/images/take.ts';
+import { createTransferLink, type TransferLink } from '../../../../src/volumes/transfer/link.ts';
 
 const digest = `sha256:${'a'.repeat(64)}`;
 const config = JSON.stringify({ os: 'linux', rootfs: { type: 'layers', diff_ids: [digest] } });
@@ -11,7 +11,7 @@ const id = createHash('sha256').update(config).digest('hex');
 const name = `covey-kept/shop:${id}`;
 const offer = {
   kind: 'offer' as const,
-  images: [{ name, config, layers: [{ diffId: digest, digest, type: PLAIN_LAYER }] }],
+  images: [{ name, config, layers: [{ diffId: digest, digest, type: UNCOMPRESSED_LAYER_TYPE }] }],
 };
 const times = { idle: 2_000, linger: 100 };
 
@@ -25,12 +25,12 @@ afterEach(async () => {
  * archive.
  */
 async function fetchImage(
-  sender: (link: Link) => Promise<unknown>,
-  docker: Partial<TakerDeps['engine']> = {},
+  sender: (link: TransferLink) => Promise<unknown>,
+  docker: Partial<ImageFetcherDeps['engine']> = {},
   free = 1e9,
 ) {
   const [receiverSocket, senderSocket] = duplexPair();
-  const fetcher = createImageTaker({
+  const fetcher = createImageFetcher({
     engine: {
       image: async () => undefined,
       images: async () => [],
@@ -46,7 +46,7 @@ async function fetchImage(
     open: async () => receiverSocket,
     times,
   });
-  const link = createLink(senderSocket, { other: 'taker', times });
+  const link = createTransferLink(senderSocket, { other: 'taker', times });
   closing.push(fetcher.close, () => link.close());
   const sending = sender(link).catch(() => undefined); // The tests assert on the receiver's error.
   const { signal } = new AbortController();
@@ -60,7 +60,7 @@ async function fetchImage(
 /** Returns a sender that announces `sizes` and then sends one layer of `bytes` bytes. */
 const senderOf =
   (sizes: number[], bytes: number) =>
-  async (link: Link): Promise<void> => {
+  async (link: TransferLink): Promise<void> => {
     await link.receive('images');
     link.send(offer);
     await link.receive('lack');
@@ -101,7 +101,7 @@ describe('fetching an image fails', () => {
       'an image whose configuration is not valid JSON',
     ],
   ])('if the offer has %s', async (_, image, message) => {
-    const sender = async (link: Link) => {
+    const sender = async (link: TransferLink) => {
       await link.receive('images');
       link.send({ kind: 'offer', images: [image as (typeof offer.images)[number]] });
       await link.receive('lack');

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { createNewest } from '../../../../src/peer/images/newest.ts';
+import { createDigestCache } from '../../../../src/peer/images/newest.ts';
 
 const HOUR = 60 * 60_000;
 const { signal } = new AbortController();
@@ -12,7 +12,7 @@ afterEach(() => void vi.useRealTimers());
  */
 function setUp(fails: (image: string) => boolean = () => false) {
   const asked: string[] = [];
-  const newest = createNewest(async (image, tenant) => {
+  const newest = createDigestCache(async (image, tenant) => {
     asked.push(tenant ? `${tenant}: ${image}` : image);
     if (fails(image)) throw new Error('no route');
     return `sha256:${asked.length}`;
@@ -48,7 +48,7 @@ it("returns a registry's error and retries after 15 minutes", async () => {
 
 it('serializes the queries to one registry, but not those to different registries', async () => {
   const pending: { image: string; answer: () => void }[] = [];
-  const newest = createNewest(
+  const newest = createDigestCache(
     (image) => new Promise((resolve) => void pending.push({ image, answer: () => resolve('sha256:1') })),
     signal,
   );

@@ -2,11 +2,11 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { writeSealed } from '../../../../src/docker/compose/release-files.ts';
-import { sealed } from '../../../../src/docker/compose/sealed.ts';
-import { keptName } from '../../../../src/docker/images/image-name.ts';
-import type { Newest } from '../../../../src/peer/images/newest.ts';
-import { outdatedOn } from '../../../../src/peer/images/outdated.ts';
+import { writePinnedModel } from '../../../../src/docker/compose/release-files.ts';
+import { pinModel } from '../../../../src/docker/compose/sealed.ts';
+import { retainedImageName } from '../../../../src/docker/images/image-name.ts';
+import type { GetNewestDigest } from '../../../../src/peer/images/newest.ts';
+import { createOutdatedCheck } from '../../../../src/peer/images/outdated.ts';
 import type { IsSameImage } from '../../../../src/peer/images/same-image.ts';
 import { viewOfRecords } from '../../../support/records.ts';
 
@@ -21,7 +21,7 @@ async function checkOutdated(options: {
   services: Record<string, object>;
   origins?: object;
   digests?: string[];
-  newest: Newest;
+  newest: GetNewestDigest;
   isSameImage?: IsSameImage;
   master?: string;
   withinMs?: number;
@@ -31,15 +31,15 @@ async function checkOutdated(options: {
   onTestFinished(() => rm(root, { recursive: true }));
   const releaseDir = join(root, 'shop-d1');
   await mkdir(releaseDir);
-  const images = Object.keys(services).map((name, at) => [name, keptName('shop', digest(`${at}`))]);
+  const images = Object.keys(services).map((name, at) => [name, retainedImageName('shop', digest(`${at}`))]);
   const model = { name: 'shop', services };
-  await writeSealed(
+  await writePinnedModel(
     releaseDir,
     'shop',
-    sealed(model, { images: Object.fromEntries(images), logLimits: undefined }),
+    pinModel(model, { images: Object.fromEntries(images), logLimits: undefined }),
   );
   const releases = [{ record: { ...record, master }, images: { node: 'n1', ids: {}, origins }, ended: null }];
-  const outdated = outdatedOn({
+  const outdated = createOutdatedCheck({
     node: 'n1',
     deployRoot: root,
     newest,
@@ -54,7 +54,7 @@ async function checkOutdated(options: {
 }
 
 const registryWith =
-  (digests: Record<string, string>): Newest =>
+  (digests: Record<string, string>): GetNewestDigest =>
   async (image) => ({ digest: digests[image] ?? '', error: digests[image] ? '' : 'no route', at: 5 });
 
 it("reports the running and the newest digest of each service, or the registry's error", async () => {

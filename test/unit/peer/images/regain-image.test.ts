@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import type { Members } from '../../../../src/consul/members.ts';
+import type { ConsulMembers } from '../../../../src/consul/members.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { imageRegainer } from '../../../../src/peer/images/images.ts';
+import { createMissingImageFetcher } from '../../../../src/peer/images/images.ts';
 
 const { signal } = new AbortController();
 
@@ -18,7 +18,7 @@ function setUp(results: Record<string, CoveyError | undefined>) {
         name,
         state: name === 'n2' ? 'failed' : 'alive',
       })),
-  } as unknown as Pick<Members, 'list'>;
+  } as unknown as Pick<ConsulMembers, 'list'>;
   const take = async (node: string, names: readonly string[]) => {
     asked.push(`${node} ${names}`);
     const error = results[node];
@@ -28,8 +28,8 @@ function setUp(results: Record<string, CoveyError | undefined>) {
   const deps = { node: 'n1', members, logger: createLogger({ level: 'silent' }) };
   return {
     asked,
-    regain: imageRegainer({ ...deps, take }),
-    insecure: imageRegainer({ ...deps, take: undefined }),
+    regain: createMissingImageFetcher({ ...deps, take }),
+    insecure: createMissingImageFetcher({ ...deps, take: undefined }),
   };
 }
 

@@ -1,10 +1,10 @@
 import type { IncomingMessage } from 'node:http';
 import { expect, it } from 'vitest';
-import { addressOf, createAttempts } from '../../../../src/peer/login/attempts.ts';
+import { clientAddressOf, createLoginAttemptLimiter } from '../../../../src/peer/login/attempts.ts';
 
 it('allows ten invalid tokens a minute from each address', () => {
   let now = 0;
-  const { assertAllowed, recordFailure } = createAttempts(() => now);
+  const { assertAllowed, recordFailure } = createLoginAttemptLimiter(() => now);
   for (let token = 0; token < 10; token += 1) {
     assertAllowed('a');
     recordFailure('a', `${token}`);
@@ -28,6 +28,8 @@ it.each([
   'a request from %s with X-Forwarded-For %s has the client address %s',
   (remoteAddress, forwardedFor, address) => {
     const request = { socket: { remoteAddress }, headers: { 'x-forwarded-for': forwardedFor } };
-    expect(addressOf(request as unknown as IncomingMessage, (each) => each === '10.0.0.1')).toBe(address);
+    expect(clientAddressOf(request as unknown as IncomingMessage, (each) => each === '10.0.0.1')).toBe(
+      address,
+    );
   },
 );

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
-import { pageOf, pageText, titleIn } from '../../../../src/peer/proofs/looks.ts';
+import { formatProbedPage, parseHtmlTitle, waitForPage } from '../../../../src/peer/proofs/looks.ts';
 
 const { signal } = new AbortController();
 let server: Server | undefined;
@@ -25,21 +25,21 @@ async function startServer(...statuses: number[]) {
 
 it('retries a page until its status is below 500', async () => {
   const { asked, target } = await startServer(503, 404);
-  const page = await pageOf(target, { what: 'web:80', timeoutMs: 20_000, signal });
-  expect(pageText(page)).toBe('404 “Caps & Hats”');
+  const page = await waitForPage(target, { what: 'web:80', timeoutMs: 20_000, signal });
+  expect(formatProbedPage(page)).toBe('404 “Caps & Hats”');
   expect(asked).toEqual(['shop.example.com', 'shop.example.com']);
 });
 
 it('fails with the last result if the page keeps returning 500 or the port is closed', async () => {
   const { target } = await startServer(500);
   const options = { what: 'web:80', within: 700, signal };
-  await expect(pageOf(target, options)).rejects.toMatchObject({
+  await expect(waitForPage(target, options)).rejects.toMatchObject({
     code: 'failed',
     message: 'web:80 responded with HTTP 500.',
   });
   server?.close();
   await once(server as Server, 'close');
-  await expect(pageOf(target, options)).rejects.toThrow(
+  await expect(waitForPage(target, options)).rejects.toThrow(
     'web:80 does not respond: the connection was refused.',
   );
 });
@@ -49,5 +49,5 @@ it.each([
   ['<TITLE>a\u0007b</TITLE>', 'a b'],
   [`<title>${'x'.repeat(100)}</title>`, `${'x'.repeat(79)}…`],
 ])('parses the title of %j', (html, title) => {
-  expect(titleIn(html)).toBe(title);
+  expect(parseHtmlTitle(html)).toBe(title);
 });

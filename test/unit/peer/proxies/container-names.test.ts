@@ -5,7 +5,7 @@ import type { LockHolder } from '../../../../src/consul/lock-holder.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { tendNames } from '../../../../src/peer/proxies/container-names.ts';
+import { reconcileContainerNames } from '../../../../src/peer/proxies/container-names.ts';
 
 const NAME = 'shop_master.ddb14';
 const project = projectOf(NAME);
@@ -16,7 +16,7 @@ async function reconcile({ master = 'n1', ct = `${project}-web-1`, locked = fals
   const logged: string[] = [];
   const container = { id: 'c', name: `${project}-web-2`, number: 2, service: 'web', project } as Container;
   const value = JSON.stringify({ repo_url: 'u', branch: 'm', master, ct: { web: ct } });
-  const deps: Parameters<typeof tendNames>[0] = {
+  const deps: Parameters<typeof reconcileContainerNames>[0] = {
     node: 'n1',
     containers: {
       async *changes() {
@@ -41,7 +41,7 @@ async function reconcile({ master = 'n1', ct = `${project}-web-1`, locked = fals
     }),
     logger: createLogger({ level: 'warn' }, { write: (line) => logged.push(line) }),
   };
-  await tendNames(deps, new AbortController().signal);
+  await reconcileContainerNames(deps, new AbortController().signal);
   return { did: renames, logged };
 }
 

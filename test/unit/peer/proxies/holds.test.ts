@@ -2,7 +2,7 @@ import { afterEach, expect, it } from 'vitest';
 import { formatHold, type Hold, parseHold } from '../../../../src/app/hold.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { tendHolds } from '../../../../src/peer/proxies/holds.ts';
+import { cleanUpHolds } from '../../../../src/peer/proxies/holds.ts';
 
 const KEY = 'covey/hold/shop';
 const move = { node: 'n2', from: 'n1', operation: 'r' };
@@ -45,7 +45,7 @@ function peer(value: string, { journal = false, locked = false, fails = 0, after
     remove: async (_: string, index?: number) => write(undefined, index),
   };
   const locks = { holder: async () => (locked ? ('unknown' as const) : undefined) };
-  void tendHolds({ kv, locks, logger: createLogger({ level: 'silent' }), every: 1, after }, stop.signal);
+  void cleanUpHolds({ kv, locks, logger: createLogger({ level: 'silent' }), every: 1, after }, stop.signal);
   return {
     states,
     /** Waits for `count` more polls. */

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { type Sources, viewOf } from '../../../../src/cluster/view.ts';
+import { type ViewSources, viewOf } from '../../../../src/cluster/view.ts';
 import type { Logger } from '../../../../src/lib/logger.ts';
-import { olderLines } from '../../../../src/peer/proxies/older-lines.ts';
+import { createLegacyConfigWarner } from '../../../../src/peer/proxies/older-lines.ts';
 
 const app = (name: string, master: string, options: string[], caddyfile = '') => ({
   key: `app/${name}`,
@@ -20,7 +20,7 @@ const app = (name: string, master: string, options: string[], caddyfile = '') =>
     },
   }),
 });
-const sources: Sources = {
+const sources: ViewSources = {
   apps: [
     app('old', 'n1', ['server x 127.0.0.1:8500', 'timeout server 5h']),
     app('site', 'n1', [], 'a.example.com {\n root * {query.dir}\n}'),
@@ -37,7 +37,7 @@ const sources: Sources = {
 it('logs the lines that a new commit could not contain, once per record of this master', async () => {
   const warnings: unknown[] = [];
   const warn = ((...args: unknown[]) => void warnings.push(args)) as Logger['warn'];
-  const check = olderLines('n1', { warn }, new AbortController().signal);
+  const check = createLegacyConfigWarner('n1', { warn }, new AbortController().signal);
   const view = viewOf(sources);
   await check(undefined);
   await Promise.all([check(view), check(view)]);

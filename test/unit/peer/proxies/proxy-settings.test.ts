@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { loadConfig } from '../../../../src/config/load.ts';
-import { haproxySettings } from '../../../../src/peer/proxies/settings.ts';
+import { haproxySettingsOf } from '../../../../src/peer/proxies/settings.ts';
 
 const settings = (env: Record<string, string>) =>
-  haproxySettings(loadConfig({ env, readFile: () => undefined, hostname: 'node1', interfaces: {} }));
+  haproxySettingsOf(loadConfig({ env, readFile: () => undefined, hostname: 'node1', interfaces: {} }));
 
 it.each<[string, Record<string, string>, { seconds: number; queue: number }]>([
   ['nothing is set', {}, { seconds: 30, queue: 1_000 }],
@@ -29,11 +29,11 @@ it('enables IPv6 if the host supports it, and applies the edge settings', () => 
     hostname: 'node1',
     interfaces: {},
   });
-  expect(haproxySettings(config, true)).toMatchObject({
+  expect(haproxySettingsOf(config, true)).toMatchObject({
     ipv6: true,
     linger: { time: '91s', processes: 7 },
     trusted: ['192.0.2.7'],
     proxyProtocol: [],
   });
-  expect(haproxySettings(config, false).ipv6).toBe(false);
+  expect(haproxySettingsOf(config, false).ipv6).toBe(false);
 });

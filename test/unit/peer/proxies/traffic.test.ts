@@ -1,7 +1,7 @@
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
 import type { LogLine } from '../../../../src/docker/log-lines.ts';
-import { createTraffic } from '../../../../src/peer/proxies/traffic.ts';
+import { createTrafficCounter } from '../../../../src/peer/proxies/traffic.ts';
 
 const MINUTE = 60_000;
 const APP = 'shop_main.11111';
@@ -23,7 +23,7 @@ function setUp() {
   const timeOf = (ms: number) => new Date(ms).toISOString().replace('Z', '000000Z');
   const write = (text: string) => void log.push({ time: timeOf(now.time), text });
   const linesRead: number[] = [];
-  const traffic = createTraffic(
+  const traffic = createTrafficCounter(
     {
       caddy: () => ({ id: 'caddy', name: 'covey-caddy' }),
       engine: {

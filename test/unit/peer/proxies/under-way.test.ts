@@ -1,15 +1,18 @@
 import { expect, it } from 'vitest';
 import type { Container } from '../../../../src/docker/engine.ts';
-import { underWayBy } from '../../../../src/peer/proxies/under-way.ts';
-import type { Requests } from '../../../../src/proxy/caddy/requests.ts';
+import { createInFlightCounter } from '../../../../src/peer/proxies/under-way.ts';
+import type { UpstreamRequests } from '../../../../src/proxy/caddy/requests.ts';
 import { holdId } from '../../../../src/render/haproxy/hold.ts';
 
 const container = (name: string, project = ''): Container =>
   ({ id: name, name, service: name, networks: {}, aliases: {}, project }) as unknown as Container;
-const to = (host: string, count: number): Requests => ({ host, kind: 'requests', count });
+const to = (host: string, count: number): UpstreamRequests => ({ host, kind: 'requests', count });
 
-function countInFlight(requests: (signal: AbortSignal) => Promise<Requests[]>, app = 'shop_master.1') {
-  const counter = underWayBy({
+function countInFlight(
+  requests: (signal: AbortSignal) => Promise<UpstreamRequests[]>,
+  app = 'shop_master.1',
+) {
+  const counter = createInFlightCounter({
     apps: () => ['shop_master.1'],
     containers: () => [container('web', 'shopmaster1'), container('other')],
     requests,
@@ -27,7 +30,7 @@ it("returns the count once an app's in-flight requests are within the limit", as
 
 it('returns undefined after the timeout if Caddy hangs or fails', async () => {
   const hanging = (signal: AbortSignal) =>
-    new Promise<Requests[]>((_, reject) => {
+    new Promise<UpstreamRequests[]>((_, reject) => {
       signal.addEventListener('abort', () => reject(signal.reason), { once: true });
     });
   const failing = () => Promise.reject(new Error('no Caddy'));

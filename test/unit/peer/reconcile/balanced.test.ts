@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
-import type { View } from '../../../../src/cluster/view.ts';
+import type { ClusterView } from '../../../../src/cluster/view.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
 import { CoveyError, type ErrorCode } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { looks } from './boot-node.ts';
+import { runPasses } from './boot-node.ts';
 
-const view = (more: object = {}, rest: Partial<View> = {}): View => ({
+const view = (more: object = {}, rest: Partial<ClusterView> = {}): ClusterView => ({
   apps: [
     {
       name: 'a_m.1',
@@ -40,7 +40,7 @@ const container = (more: Partial<Container> = {}) =>
 
 /** Runs one pass on node n1. Returns the apps whose services it updated, and its warnings. */
 async function runOnePass(
-  clusterView: View,
+  clusterView: ClusterView,
   {
     containers = [],
     isLocked = false,
@@ -50,7 +50,7 @@ async function runOnePass(
 ) {
   const followed: string[] = [];
   const warnings: string[] = [];
-  await looks([clusterView], {
+  await runPasses([clusterView], {
     engine: { containers: async () => containers, stopContainer: async () => undefined },
     locks: { holder: async () => (isLocked ? { node: 'n2' } : undefined) },
     // The cleanup removes nothing, as if it had failed.
@@ -66,7 +66,7 @@ async function runOnePass(
 }
 
 describe.concurrent('a node that runs services of an app in addition to the master', () => {
-  it.each<[string, View, Parameters<typeof runOnePass>[1], string[]]>([
+  it.each<[string, ClusterView, Parameters<typeof runOnePass>[1], string[]]>([
     ['starts the services of a release that was deployed while it was offline', view(), {}, ['a_m.1']],
     ['does not update services that match the record', view(), { containers: [container()] }, []],
     [
@@ -134,9 +134,9 @@ describe.concurrent('a node that runs services of an app in addition to the mast
 });
 
 /** Runs one pass per view with an update that fails. Returns the number of attempts. */
-async function countAttempts(views: readonly View[], fails: CoveyError): Promise<number> {
+async function countAttempts(views: readonly ClusterView[], fails: CoveyError): Promise<number> {
   let attempts = 0;
-  await looks(views, {
+  await runPasses(views, {
     follow: async () => {
       attempts++;
       throw fails;
@@ -155,7 +155,7 @@ async function attemptsWithFailingApp(states: readonly Container['state'][]): Pr
   const clusterView = view({}, { apps: [a, { ...a, name: 'b_m.1' }] });
   const attempts: string[] = [];
   let state: Container['state'] = '';
-  await looks(
+  await runPasses(
     states.map(() => clusterView),
     {
       engine: {
@@ -188,7 +188,7 @@ describe.concurrent('an unsuccessful update of services', () => {
   const next = view();
   for (const app of next.apps) app.index = 2;
 
-  it.each<[string, readonly View[], CoveyError, number]>([
+  it.each<[string, readonly ClusterView[], CoveyError, number]>([
     ['is not retried on every pass', [view(), view(), view()], failure, 1],
     ['is retried immediately for a new release', [view(), next, next], failure, 2],
     [

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
-import { newEntry } from '../../../../src/engine/journal.ts';
+import { newJournalEntry } from '../../../../src/engine/journal.ts';
 import type { Plan } from '../../../../src/engine/plan.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
-import { createLoop } from '../../../../src/peer/reconcile/loop.ts';
+import { createReconcileLoop } from '../../../../src/peer/reconcile/loop.ts';
 import { loopDeps, view } from './boot-node.ts';
 
 const takeover = { after: '10s', max_age: '1h' };
@@ -23,7 +23,7 @@ function journal(): string {
   const action = { kind: 'start', folder: '/f', project: 'a', newVolumes: [] };
   const steps = [{ id: 'start@n2', node: 'n2', title: 'start', afterCommit: false, action }];
   const plan = { app: 'a', operation: 'deploy', steps, warnings: [] } as unknown as Plan;
-  const entry = newEntry({ requestId: 'r', coordinator: 'n2', plan });
+  const entry = newJournalEntry({ requestId: 'r', coordinator: 'n2', plan });
   return JSON.stringify({ ...entry, begun: ['start@n2'] });
 }
 
@@ -65,7 +65,7 @@ async function start(node: Node): Promise<{ started: boolean; again: boolean }> 
     lease: { covers: () => node.covers ?? true, forbids: () => node.forbids ?? false },
     view: () => view({ name: 'a', index: 1, record: parseRecord('a', viewedRecord) }),
   });
-  const again = !(await createLoop(deps).start('a', new AbortController().signal));
+  const again = !(await createReconcileLoop(deps).start('a', new AbortController().signal));
   return { started, again };
 }
 

@@ -1,14 +1,14 @@
 import { expect } from 'vitest';
 import { type AppRecord, parseRecord } from '../../../../src/app/record.ts';
-import type { View, ViewedApp } from '../../../../src/cluster/view.ts';
+import type { ClusterView, ViewedApp } from '../../../../src/cluster/view.ts';
 import type { Compose } from '../../../../src/docker/compose/compose.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
-import { newEntry } from '../../../../src/engine/journal.ts';
+import { newJournalEntry } from '../../../../src/engine/journal.ts';
 import type { Action, Plan } from '../../../../src/engine/plan.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
-import { createLoop, type LoopDeps } from '../../../../src/peer/reconcile/loop.ts';
+import { createReconcileLoop, type ReconcileLoopDeps } from '../../../../src/peer/reconcile/loop.ts';
 
 export const app = (name: string, master: string, more: Partial<AppRecord> = {}): ViewedApp => ({
   name,
@@ -19,7 +19,7 @@ export const app = (name: string, master: string, more: Partial<AppRecord> = {})
   ),
 });
 export const broken = (name: string): ViewedApp => ({ name, index: 1, error: 'no JSON' });
-export const view = (...apps: ViewedApp[]): View => ({ apps, maintenance: new Set(), members: [] });
+export const view = (...apps: ViewedApp[]): ClusterView => ({ apps, maintenance: new Set(), members: [] });
 
 export const container = (name: string, project: string, more: Partial<Container> = {}): Container => ({
   id: `id of ${name}`,
@@ -54,17 +54,17 @@ export function journal(node: string, committed: boolean): string {
   const action: Action = { kind: 'restore', project: 'a', snapshots: {}, kept: {}, from: '', present: [] };
   const steps = [{ id: `restore@${node}`, node, title: 'restore', afterCommit: false, action }];
   const plan: Plan = { app: 'a', operation: 'restore', steps, warnings: [] };
-  const entry = newEntry({ requestId: 'r', coordinator: node, plan });
+  const entry = newJournalEntry({ requestId: 'r', coordinator: node, plan });
   return JSON.stringify({ ...entry, begun: steps.map(({ id }) => id), committed });
 }
 
-export interface Node {
+export interface NodeState {
   containers?: Container[];
   locked?: string[];
   consulIsAway?: boolean;
   failing?: string[];
   /** The view that the node stored when it last ran. */
-  remembered?: View;
+  remembered?: ClusterView;
   /** The journals by Consul key. */
   journals?: Record<string, string>;
   /** The volumes in the node's store. */
@@ -79,7 +79,7 @@ export interface Node {
  * Returns the loop's dependencies for an empty node with nothing to do.
  * @param overrides replaces the defaults
  */
-export function loopDeps(overrides: { [K in keyof LoopDeps]?: unknown }): LoopDeps {
+export function loopDeps(overrides: { [K in keyof ReconcileLoopDeps]?: unknown }): ReconcileLoopDeps {
   return {
     node: 'n1',
     deployRoot: '/deploy',
@@ -102,14 +102,14 @@ export function loopDeps(overrides: { [K in keyof LoopDeps]?: unknown }): LoopDe
     },
     logger: createLogger({ level: 'silent' }),
     ...overrides,
-  } as unknown as LoopDeps;
+  } as unknown as ReconcileLoopDeps;
 }
 
 /**
  * Boots node n1 with `stored` as its stored records. Returns its actions in order until its apps
  * have started, and the errors that it logged.
  */
-export async function did(stored: View, node: Node) {
+export async function bootNode(stored: ClusterView, node: NodeState) {
   const {
     containers = [],
     locked = [],
@@ -164,7 +164,7 @@ export async function did(stored: View, node: Node) {
       { write: (line) => errors.push(JSON.parse(line) as { app: string; msg: string }) },
     ),
   });
-  const loop = createLoop(deps);
+  const loop = createReconcileLoop(deps);
   const stopping = new AbortController();
   const running = loop.run(stopping.signal);
   await loop.ready;
@@ -177,14 +177,14 @@ export async function did(stored: View, node: Node) {
  * Runs one pass of the loop per view, a second apart, and waits for the resulting work.
  * @param beforePass receives the number of each pass, starting at 1
  */
-export async function looks(
-  views: readonly View[],
+export async function runPasses(
+  views: readonly ClusterView[],
   overrides: Parameters<typeof loopDeps>[0],
   beforePass: (pass: number) => void = () => undefined,
 ): Promise<void> {
   const stopping = new AbortController();
   let pass = 0;
-  const loop = createLoop(
+  const loop = createReconcileLoop(
     loopDeps({
       ...overrides,
       changes: {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { View } from '../../../../src/cluster/view.ts';
-import { app, container, did, type Node, view } from './boot-node.ts';
+import type { ClusterView } from '../../../../src/cluster/view.ts';
+import { app, bootNode, container, type NodeState, view } from './boot-node.ts';
 
 describe('a booting node', () => {
-  it.each<[string, View, Node, string[]]>([
+  it.each<[string, ClusterView, NodeState, string[]]>([
     ['starts an app whose master it is', view(app('foo', 'n1')), {}, ['up /deploy/foo-id foo']],
     [
       'starts an app with a legacy record from its dated directory',
@@ -67,12 +67,12 @@ describe('a booting node', () => {
       ['up /deploy/foo-id foo'],
     ],
   ])('%s', async (_, stored, node, expected) => {
-    const { done, errors } = await did(stored, node);
+    const { done, errors } = await bootNode(stored, node);
     expect({ done, errors }).toEqual({ done: expected, errors: [] });
   });
 
   it('does not start an app whose volume is only a placeholder', async () => {
-    const { done } = await did(view(app('foo', 'n1', { volumes: ['foo_db'] })), {
+    const { done } = await bootNode(view(app('foo', 'n1', { volumes: ['foo_db'] })), {
       present: ['foo_db'],
       provisional: ['foo_db'],
       used: ['db'],
@@ -81,7 +81,7 @@ describe('a booting node', () => {
   });
 
   it('does not start an app that has lost a volume, and logs how to recover', async () => {
-    const { done, errors } = await did(
+    const { done, errors } = await bootNode(
       view(app('foo', 'n1', { volumes: ['foo_db', 'foo_files'], slave: 'n2' }), app('bar', 'n1')),
       { present: ['foo_files'], used: ['db', 'files'] },
     );

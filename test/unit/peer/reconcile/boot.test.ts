@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { View } from '../../../../src/cluster/view.ts';
-import { app, broken, container, did, journal, type Node, view } from './boot-node.ts';
+import type { ClusterView } from '../../../../src/cluster/view.ts';
+import { app, bootNode, broken, container, journal, type NodeState, view } from './boot-node.ts';
 
 describe('a booting node', () => {
-  it.each<[string, View, Node, string[]]>([
+  it.each<[string, ClusterView, NodeState, string[]]>([
     ['ignores an app of another master that has no containers here', view(app('foo', 'n2')), {}, []],
     [
       'stops an app of another master',
@@ -108,12 +108,12 @@ describe('a booting node', () => {
       ['stop z-web', 'up /deploy/a-id a'],
     ],
   ])('%s', async (_, stored, node, expected) => {
-    const { done, errors } = await did(stored, node);
+    const { done, errors } = await bootNode(stored, node);
     expect({ done, errors }).toEqual({ done: expected, errors: [] });
   });
 
   it('logs each app that fails and continues with the others', async () => {
-    const { done, errors } = await did(view(app('a', 'n1'), app('b', 'n1'), app('c', 'n2')), {
+    const { done, errors } = await bootNode(view(app('a', 'n1'), app('b', 'n1'), app('c', 'n2')), {
       containers: [container('c-web', 'c')],
       failing: ['stop c-web', 'up /deploy/a-id a'],
     });

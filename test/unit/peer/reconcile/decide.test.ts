@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import {
-  type Asked,
-  decide,
-  type Situation,
-  type Unrecorded,
+  decideReconciliation,
+  type ReconcilePreconditions,
+  type ReconcileSituation,
+  type UncommittedSituation,
 } from '../../../../src/peer/reconcile/decide.ts';
 import { app, broken, container } from './boot-node.ts';
 
@@ -11,7 +11,7 @@ const BOOT = new Date('2026-01-02T00:00:00Z');
 const AFTER_BOOT = new Date('2026-01-02T00:01:00Z');
 
 /** The situation of the app `shop` on n1, which has no part of it and nothing to do. */
-const base: Situation = {
+const base: ReconcileSituation = {
   node: 'n1',
   deployRoot: '/deploy',
   app: app('shop', 'n2', { commit: 'c' }),
@@ -29,8 +29,8 @@ const base: Situation = {
   inBackOff: new Set(),
 };
 const own = { app: app('shop', 'n1', { commit: 'c' }), isDue: true };
-const unlocked: Asked = { isLocked: false, isToBeUndone: false };
-const locked: Asked = { isLocked: true, isToBeUndone: false };
+const unlocked: ReconcilePreconditions = { isLocked: false, isToBeUndone: false };
+const locked: ReconcilePreconditions = { isLocked: true, isToBeUndone: false };
 /** Returns a container of the recorded release, unless `more` overrides that. */
 const web = (more = {}) => container('web', 'shop', more);
 const recordedDir = '/deploy/shop-id';
@@ -41,11 +41,15 @@ const balanced = { app: app('shop', 'n2', { commit: 'c', balanced: shared }) };
 const slave = { app: app('shop', 'n2', { commit: 'c', slave: 'n1' }) };
 const balancedSlave = { app: app('shop', 'n2', { commit: 'c', slave: 'n1', balanced: shared }) };
 
-type Case = [name: string, overrides: Partial<Situation>, verdict: ReturnType<typeof decide>['verdict']];
+type Case = [
+  name: string,
+  overrides: Partial<ReconcileSituation>,
+  verdict: ReturnType<typeof decideReconciliation>['verdict'],
+];
 
 const testVerdicts = (cases: readonly Case[]) =>
   it.each(cases)('%s', (_what, overrides, verdict) => {
-    expect(decide({ ...base, ...overrides })).toMatchObject({ verdict });
+    expect(decideReconciliation({ ...base, ...overrides })).toMatchObject({ verdict });
   });
 
 describe('an app whose master is this node', () => {
@@ -243,14 +247,14 @@ describe('an app without a readable record', () => {
 });
 
 describe('an app that an uncommitted operation has started on a partitioned node', () => {
-  const partitioned: Unrecorded = {
+  const partitioned: UncommittedSituation = {
     node: 'n1',
     app: app('shop', 'n2'),
     by: 'n3',
     isReached: false,
     isLeaderUnreachable: true,
   };
-  it.each<[string, Partial<Unrecorded>, string]>([
+  it.each<[string, Partial<UncommittedSituation>, string]>([
     ['is stopped, because its master may restart it', {}, 'stop'],
     ['keeps running if the coordinator is reachable', { isReached: true }, 'wait'],
     ['keeps running while Consul may be electing a leader', { isLeaderUnreachable: false }, 'wait'],
@@ -258,6 +262,6 @@ describe('an app that an uncommitted operation has started on a partitioned node
     ['keeps running if the coordinator is this node', { by: 'n1' }, 'wait'],
     ['keeps running and needs an operator if this node is its master', { app: app('shop', 'n1') }, 'ask'],
   ])('%s', (_what, overrides, verdict) => {
-    expect(decide({ ...partitioned, ...overrides })).toMatchObject({ verdict });
+    expect(decideReconciliation({ ...partitioned, ...overrides })).toMatchObject({ verdict });
   });
 });

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
-import type { View } from '../../../../src/cluster/view.ts';
+import type { ClusterView } from '../../../../src/cluster/view.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { container, looks } from './boot-node.ts';
+import { container, runPasses } from './boot-node.ts';
 
 const view = (
   ...apps: {
@@ -14,7 +14,7 @@ const view = (
     volumes?: string[];
     balanced?: object;
   }[]
-): View => ({
+): ClusterView => ({
   apps: apps.map(({ name, ...record }) => ({
     name,
     index: 1,
@@ -31,7 +31,7 @@ const balanced = { nodes: ['n2', 'n1'], services: ['web'], hosts: [] };
 
 /** Runs one pass on node n1. Returns the apps that it cleaned up, and its warnings. */
 async function runCleanup(
-  clusterView: View,
+  clusterView: ClusterView,
   node: {
     projects?: string[];
     live?: string[];
@@ -46,7 +46,7 @@ async function runCleanup(
   const { projects = [], live = [], folders = [], locked = [], failing = [] } = node;
   const left: string[] = [];
   const warnings: string[] = [];
-  await looks([clusterView], {
+  await runPasses([clusterView], {
     engine: {
       containers: async () =>
         projects.map((project) =>
@@ -73,7 +73,7 @@ async function runCleanup(
 }
 
 describe.concurrent('the cleanup of leftovers on a node', () => {
-  it.each<[string, View, Parameters<typeof runCleanup>[1], string[]]>([
+  it.each<[string, ClusterView, Parameters<typeof runCleanup>[1], string[]]>([
     [
       "removes the containers of another master's app",
       view({ name: 'a_m.1', master: 'n2' }),

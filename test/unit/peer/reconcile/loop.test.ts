@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
-import type { View } from '../../../../src/cluster/view.ts';
+import type { ClusterView } from '../../../../src/cluster/view.ts';
 import type { Container } from '../../../../src/docker/engine.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
-import { createLoop } from '../../../../src/peer/reconcile/loop.ts';
+import { createReconcileLoop } from '../../../../src/peer/reconcile/loop.ts';
 import { app, container, loopDeps, view } from './boot-node.ts';
 
 const release = { commit: 'c' };
@@ -17,7 +17,7 @@ function node(overrides: Parameters<typeof loopDeps>[0]) {
   const logged: string[] = [];
   const passes = { times: 0 };
   const stop = new AbortController();
-  const loop = createLoop(
+  const loop = createReconcileLoop(
     loopDeps({
       changes,
       engine: {
@@ -84,7 +84,7 @@ it.concurrent('starts a locked app once the lock is released, and does not resta
 it.concurrent('starts an app that a resolved record conflict returns to this node, but not one assigned by a manual edit', async () => {
   const others = view(app('a', 'n2'), app('b', 'n2'));
   const dispute = { app: 'a', known: '', said: '', index: 1 };
-  let now: View = { ...others, disputes: [dispute] };
+  let now: ClusterView = { ...others, disputes: [dispute] };
   const { loop, done, end, eventually, runTwoPasses } = node({ view: () => now });
   await loop.ready;
   await runTwoPasses();
@@ -242,7 +242,7 @@ it.concurrent('continues after a failed pass, and logs a repeated error only onc
 });
 
 it.concurrent('resolves `ready` if the peer stops before the first pass', async () => {
-  const loop = createLoop(loopDeps({ view: () => undefined }));
+  const loop = createReconcileLoop(loopDeps({ view: () => undefined }));
   await loop.run(AbortSignal.abort());
   await loop.ready;
 

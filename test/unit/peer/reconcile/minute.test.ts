@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createWatched } from '../../../../src/lib/watched.ts';
-import { createLoop } from '../../../../src/peer/reconcile/loop.ts';
+import { createReconcileLoop } from '../../../../src/peer/reconcile/loop.ts';
 import { app, container, loopDeps, view } from './boot-node.ts';
 
 it('runs a pass one minute after the last one, when work with a one-minute delay is due', async () => {
@@ -14,7 +14,7 @@ it('runs a pass one minute after the last one, when work with a one-minute delay
   let cleanups = 0;
   /** The number of passes after which the loop has resumed waiting for a change. */
   let passes = 0;
-  const loop = createLoop(
+  const loop = createReconcileLoop(
     loopDeps({
       view: () => view(app('a', 'n2', { commit: 'c' })),
       engine: { containers: async () => (hasLeftovers ? containers : []) },

@@ -3,25 +3,25 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { parseRecord } from '../../../../src/app/record.ts';
-import type { View } from '../../../../src/cluster/view.ts';
-import { writeSealed } from '../../../../src/docker/compose/release-files.ts';
-import { sealed } from '../../../../src/docker/compose/sealed.ts';
+import type { ClusterView } from '../../../../src/cluster/view.ts';
+import { writePinnedModel } from '../../../../src/docker/compose/release-files.ts';
+import { pinModel } from '../../../../src/docker/compose/sealed.ts';
 import { NODE_ARCHITECTURE } from '../../../../src/lib/architecture.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { createReleases } from '../../../../src/peer/reconcile/releases.ts';
-import { container, looks } from './boot-node.ts';
+import { createStandbyReleases } from '../../../../src/peer/reconcile/releases.ts';
+import { container, runPasses } from './boot-node.ts';
 
 const IMAGE = 'covey-kept/shop:1';
 
 /** Returns the view for one pass. `index` is the index of the record. */
-const viewWith = (more: object = {}, index = 1): View => {
+const viewWith = (more: object = {}, index = 1): ClusterView => {
   const base = { repo_url: 'u', branch: 'b', master: 'n1', slave: 'n2', commit: 'c', deploy_id: 'now' };
   const record = parseRecord('shop', JSON.stringify({ ...base, ...more }));
   return { apps: [{ name: 'shop', index, record }], maintenance: new Set(), members: [] };
 };
 
-const isMaster = ([view]: readonly View[]) =>
+const isMaster = ([view]: readonly ClusterView[]) =>
   view?.apps.some((app) => 'record' in app && app.record.master === 'n2') ?? false;
 
 /**
@@ -43,7 +43,7 @@ async function slave(
     const services = { web: { image: 'a' }, db: { image: 'b' } };
     const images = { web: IMAGE, ...(has('one service') && { db: IMAGE }) };
     if (has('seal'))
-      await writeSealed(directory, 'shop', sealed({ services }, { images, logLimits: undefined }));
+      await writePinnedModel(directory, 'shop', pinModel({ services }, { images, logLimits: undefined }));
   };
   if (has('folder')) await make();
   if (!has('.git')) await rm(join(directory, '.git'), { recursive: true });
@@ -52,7 +52,7 @@ async function slave(
   const fetched: string[] = [];
   const published: Record<string, string>[] = [];
   const warnings: string[] = [];
-  const releases = createReleases({
+  const releases = createStandbyReleases({
     node: 'n2',
     deployRoot: root,
     engine: {
@@ -79,8 +79,8 @@ async function slave(
     publishMissing: (missing) => published.push(Object.fromEntries(missing)),
   });
   /** Runs one pass per view. */
-  const reconcile = (views: readonly View[]) =>
-    looks(views, {
+  const reconcile = (views: readonly ClusterView[]) =>
+    runPasses(views, {
       node: 'n2',
       deployRoot: root,
       releases,

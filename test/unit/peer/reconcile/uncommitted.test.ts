@@ -3,7 +3,7 @@ import { APP_PREFIX, JOURNAL_PREFIX } from '../../../../src/app/keys.ts';
 import type { ViewedApp } from '../../../../src/cluster/view.ts';
 import type { Action } from '../../../../src/engine/plan.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
-import { createUncommitted, type Uncommitted } from '../../../../src/peer/reconcile/uncommitted.ts';
+import { createUncommittedGuard, type UncommittedGuard } from '../../../../src/peer/reconcile/uncommitted.ts';
 import { createVirtualTime, type VirtualTime } from '../../../support/virtual-time.ts';
 import { app, journal, view } from './boot-node.ts';
 
@@ -35,7 +35,7 @@ let startSucceeds: boolean;
 let starting: Promise<void> | undefined;
 let done: string[];
 let errors: string[];
-let uncommitted: Uncommitted;
+let uncommitted: UncommittedGuard;
 
 const seconds = () => Math.floor(time.now() / 1000);
 
@@ -45,7 +45,7 @@ beforeEach(() => {
   viewed = recorded;
   [isPartitioned, hangs, isRunning, startSucceeds, isCommitted] = [false, false, true, true, false];
   [reached, done, errors, starting] = [['n3'], [], [], undefined];
-  uncommitted = createUncommitted({
+  uncommitted = createUncommittedGuard({
     node: 'n2',
     kv: {
       get: async (key, { signal } = {}) => {
@@ -266,7 +266,7 @@ describe('an app that an operation has started on its own master before the comm
 
 it('queries Consul only while an app is being monitored', async () => {
   const queriedKeys: string[] = [];
-  const guard = createUncommitted({
+  const guard = createUncommittedGuard({
     node: 'n2',
     kv: {
       get: async (key) => {

@@ -1,23 +1,23 @@
 import { expect, it, vi } from 'vitest';
-import type { KnownBackups, LastBackups } from '../../../../src/backups/last.ts';
-import { readApp, type View } from '../../../../src/cluster/view.ts';
+import type { BackupState, LastBackups } from '../../../../src/backups/last.ts';
+import { type ClusterView, readApp } from '../../../../src/cluster/view.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
-import { backups, clusterBackups } from '../../../../src/peer/schedule/backups.ts';
+import { backupJobs, clusterBackupJobs } from '../../../../src/peer/schedule/backups.ts';
 import { startSchedule } from '../../../support/schedule.ts';
 
 const DAY = 86_400_000;
 const { signal } = new AbortController();
 const app = (name: string, master: string, backup?: object) =>
   readApp(name, JSON.stringify({ repo_url: 'r', branch: 'b', master, backup }), 1);
-const view: View = {
+const view: ClusterView = {
   apps: [app('shop', 'node1'), app('blog', 'node1'), app('wiki', 'node2')],
   maintenance: new Set(),
   members: [],
 };
 
-const none: KnownBackups = { every: 0, prove: 0, since: 0, last: new Map(), proofs: new Map() };
+const none: BackupState = { every: 0, prove: 0, since: 0, last: new Map(), proofs: new Map() };
 
-function start(backupState: KnownBackups | undefined, fails = '') {
+function start(backupState: BackupState | undefined, fails = '') {
   const backedUp: string[] = [];
   const backUp = async (app: string) => {
     backedUp.push(app);
@@ -25,7 +25,10 @@ function start(backupState: KnownBackups | undefined, fails = '') {
     return { at: Date.now() };
   };
   const retry = { first: 10, longest: 20 };
-  const schedule = startSchedule([backups({ node: 'node1', backupState: () => backupState, backUp, retry })], view);
+  const schedule = startSchedule(
+    [backupJobs({ node: 'node1', backupState: () => backupState, backUp, retry })],
+    view,
+  );
   return { ...schedule, backedUp };
 }
 
@@ -45,7 +48,7 @@ it('skips an app with a recent backup, and retries a failed backup', async () =>
 
 it.each([[undefined], [none]])('has no jobs without a backup schedule: %j', (backupState) => {
   expect(
-    backups({ node: 'node1', backupState: () => backupState, backUp: async () => ({ at: 1 }) }).jobs(view),
+    backupJobs({ node: 'node1', backupState: () => backupState, backUp: async () => ({ at: 1 }) }).jobs(view),
   ).toEqual([]);
 });
 
@@ -54,7 +57,7 @@ it("uses an app's own interval, but only if the cluster has a backup schedule", 
   const at = Date.now() - DAY / 2;
   const last = new Map(apps.map(({ name }) => [name, { good: { at, node: 'node2' } }]));
   const due = (every: number) =>
-    backups({
+    backupJobs({
       node: 'node1',
       backupState: () => ({ ...none, every, since: 1, last }),
       backUp: async () => ({ at }),
@@ -78,7 +81,11 @@ it('postpones a backup to the configured hours, and starts it once they begin', 
       hours,
       last: new Map([['shop', { good: { at: now, node: 'n' } }]]),
     };
-    const kind = backups({ node: 'node1', backupState: () => backupState, backUp: async () => ({ at: 1 }) });
+    const kind = backupJobs({
+      node: 'node1',
+      backupState: () => backupState,
+      backUp: async () => ({ at: 1 }),
+    });
     const tonight = Date.parse('2026-03-01T22:00:00Z');
     expect(kind.jobs(view)).toMatchObject([
       { key: 'shop', due: tonight + DAY },
@@ -105,7 +112,7 @@ it("backs up Consul's data from one node, after a change or once a day", async (
     const backUp = async () => {
       backupCount += 1;
     };
-    const kind = clusterBackups({ node, backupState, members, digest: async () => 'now', backUp });
+    const kind = clusterBackupJobs({ node, backupState, members, digest: async () => 'now', backUp });
     const [job, ...others] = await kind.jobs(view);
     expect(others).toEqual([]);
     await job?.run(signal);

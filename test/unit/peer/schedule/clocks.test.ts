@@ -2,15 +2,15 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { readApp, type View } from '../../../../src/cluster/view.ts';
+import { type ClusterView, readApp } from '../../../../src/cluster/view.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { copies } from '../../../../src/peer/schedule/copies.ts';
-import { purges } from '../../../../src/peer/schedule/purges.ts';
-import { replications } from '../../../../src/peer/schedule/replication.ts';
-import type { Kind } from '../../../../src/peer/schedule/schedule.ts';
-import { snapshots } from '../../../../src/peer/schedule/snapshots.ts';
+import { certificateCopyJobs } from '../../../../src/peer/schedule/copies.ts';
+import { purgeJobs } from '../../../../src/peer/schedule/purges.ts';
+import { replicationJobs } from '../../../../src/peer/schedule/replication.ts';
+import type { JobKind } from '../../../../src/peer/schedule/schedule.ts';
+import { snapshotJobs } from '../../../../src/peer/schedule/snapshots.ts';
 import { openPurgeTimes } from '../../../../src/volumes/purge.ts';
-import { openReplicas } from '../../../../src/volumes/replicas.ts';
+import { openReplicationStates } from '../../../../src/volumes/replicas.ts';
 
 const HOUR = 3_600_000;
 const DAY = 24 * HOUR;
@@ -18,7 +18,7 @@ const logger = createLogger({ level: 'silent' });
 const unexpectedCall = async () => Promise.reject(new Error('nothing is done here'));
 
 /** Contains one app with this node as its master, and one with this node as its slave. */
-const view: View = {
+const view: ClusterView = {
   apps: ['node1', 'node2'].map((master, index) => {
     const slave = master === 'node1' ? 'node2' : 'node1';
     const schedules = [{ volume: `db${index}`, snapshot: '1h' }];
@@ -29,15 +29,15 @@ const view: View = {
   members: [],
 };
 
-type CreateJobKind = (directory: string) => Promise<Kind>;
+type CreateJobKind = (directory: string) => Promise<JobKind>;
 
 it.each<[string, CreateJobKind, number]>([
   [
     'replications',
     async (directory) =>
-      replications({
+      replicationJobs({
         node: 'node1',
-        replicas: await openReplicas(directory, logger),
+        replicas: await openReplicationStates(directory, logger),
         replicate: unexpectedCall,
         logger,
       }),
@@ -46,13 +46,13 @@ it.each<[string, CreateJobKind, number]>([
   [
     'snapshots',
     async () =>
-      snapshots({ node: 'node1', store: { snapshots: async () => [] }, snapshot: unexpectedCall, logger }),
+      snapshotJobs({ node: 'node1', store: { snapshots: async () => [] }, snapshot: unexpectedCall, logger }),
     HOUR,
   ],
   [
     'purges',
     async (directory) =>
-      purges({
+      purgeJobs({
         node: 'node1',
         times: await openPurgeTimes(directory, logger),
         kv: { get: unexpectedCall },
@@ -63,7 +63,13 @@ it.each<[string, CreateJobKind, number]>([
   ],
   [
     'certificate copies',
-    async () => copies({ node: 'node1', fetchCertificates: unexpectedCall, reload: () => undefined, logger }),
+    async () =>
+      certificateCopyJobs({
+        node: 'node1',
+        fetchCertificates: unexpectedCall,
+        reload: () => undefined,
+        logger,
+      }),
     HOUR,
   ],
 ])(

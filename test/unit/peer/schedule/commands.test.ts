@@ -3,12 +3,12 @@ import { failedUpdateIn } from '../../../../src/app/cron-runs.ts';
 import { parseOperations } from '../../../../src/app/history.ts';
 import { projectOf } from '../../../../src/app/identity.ts';
 import { parseRecord } from '../../../../src/app/record.ts';
-import type { View } from '../../../../src/cluster/view.ts';
+import type { ClusterView } from '../../../../src/cluster/view.ts';
 import type { Kv } from '../../../../src/consul/kv.ts';
 import type { Container } from '../../../../src/docker/containers.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { commands, type UpdateByClock } from '../../../../src/peer/schedule/commands.ts';
-import { createKeys } from '../../../support/plain-kv.ts';
+import { cronJobs, type RunScheduledUpdate } from '../../../../src/peer/schedule/commands.ts';
+import { createKeyStore } from '../../../support/plain-kv.ts';
 
 const APP = 'shop_master.12345';
 const MINUTE = 60_000;
@@ -20,7 +20,7 @@ const deployDate = (at: number) =>
     .replace(/(T..):(..):/, '$1$2')
     .replace('Z', '000');
 
-function viewOf(at: number, schedule = '* * * * *', names = ['mail']): View {
+function viewOf(at: number, schedule = '* * * * *', names = ['mail']): ClusterView {
   const cron = names.map((name) => ({ name, schedule, timezone: 'UTC', service: 'web', command: ['send'] }));
   const fields = { repo_url: 'r', branch: 'b', master: 'node1', deploy_date: deployDate(at), cron };
   const record = parseRecord(APP, JSON.stringify(fields));
@@ -30,9 +30,9 @@ function viewOf(at: number, schedule = '* * * * *', names = ['mail']): View {
 /** Creates nodes that share one Consul. `exec` gives the result of the command on any node. */
 function cluster(
   exec: () => Promise<{ exitCode: number; stdout: string; stderr: string }>,
-  update: UpdateByClock = async () => undefined,
+  update: RunScheduledUpdate = async () => undefined,
 ) {
-  const { entries, apply } = createKeys();
+  const { entries, apply } = createKeyStore();
   const kv: Pick<Kv, 'get' | 'cas' | 'transaction'> = {
     get: async (key) => entries.get(key),
     cas: async (key, value, index) => {
@@ -45,7 +45,7 @@ function cluster(
   const container = { id: 'c1', service: 'web', state: 'running', project: projectOf(APP), oneOff: false };
   const containers = [container as Container];
   const on = (node: string) =>
-    commands({
+    cronJobs({
       node,
       kv,
       update,
@@ -67,7 +67,7 @@ function cluster(
 const succeeds = async () => ({ exitCode: 0, stdout: 'sent 3\n', stderr: '' });
 const { signal } = new AbortController();
 
-async function onlyJob(kind: ReturnType<typeof commands>, view: View) {
+async function onlyJob(kind: ReturnType<typeof cronJobs>, view: ClusterView) {
   const [job, ...others] = await kind.jobs(view);
   expect(others).toEqual([]);
   if (job === undefined) throw new Error('there is no job');
@@ -195,7 +195,7 @@ it('runs the scheduled update, and passes the images that failed to start to lat
 });
 
 /** An app with a weekly update that is overdue. */
-function weeklyUpdate(): View {
+function weeklyUpdate(): ClusterView {
   const view = viewOf(Date.now() - 8 * 24 * 60 * MINUTE, '', []);
   const update = { schedule: `0 0 * * ${(new Date().getUTCDay() + 4) % 7}`, timezone: 'UTC' };
   const apps = view.apps.map((app) =>

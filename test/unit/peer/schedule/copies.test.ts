@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { type AppRecord, parseRecord } from '../../../../src/app/record.ts';
-import type { View, ViewedApp } from '../../../../src/cluster/view.ts';
+import type { ClusterView, ViewedApp } from '../../../../src/cluster/view.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { copies, copiesOf } from '../../../../src/peer/schedule/copies.ts';
+import { certificateCopiesOf, certificateCopyJobs } from '../../../../src/peer/schedule/copies.ts';
 import { startSchedule } from '../../../support/schedule.ts';
 
 const record = {
@@ -19,7 +19,7 @@ const shop = (more: Partial<AppRecord> = {}): ViewedApp => ({
   index: 1,
   record: parseRecord('shop', JSON.stringify({ ...record, ...more })),
 });
-const viewWith = (...apps: ViewedApp[]): View => ({ apps, maintenance: new Set(), members: [] });
+const viewWith = (...apps: ViewedApp[]): ClusterView => ({ apps, maintenance: new Set(), members: [] });
 
 describe('certificateCopiesOf', () => {
   it.each<[string, ViewedApp, unknown[]]>([
@@ -39,19 +39,19 @@ describe('certificateCopiesOf', () => {
     ['skips a domain that is not a valid host name', shop({ domains: ['a b'] }), []],
     ['skips an unreadable record', { name: 'shop', index: 1, error: 'bad' }, []],
   ])('%s', (_, app, copies) => {
-    expect(copiesOf('node2', viewWith(app))).toEqual(copies);
+    expect(certificateCopiesOf('node2', viewWith(app))).toEqual(copies);
   });
 });
 
 /** Starts the scheduler of node2. `world.give` supplies the master's response. */
-function setUp(view: View, times = { first: 5, every: 60_000, retry: 5 }) {
+function setUp(view: ClusterView, times = { first: 5, every: 60_000, retry: 5 }) {
   const world = {
     asked: [] as string[],
     reloads: 0,
     give: async () => [] as { host: string; issuer: string; outcome: string }[],
   };
   const said: string[] = [];
-  const kind = copies({
+  const kind = certificateCopyJobs({
     node: 'node2',
     fetchCertificates: async (node, hosts) => {
       world.asked.push(`${node} ${hosts.join()}`);

@@ -1,31 +1,31 @@
 import { expect, it, vi } from 'vitest';
-import type { KnownBackups } from '../../../../src/backups/last.ts';
-import type { Proofs } from '../../../../src/backups/proofs.ts';
-import { readApp, type View } from '../../../../src/cluster/view.ts';
+import type { BackupState } from '../../../../src/backups/last.ts';
+import type { VerificationState } from '../../../../src/backups/proofs.ts';
+import { type ClusterView, readApp } from '../../../../src/cluster/view.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
-import { proofs } from '../../../../src/peer/schedule/proofs.ts';
+import { verificationJobs } from '../../../../src/peer/schedule/proofs.ts';
 import { startSchedule } from '../../../support/schedule.ts';
 
 const DAY = 86_400_000;
 const app = (name: string, master: string) =>
   readApp(name, JSON.stringify({ repo_url: 'r', branch: 'b', master }), 1);
-const view: View = {
+const view: ClusterView = {
   apps: [app('shop', 'node1'), app('blog', 'node1'), app('new', 'node1'), app('wiki', 'node2')],
   maintenance: new Set(),
   members: [],
 };
 const backedUp = { good: { at: 1, node: 'node1' } };
 const last = new Map(['shop', 'blog', 'wiki'].map((name) => [name, backedUp]));
-const good = (days: number): Proofs => ({
+const good = (days: number): VerificationState => ({
   good: { at: 1, when: Date.now() - days * DAY, took: 1, node: 'node2', found: '' },
 });
-const failed = (days: number): Proofs => ({
+const failed = (days: number): VerificationState => ({
   failed: { tries: 1, when: Date.now() - days * DAY, error: 'it ended' },
 });
 
-function start(verifications: Record<string, Proofs>, fails?: CoveyError) {
+function start(verifications: Record<string, VerificationState>, fails?: CoveyError) {
   const verified: string[] = [];
-  const backupState: KnownBackups = {
+  const backupState: BackupState = {
     every: 0,
     prove: 7 * DAY,
     since: 0,
@@ -36,7 +36,7 @@ function start(verifications: Record<string, Proofs>, fails?: CoveyError) {
     verified.push(name);
     if (fails && verified.length === 1) throw fails;
   };
-  const kind = proofs({
+  const kind = verificationJobs({
     node: 'node1',
     backupState: () => backupState,
     verify,
@@ -68,7 +68,9 @@ it.each([[undefined], [{ every: DAY, prove: 0, since: 0, last, proofs: new Map()
   'has no jobs without a verification schedule: %j',
   (backupState) => {
     expect(
-      proofs({ node: 'node1', backupState: () => backupState, verify: async () => undefined }).jobs(view),
+      verificationJobs({ node: 'node1', backupState: () => backupState, verify: async () => undefined }).jobs(
+        view,
+      ),
     ).toEqual([]);
   },
 );

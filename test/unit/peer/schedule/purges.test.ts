@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type AppRecord, formatRecord, parseRecord } from '../../../../src/app/record.ts';
-import type { View, ViewedApp } from '../../../../src/cluster/view.ts';
+import type { ClusterView, ViewedApp } from '../../../../src/cluster/view.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { type PurgeDeps, purgeJobs, purges } from '../../../../src/peer/schedule/purges.ts';
+import { type PurgeJobDeps, purgeJobs, volumesToPurge } from '../../../../src/peer/schedule/purges.ts';
 import { openPurgeTimes } from '../../../../src/volumes/purge.ts';
 import { startSchedule } from '../../../support/schedule.ts';
 
@@ -20,7 +20,7 @@ const record = (more: Partial<AppRecord> = {}): AppRecord => ({
 });
 const shop = (more: Partial<AppRecord> = {}): ViewedApp => ({ name: 'shop', index: 1, record: record(more) });
 const broken: ViewedApp = { name: 'broken', index: 1, error: 'bad' };
-const viewWith = (...apps: ViewedApp[]): View => ({ apps, maintenance: new Set(), members: [] });
+const viewWith = (...apps: ViewedApp[]): ClusterView => ({ apps, maintenance: new Set(), members: [] });
 
 describe('volumesToPurge', () => {
   const perNode = {
@@ -51,7 +51,7 @@ describe('volumesToPurge', () => {
       [{ app: 'shop', index: 1, volume: 'db' }],
     ],
   ])('%s', (_, node, apps, jobs) => {
-    expect(purgeJobs(node, viewWith(...apps))).toEqual(jobs);
+    expect(volumesToPurge(node, viewWith(...apps))).toEqual(jobs);
   });
 });
 
@@ -63,11 +63,11 @@ async function setUp(due: Record<string, number>, { apps = [shop()], every = DAY
   const purged: unknown[] = [];
   const world = {
     keys: { 'app/shop': formatRecord(record()) } as Record<string, string>,
-    purge: (async () => ({ done: true, held: null })) as PurgeDeps['purger']['purge'],
+    purge: (async () => ({ done: true, held: null })) as PurgeJobDeps['purger']['purge'],
     asked: 0,
     swept: 0,
   };
-  const kind = purges({
+  const kind = purgeJobs({
     node: 'node1',
     times,
     every,

@@ -3,11 +3,15 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type AppRecord, parseRecord } from '../../../../src/app/record.ts';
-import type { View, ViewedApp } from '../../../../src/cluster/view.ts';
+import type { ClusterView, ViewedApp } from '../../../../src/cluster/view.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { jobsOf, type Replicate, replications } from '../../../../src/peer/schedule/replication.ts';
-import { openReplicas } from '../../../../src/volumes/replicas.ts';
+import {
+  type ReplicateIfChanged,
+  replicationJobs,
+  volumesToReplicate,
+} from '../../../../src/peer/schedule/replication.ts';
+import { openReplicationStates } from '../../../../src/volumes/replicas.ts';
 import { startSchedule } from '../../../support/schedule.ts';
 
 const MINUTE = 60_000;
@@ -22,7 +26,7 @@ function record(more: Partial<AppRecord> = {}): AppRecord {
   };
 }
 
-const viewWith = (...apps: ViewedApp[]): View => ({ apps, maintenance: new Set(), members: [] });
+const viewWith = (...apps: ViewedApp[]): ClusterView => ({ apps, maintenance: new Set(), members: [] });
 const shop = (more: Partial<AppRecord> = {}): ViewedApp => ({
   name: 'shop',
   index: 1,
@@ -47,7 +51,7 @@ describe('volumesToReplicate', () => {
     ['skips an app without a slave', shop({ slave: null }), []],
     ['skips an unreadable record', { name: 'shop', index: 1, error: 'bad' }, []],
   ])('%s', (_, app, jobs) => {
-    expect(jobsOf('node1', viewWith(app))).toEqual(jobs);
+    expect(volumesToReplicate('node1', viewWith(app))).toEqual(jobs);
   });
 });
 
@@ -56,12 +60,12 @@ describe('the next replication', () => {
     const state = await mkdtemp(path.join(tmpdir(), 'covey-replication-'));
     onTestFinished(() => rm(state, { recursive: true }));
     const logger = createLogger({ level: 'silent' });
-    const replicas = await openReplicas(state, logger);
+    const replicas = await openReplicationStates(state, logger);
     if (options.equalAt !== undefined)
       await replicas.recordInSync('db', 'node2', { at: options.equalAt, snapshot: 'db@1' });
-    const replicate: Replicate = async () => Promise.reject(new Error('not now'));
+    const replicate: ReplicateIfChanged = async () => Promise.reject(new Error('not now'));
     const schedules = [{ volume: 'db', replicate: options.every ?? '1h' }];
-    const [job] = await replications({ node: 'node1', replicas, replicate, logger }).jobs(
+    const [job] = await replicationJobs({ node: 'node1', replicas, replicate, logger }).jobs(
       viewWith(shop({ schedules })),
     );
     return { due: (job?.due ?? 0) - Date.now(), equalAt: replicas.of('db', 'node2').equalAt };
@@ -81,23 +85,23 @@ describe('the next replication', () => {
 });
 
 /** Starts the scheduler of node1. `world.replicate` stands for the transfer. */
-async function setUp(view: View | undefined, directory?: string) {
+async function setUp(view: ClusterView | undefined, directory?: string) {
   const state = directory ?? (await mkdtemp(path.join(tmpdir(), 'covey-replication-')));
-  const replicas = await openReplicas(state, createLogger({ level: 'silent' }));
-  const sent: Parameters<Replicate>[0][] = [];
+  const replicas = await openReplicationStates(state, createLogger({ level: 'silent' }));
+  const sent: Parameters<ReplicateIfChanged>[0][] = [];
   const world = {
     replicate: (async () => {
       const at = Date.now();
       return { at, snapshot: `db@${at}`, bytes: 1, parent: null, durationMs: 1 };
-    }) as Replicate,
+    }) as ReplicateIfChanged,
   };
-  const replicate: Replicate = async (job, options) => {
+  const replicate: ReplicateIfChanged = async (job, options) => {
     sent.push(job);
     return world.replicate(job, options);
   };
   const logger = createLogger({ level: 'silent' });
   onTestFinished(() => rm(state, { recursive: true, force: true }));
-  const schedule = startSchedule([replications({ node: 'node1', replicas, replicate, logger })], view);
+  const schedule = startSchedule([replicationJobs({ node: 'node1', replicas, replicate, logger })], view);
   return { state, replicas, world, sent, ...schedule };
 }
 

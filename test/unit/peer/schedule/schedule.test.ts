@@ -1,18 +1,18 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import type { View } from '../../../../src/cluster/view.ts';
+import type { ClusterView } from '../../../../src/cluster/view.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
-import type { Job, Kind } from '../../../../src/peer/schedule/schedule.ts';
+import type { JobKind, ScheduledJob } from '../../../../src/peer/schedule/schedule.ts';
 import { startSchedule } from '../../../support/schedule.ts';
 
-const view = (): View => ({ apps: [], maintenance: new Set(), members: [] });
+const view = (): ClusterView => ({ apps: [], maintenance: new Set(), members: [] });
 const retry = { first: 20, longest: 20 };
 
 /** Starts a scheduler with one kind, whose jobs a test can replace. */
 function setUp(concurrency = 2, locked: string[] = []) {
-  const state = { jobs: [] as Job[], looks: 0 };
-  const kind: Kind = {
+  const state = { jobs: [] as ScheduledJob[], looks: 0 };
+  const kind: JobKind = {
     failure: 'Not done',
     concurrency,
     jobs: () => {
@@ -21,7 +21,7 @@ function setUp(concurrency = 2, locked: string[] = []) {
     },
   };
   const schedule = startSchedule([kind], view(), locked);
-  const change = (jobs: Job[]) => {
+  const change = (jobs: ScheduledJob[]) => {
     state.jobs = jobs;
     schedule.change(view());
   };
@@ -35,7 +35,7 @@ function setUp(concurrency = 2, locked: string[] = []) {
 function blockingJob(key: string, every = 1e9) {
   const log: string[] = [];
   let release = () => {};
-  const task: Job = {
+  const task: ScheduledJob = {
     key,
     subject: {},
     retry,
@@ -59,7 +59,7 @@ describe('the scheduler', () => {
     const { change } = setUp();
     const startedAt = performance.now();
     const times: number[] = [];
-    const task: Job = {
+    const task: ScheduledJob = {
       key: 'a',
       subject: {},
       retry,
@@ -185,7 +185,7 @@ describe('the scheduler', () => {
   it('retries a failed job early if a volume or its version changes, and logs the failure once', async () => {
     const { change, volumes, said } = setUp();
     let attempts = 0;
-    const job: Job = {
+    const job: ScheduledJob = {
       key: 'a',
       subject: { volume: 'db' },
       due: 0,
@@ -215,7 +215,11 @@ describe('the scheduler', () => {
 
   it('runs the jobs of other kinds if one kind fails to list its jobs', async () => {
     const { task, log } = blockingJob('a');
-    const broken: Kind = { failure: 'Not told', concurrency: 1, jobs: () => Promise.reject(new Error('no disk')) };
+    const broken: JobKind = {
+      failure: 'Not told',
+      concurrency: 1,
+      jobs: () => Promise.reject(new Error('no disk')),
+    };
     const { said } = startSchedule([broken, { failure: 'x', concurrency: 1, jobs: () => [task] }], view());
     await expect.poll(() => log).toEqual(['begin']);
     expect(said).toEqual([expect.stringContaining('Not told: no disk')]);

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { type AppRecord, parseRecord } from '../../../../src/app/record.ts';
-import type { View, ViewedApp } from '../../../../src/cluster/view.ts';
+import type { ClusterView, ViewedApp } from '../../../../src/cluster/view.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
-import { snapshotJobs, snapshots } from '../../../../src/peer/schedule/snapshots.ts';
+import { snapshotJobs, volumesToSnapshot } from '../../../../src/peer/schedule/snapshots.ts';
 import { formatSnapshotName, parseSnapshotName } from '../../../../src/volumes/snapshot-name.ts';
-import type { Snapshot } from '../../../../src/volumes/store.ts';
+import type { VolumeSnapshot } from '../../../../src/volumes/store.ts';
 import { startSchedule } from '../../../support/schedule.ts';
 
 const HOUR = 3_600_000;
@@ -20,7 +20,7 @@ const shop = (more: Partial<AppRecord> = {}): ViewedApp => ({
     ...more,
   },
 });
-const viewWith = (...apps: ViewedApp[]): View => ({ apps, maintenance: new Set(), members: [] });
+const viewWith = (...apps: ViewedApp[]): ClusterView => ({ apps, maintenance: new Set(), members: [] });
 
 describe('volumesToSnapshot', () => {
   const job = { app: 'shop', index: 1, volume: 'db', every: 1_000 };
@@ -53,21 +53,21 @@ describe('volumesToSnapshot', () => {
     ],
     ['skips an unreadable record', { name: 'shop', index: 1, error: 'bad' }, []],
   ])('%s', (_, app, jobs) => {
-    expect(snapshotJobs('node1', viewWith(app))).toEqual(jobs);
+    expect(volumesToSnapshot('node1', viewWith(app))).toEqual(jobs);
   });
 });
 
 /** Starts the scheduler of node1. `ages` has the age of each volume's snapshot, in milliseconds. */
-function setUp(view: View, ages: Record<string, number> = {}) {
+function setUp(view: ClusterView, ages: Record<string, number> = {}) {
   const attempts: { volume: string; at: number }[] = [];
   const existing = Object.entries(ages).map(([volume, age]) => ({
     ...parseSnapshotName(formatSnapshotName(volume, (Date.now() - age) * 1000)),
     subvolume: { readonly: true },
-  })) as Snapshot[];
+  })) as VolumeSnapshot[];
   const world = {
     snapshot: async (_volume: string): Promise<string | null> => 'name',
   };
-  const kind = snapshots({
+  const kind = snapshotJobs({
     node: 'node1',
     store: { snapshots: async () => existing },
     snapshot: async (volume) => {

@@ -1,11 +1,11 @@
 import { expect, it, vi } from 'vitest';
 import { type Follow, parseFollow } from '../../../../src/app/follow.ts';
-import { readApp, type View } from '../../../../src/cluster/view.ts';
+import { type ClusterView, readApp } from '../../../../src/cluster/view.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { sleep } from '../../../../src/lib/sleep.ts';
 import { createWatched } from '../../../../src/lib/watched.ts';
-import { type TrialDeps, trials } from '../../../../src/peer/schedule/trials.ts';
+import { type PreviewRemovalDeps, previewRemovalJobs } from '../../../../src/peer/schedule/trials.ts';
 import { startSchedule } from '../../../support/schedule.ts';
 
 const app = (name: string, branch: string, until?: number, master = 'node1') => {
@@ -16,7 +16,7 @@ const app = (name: string, branch: string, until?: number, master = 'node1') => 
     1,
   );
 };
-const view: View = {
+const view: ClusterView = {
   apps: [
     app('shop', 'master'),
     ...[app('over', 'over', 1), app('gone', 'gone', 0), app('there', 'there', Date.now() + 9e9)],
@@ -41,8 +41,8 @@ function start(branches: readonly string[], clockProblem: string | null = null, 
       signal.throwIfAborted();
       return removed.push(name) > 0;
     },
-  } as unknown as TrialDeps['store'];
-  const kind = trials({
+  } as unknown as PreviewRemovalDeps['store'];
+  const kind = previewRemovalJobs({
     node: 'node1',
     follows,
     store,

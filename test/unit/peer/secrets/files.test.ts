@@ -5,17 +5,17 @@ import { expect, it, onTestFinished } from 'vitest';
 import { CoveyError } from '../../../../src/lib/errors.ts';
 import { createLogger } from '../../../../src/lib/logger.ts';
 import { createSecretFiles } from '../../../../src/peer/secrets/files.ts';
-import { newKey } from '../../../../src/secrets/cipher.ts';
+import { generateSecretKey } from '../../../../src/secrets/cipher.ts';
 import { createVault } from '../../../../src/secrets/vault.ts';
-import { plainKv } from '../../../support/plain-kv.ts';
+import { fakeKv } from '../../../support/plain-kv.ts';
 
 const { signal } = new AbortController();
 const app = 'shop_master.ddb14';
 const project = 'shopmasterddb14';
 
 async function node() {
-  const kv = plainKv();
-  const key = newKey();
+  const kv = fakeKv();
+  const key = generateSecretKey();
   const keys = { of: async () => key, make: async () => key, spread: async () => [] };
   const memory = await mkdtemp('/dev/shm/covey-files-');
   const state = await mkdtemp(join(tmpdir(), 'covey-files-'));

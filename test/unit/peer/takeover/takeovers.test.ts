@@ -1,19 +1,19 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { readApp } from '../../../../src/cluster/view.ts';
-import { newEntry } from '../../../../src/engine/journal.ts';
+import { newJournalEntry } from '../../../../src/engine/journal.ts';
 import type { Plan } from '../../../../src/engine/plan.ts';
 import type { NodeStatus } from '../../../../src/generated/covey/v1/NodeStatus.ts';
-import { createSigns } from '../../../../src/lease/signs.ts';
+import { createLeaseObserver } from '../../../../src/lease/signs.ts';
 import { formatLease } from '../../../../src/lease/value.ts';
 import { CoveyError } from '../../../../src/lib/errors.ts';
-import { ownApps } from '../../../../src/peer/takeover/lease.ts';
+import { leasedAppsOf } from '../../../../src/peer/takeover/lease.ts';
 import {
-  followLeases,
-  type TakeoverDeps,
-  takeOverWhenLost,
+  type FailoverDeps,
+  runAutomaticFailovers,
+  watchLeases,
 } from '../../../../src/peer/takeover/takeovers.ts';
-import { followedKeys, livingMemory } from '../../../support/living-memory.ts';
-import type { Remembered } from '../../../support/memory.ts';
+import { mutableMemory, watchableKeys } from '../../../support/living-memory.ts';
+import type { MemoryState } from '../../../support/memory.ts';
 import { createVirtualTime, type VirtualTime } from '../../../support/virtual-time.ts';
 
 const takeover = { after: '10s', max_age: '1h' };
@@ -38,7 +38,7 @@ const nodes = (): NodeStatus[] => [
   { name: 'node1', reachable: false },
   { name: 'node2', reachable: true, volumes: [{ volume: 'a_db', newest: 'a_db@1', newestAt: Date.now() }] },
 ];
-const cluster = (state: 'alive' | 'failed', more: Remembered = {}): Remembered => ({
+const cluster = (state: 'alive' | 'failed', more: MemoryState = {}): MemoryState => ({
   nodes: nodes(),
   members: [member('node1', state), member('node2')],
   records: { a: record() },
@@ -57,15 +57,15 @@ afterEach(() => {
 
 /** Starts the slave node2. Its master has renewed the lease twice, and `renew` renews it again. */
 async function slave(
-  first: Remembered,
+  first: MemoryState,
   options: { failing?: CoveyError[]; journal?: string; answers?: boolean; newer?: boolean } = {},
 ) {
-  const keys = followedKeys();
-  const memory = livingMemory(first);
-  const signs = createSigns(time.now);
+  const keys = watchableKeys();
+  const memory = mutableMemory(first);
+  const signs = createLeaseObserver(time.now);
   const failovers: string[] = [];
   const logged: string[] = [];
-  const deps: TakeoverDeps = {
+  const deps: FailoverDeps = {
     node: 'node2',
     kv: {
       watch: keys.watch,
@@ -95,8 +95,8 @@ async function slave(
   const renew = (counter: number) =>
     keys.put('covey/lease/', { 'covey/lease/node1': formatLease({ ...lease, counter }) });
   const { signal } = stopping;
-  void followLeases(deps, signal);
-  void takeOverWhenLost(deps, signal);
+  void watchLeases(deps, signal);
+  void runAutomaticFailovers(deps, signal);
   for (const counter of [1, 2]) {
     renew(counter);
     await time.runTo(time.now() + 1_000);
@@ -184,7 +184,7 @@ describe('a slave', () => {
       action: { kind: 'start', folder: '/f', project: 'a', newVolumes: [] },
     };
     const plan = { app: 'a', operation: 'deploy', steps: [step], warnings: [] } as unknown as Plan;
-    const entry = newEntry({ requestId: 'r', coordinator: 'node3', plan });
+    const entry = newJournalEntry({ requestId: 'r', coordinator: 'node3', plan });
     const journal = JSON.stringify({ ...entry, begun: [step.id] });
     const { memory, failovers, logged } = await slave(cluster('alive'), { journal });
     memory.becomes(cluster('failed'));
@@ -207,6 +207,6 @@ it("a node's lease covers only its own apps with automatic failover and a slave"
     readApp('without-takeover', record({ takeover: null }), 1),
     readApp('unreadable', '{', 1),
   ];
-  expect(ownApps('node1', { apps, maintenance: new Set(), members: [] })).toEqual(['a']);
-  expect(ownApps('node1', undefined)).toBeUndefined();
+  expect(leasedAppsOf('node1', { apps, maintenance: new Set(), members: [] })).toEqual(['a']);
+  expect(leasedAppsOf('node1', undefined)).toBeUndefined();
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { CoveyError } from '../../../../src/lib/errors.ts';
-import { admission } from '../../../../src/peer/transfers/admission.ts';
+import { createSnapshotAdmission } from '../../../../src/peer/transfers/admission.ts';
 
 const record = { repo_url: 'r', branch: 'b', master: 'node1', slave: 'node2', volumes: ['db'] };
 const replica = { app: 'shop', fence: null, operation: 'o', volume: 'db', snapshot: 'db@x', from: 'node1' };
@@ -9,7 +9,7 @@ const replica = { app: 'shop', fence: null, operation: 'o', volume: 'db', snapsh
 function receiver(value: unknown) {
   const asked: { key: string; consistent: boolean | undefined }[] = [];
   const passed: [string, number][] = [];
-  const admit = admission({
+  const admit = createSnapshotAdmission({
     node: 'node2',
     kv: {
       get: async (key, options) => {

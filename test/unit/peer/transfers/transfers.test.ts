@@ -1,5 +1,5 @@
 import { expect, describe as group, it } from 'vitest';
-import { describe, percent } from '../../../../src/peer/transfers/transfers.ts';
+import { describeTransferProgress, transferPercent } from '../../../../src/peer/transfers/transfers.ts';
 
 const MB = 1_000_000;
 
@@ -27,6 +27,6 @@ group('the progress of a transfer', () => {
       rate: rate * MB,
       elapsedMs: 1,
     };
-    expect([percent(progress), describe(progress)]).toEqual([percentage, text]);
+    expect([transferPercent(progress), describeTransferProgress(progress)]).toEqual([percentage, text]);
   });
 });

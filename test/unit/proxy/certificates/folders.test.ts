@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { createFolders } from '../../../../src/proxy/certificates/folders.ts';
+import { createCaddyDirectories } from '../../../../src/proxy/certificates/folders.ts';
 
 let directory: string;
 beforeEach(async () => {
@@ -12,7 +12,7 @@ afterEach(() => rm(directory, { recursive: true, force: true }));
 
 const ROOT = ['pki', 'authorities', 'local'];
 const at = (...path: string[]) => join(directory, ...path);
-const root = () => createFolders(directory).read(...ROOT, 'root.crt');
+const root = () => createCaddyDirectories(directory).read(...ROOT, 'root.crt');
 
 /** Simulates a peer that is killed just before the nth rename of a `put`. */
 async function killedBefore(nth: number): Promise<void> {
@@ -24,19 +24,19 @@ async function killedBefore(nth: number): Promise<void> {
     killed.resolve();
     return new Promise<never>(() => undefined); // a killed peer never continues
   };
-  void createFolders(directory, move).put(ROOT, { 'root.crt': 'new', 'root.key': 'new' });
+  void createCaddyDirectories(directory, move).put(ROOT, { 'root.crt': 'new', 'root.key': 'new' });
   await killed.promise;
 }
 
 describe('sweep after a peer was killed while replacing a directory', () => {
-  beforeEach(() => createFolders(directory).put(ROOT, { 'root.crt': 'old', 'root.key': 'old' }));
+  beforeEach(() => createCaddyDirectories(directory).put(ROOT, { 'root.crt': 'old', 'root.key': 'old' }));
 
   it.each([
     ['before the first rename', 1],
     ['after moving the old directory out', 3],
   ])('leaves the old directory in place if it was killed %s', async (_when, nth) => {
     await killedBefore(nth);
-    await createFolders(directory).sweep();
+    await createCaddyDirectories(directory).sweep();
     expect(await root()).toBe('old');
     expect(await readdir(directory)).toEqual(['pki']);
   });
@@ -45,7 +45,7 @@ describe('sweep after a peer was killed while replacing a directory', () => {
     await killedBefore(3);
     await mkdir(at(...ROOT), { recursive: true });
     await writeFile(at(...ROOT, 'root.crt'), "Caddy's");
-    await createFolders(directory).sweep();
+    await createCaddyDirectories(directory).sweep();
     expect(await root()).toBe('old');
     expect(await readdir(directory)).toEqual(['pki']);
   });
@@ -55,16 +55,16 @@ describe('sweep after a peer was killed while replacing a directory', () => {
     await mkdir(at('.covey/put-x/old'), { recursive: true });
     await writeFile(at('.covey/put-x/old/root.crt'), 'older');
     await writeFile(at('.covey/put-x/place'), ROOT.join('/'));
-    await createFolders(directory).sweep();
+    await createCaddyDirectories(directory).sweep();
     expect(await root()).toBe('old');
     expect(await readdir(directory)).toEqual(['pki']);
   });
 });
 
 it('keeps the old directory if a rename fails during put', async () => {
-  await createFolders(directory).put(ROOT, { 'root.crt': 'old' });
+  await createCaddyDirectories(directory).put(ROOT, { 'root.crt': 'old' });
   let moves = 0;
-  const failing = createFolders(directory, async (from, to) => {
+  const failing = createCaddyDirectories(directory, async (from, to) => {
     moves++;
     if (moves === 3) throw new Error('EIO: the disk');
     return rename(from, to);

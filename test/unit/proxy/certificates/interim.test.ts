@@ -1,6 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { CaddyConfig } from '../../../../src/proxy/caddy/config.ts';
-import { internalIn, withBoth, withInterim } from '../../../../src/proxy/certificates/interim.ts';
+import {
+  internalIssuerMatcher,
+  withInterimAndManaged,
+  withInterimCertificates,
+} from '../../../../src/proxy/certificates/interim.ts';
 
 const internal = { module: 'internal' };
 const acme = { module: 'acme', ca: 'https://acme.example.com/directory' };
@@ -40,18 +44,18 @@ describe('detecting the internal issuer of a name', () => {
     ['does not match a policy with the default issuers', [{ subjects: ['a.org'] }], false],
     ['does not match if there are no policies', [], false],
   ])('%s', (_, policies, expected) => {
-    expect(internalIn(config({ automation: { policies } }))('a.org')).toBe(expected);
+    expect(internalIssuerMatcher(config({ automation: { policies } }))('a.org')).toBe(expected);
   });
 
   it('compares internationalized names in their ASCII form', () => {
     const policies = [{ subjects: ['bücher.example', '*.bücher.example'], issuers: [internal] }];
-    expect(internalIn(config({ automation: { policies } }))('xn--bcher-kva.example')).toBe(true);
-    expect(internalIn(config({ automation: { policies } }))('*.xn--bcher-kva.example')).toBe(true);
+    expect(internalIssuerMatcher(config({ automation: { policies } }))('xn--bcher-kva.example')).toBe(true);
+    expect(internalIssuerMatcher(config({ automation: { policies } }))('*.xn--bcher-kva.example')).toBe(true);
   });
 
   it('does not match if the configuration has no TLS automation', () => {
-    expect(internalIn({})('a.org')).toBe(false);
-    expect(internalIn(config({}))('a.org')).toBe(false);
+    expect(internalIssuerMatcher({})('a.org')).toBe(false);
+    expect(internalIssuerMatcher(config({}))('a.org')).toBe(false);
   });
 });
 
@@ -66,7 +70,7 @@ describe('an interim certificate', () => {
   const certificates = (of: CaddyConfig) => tls(of).certificates;
 
   it('is loaded with an extra certificate in its chain, and its name is no longer managed', () => {
-    const changed = withInterim(original, interim, 'root');
+    const changed = withInterimCertificates(original, interim, 'root');
     expect(certificates(changed)).toEqual({
       automate: ['b.org'],
       load_pem: ['other', { certificate: 'chain\nroot', key: 'key' }],
@@ -77,11 +81,11 @@ describe('an interim certificate', () => {
   });
 
   it('can stay loaded while Caddy obtains a managed certificate', () => {
-    expect(certificates(withBoth(original, interim, 'root'))).toEqual({
+    expect(certificates(withInterimAndManaged(original, interim, 'root'))).toEqual({
       automate: ['b.org', 'a.org'],
       load_pem: ['other', { certificate: 'chain\nroot', key: 'key' }],
       load_files: ['file'],
     });
-    expect(certificates(withBoth({}, interim, 'root'))).toMatchObject({ automate: ['a.org'] });
+    expect(certificates(withInterimAndManaged({}, interim, 'root'))).toMatchObject({ automate: ['a.org'] });
   });
 });

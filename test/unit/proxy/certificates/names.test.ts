@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import {
-  checkedNames,
-  folderOf,
-  isFolderName,
-  LONGEST,
-  nameOf,
+  certificateDirectoryOf,
+  isSafeDirectoryName,
+  MAX_CERTIFICATE_FILE_LENGTH,
+  managedNameOf,
+  validateReceivedCertificate,
 } from '../../../../src/proxy/certificates/names.ts';
 
 describe('certificateDirectoryOf', () => {
@@ -16,7 +16,7 @@ describe('certificateDirectoryOf', () => {
     ['under_score.example.com', 'under_score.example.com'],
     ['../../etc', 'etc'],
   ])('maps %s to %s', (host, directory) => {
-    expect(folderOf(host)).toBe(directory);
+    expect(certificateDirectoryOf(host)).toBe(directory);
   });
 });
 
@@ -36,7 +36,7 @@ describe('isSafeDirectoryName', () => {
     ['a\nb', false],
     ['x'.repeat(254), false],
   ])('for %j returns %s', (name, expected) => {
-    expect(isFolderName(name)).toBe(expected);
+    expect(isSafeDirectoryName(name)).toBe(expected);
   });
 });
 
@@ -51,7 +51,7 @@ describe('validateReceivedCertificate', () => {
   const hosts = ['A.example.com', 'b.example.com'];
 
   it('accepts a certificate for a requested host', () => {
-    expect(checkedNames(received, hosts)).toBe(received);
+    expect(validateReceivedCertificate(received, hosts)).toBe(received);
   });
 
   it.each([
@@ -60,12 +60,14 @@ describe('validateReceivedCertificate', () => {
     ['with path traversal in the issuer', { issuer: '../../pki' }],
     ['with a slash in the issuer', { issuer: 'local/x' }],
     ['without a key', { key: '' }],
-    ['with a file that is too long', { metadata: 'x'.repeat(LONGEST + 1) }],
+    ['with a file that is too long', { metadata: 'x'.repeat(MAX_CERTIFICATE_FILE_LENGTH + 1) }],
   ])('rejects a certificate %s, without revealing its content', (_, more) => {
     const wrong = { ...received, ...more };
     const where = JSON.stringify(`${wrong.issuer}/${wrong.host}`);
     const message = `Another node sent the certificate ${where}, which is invalid or was not requested.`;
-    expect(() => checkedNames(wrong, hosts)).toThrow(expect.objectContaining({ code: 'invalid', message }));
+    expect(() => validateReceivedCertificate(wrong, hosts)).toThrow(
+      expect.objectContaining({ code: 'invalid', message }),
+    );
     expect(message).not.toContain('secret');
   });
 });
@@ -79,6 +81,6 @@ describe('managedNameOf', () => {
     ['{}', undefined],
     ['half', undefined],
   ])('returns a name only if the metadata has exactly one: %s', (metadata, name) => {
-    expect(nameOf({ metadata })).toBe(name);
+    expect(managedNameOf({ metadata })).toBe(name);
   });
 });

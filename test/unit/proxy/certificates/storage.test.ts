@@ -2,19 +2,19 @@ import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { folderOf } from '../../../../src/proxy/certificates/names.ts';
+import { certificateDirectoryOf } from '../../../../src/proxy/certificates/names.ts';
 import { type CaddyStorage, openCaddyStorage } from '../../../../src/proxy/certificates/storage.ts';
-import { type Authority, DAY, makeAuthority } from '../../../support/certificates.ts';
+import { createSiteCa, DAY_MS, type SiteCa } from '../../../support/certificates.ts';
 
 const HOST = 'a.example.com';
-let ca: Authority;
-let other: Authority;
+let ca: SiteCa;
+let other: SiteCa;
 let dataDirectory: string;
 let storage: CaddyStorage;
 
 beforeAll(async () => {
-  ca = await makeAuthority();
-  other = await makeAuthority();
+  ca = await createSiteCa();
+  other = await createSiteCa();
 });
 beforeEach(async () => {
   dataDirectory = await mkdtemp(join(tmpdir(), 'covey-storage-'));
@@ -51,13 +51,13 @@ describe("a site certificate in Caddy's storage", () => {
 
   it.each([
     ['expires later', 0, 'kept'],
-    ['expires at the same time', 10 * DAY, 'is here'],
-    ['expires earlier', 20 * DAY, 'is here'],
-    ['has expired', 3 * 365 * DAY, 'is of no use'],
+    ['expires at the same time', 10 * DAY_MS, 'is here'],
+    ['expires earlier', 20 * DAY_MS, 'is here'],
+    ['has expired', 3 * 365 * DAY_MS, 'is of no use'],
   ])('is replaced only by one that is valid longer: the new one %s', async (_, age, outcome) => {
-    const present = await ca.certificate(HOST, { age: 10 * DAY });
+    const present = await ca.certificate(HOST, { age: 10 * DAY_MS });
     await storage.store(present);
-    const received = age === 10 * DAY ? present : await ca.certificate(HOST, { age });
+    const received = age === 10 * DAY_MS ? present : await ca.certificate(HOST, { age });
     expect(await storage.store(received)).toBe(outcome);
     expect(await storage.certificates([HOST])).toEqual([outcome === 'kept' ? received : present]);
   });
@@ -81,7 +81,7 @@ describe("a site certificate in Caddy's storage", () => {
   });
 
   it('is read again if Caddy is replacing its files', async () => {
-    const [before, after] = [await ca.certificate(HOST, { age: DAY }), await ca.certificate(HOST)];
+    const [before, after] = [await ca.certificate(HOST, { age: DAY_MS }), await ca.certificate(HOST)];
     await storage.store(before);
     await writeFile(join(site(), `${HOST}.key`), after.key);
     const reading = storage.certificates([HOST]);
@@ -139,7 +139,7 @@ describe("the root CA in Caddy's storage", () => {
     await storage.store(await ca.certificate('own.example.com'));
     await storage.store(await other.certificate('served.example.com'));
     await storage.store(await other.certificate('gone.example.com'));
-    await storage.store({ ...(await other.certificate('x')), host: folderOf('[2001:db8::1]') });
+    await storage.store({ ...(await other.certificate('x')), host: certificateDirectoryOf('[2001:db8::1]') });
     for (const host of ['wildcard_.served.example.com', 'wildcard_.gone.example.com'])
       await storage.store({ ...(await other.certificate('x')), host });
     await storage.store(await other.certificate('gone.example.com', { issuer: 'acme.example.com' }));

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import {
-  domainsOf,
-  formatAddress,
-  parseAddress,
+  domainsOfSiteAddresses,
+  formatSiteAddress,
+  parseSiteAddress,
   siteAddresses,
-  urlsOf,
+  urlsOfSiteAddresses,
 } from '../../../../src/render/caddyfile/address.ts';
 import { word } from '../../../../src/render/caddyfile/ast.ts';
 import { parseCaddyfile } from '../../../../src/render/caddyfile/parser.ts';
@@ -24,7 +24,7 @@ describe('site addresses', () => {
     ['http://[::1]:8080', 'http://[::1]:8080'],
     ['127.0.0.1', 'https://127.0.0.1'],
   ])('normalizes %s to %s', (text, expected) => {
-    expect(formatAddress(parseAddress(word(text)))).toBe(expected);
+    expect(formatSiteAddress(parseSiteAddress(word(text)))).toBe(expected);
   });
 
   it.each([
@@ -45,10 +45,10 @@ describe('site addresses', () => {
     ['a\nb', 'has the invalid hostname'],
     [`${'a'.repeat(64)}.example.com`, 'has the invalid hostname'],
   ])('rejects %s with its position', (text, message) => {
-    expect(() => parseAddress(word(text, { line: 3, column: 2 }))).toThrow(
+    expect(() => parseSiteAddress(word(text, { line: 3, column: 2 }))).toThrow(
       /^CADDYFILE line 3, column 2: the site address/,
     );
-    expect(() => parseAddress(word(text))).toThrow(message);
+    expect(() => parseSiteAddress(word(text))).toThrow(message);
   });
 
   it('derives the urls and domains of a record', () => {
@@ -56,12 +56,12 @@ describe('site addresses', () => {
       'http://a.com, a.com, a.com:8443 {\n}\nhttp://b.com:8080/x {\n}\nHTTPS://A.com {\n}',
     );
     const addresses = siteAddresses(file);
-    expect(urlsOf(addresses)).toEqual([
+    expect(urlsOfSiteAddresses(addresses)).toEqual([
       'http://a.com',
       'https://a.com',
       'https://a.com:8443',
       'http://b.com:8080/x',
     ]);
-    expect(domainsOf(addresses)).toEqual(['a.com', 'a.com:8443', 'b.com:8080']);
+    expect(domainsOfSiteAddresses(addresses)).toEqual(['a.com', 'a.com:8443', 'b.com:8080']);
   });
 });

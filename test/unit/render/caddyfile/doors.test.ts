@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { caddyfileProblems, unsafeIn } from '../../../../src/render/caddyfile/problems.ts';
+import { caddyfileProblems, caddyfileViolations } from '../../../../src/render/caddyfile/problems.ts';
 
 const site = (lines: string) => `a.example.com {\n${lines}\n}`;
 
@@ -158,7 +158,7 @@ const violations: Record<string, [lines: string, error: string][]> = {
 };
 
 /** Returns all errors that prevent a deploy of the text. */
-const errorsOf = (text: string) => [...caddyfileProblems(text), ...unsafeIn(text)];
+const errorsOf = (text: string) => [...caddyfileProblems(text), ...caddyfileViolations(text)];
 
 describe.each(Object.entries(violations))('%s', (_, rows) => {
   it.each(rows)('rejects %j', (lines, error) => {
@@ -176,7 +176,7 @@ it.each<[lines: string, isAllowed: boolean]>([
   ['reverse_proxy c:80 {\n transport http {\n  network_proxy url http://a@192.0.2.7:1080/\n }\n}', false],
   ['log {\n output net udp/192.0.2.7:8301\n}', false],
 ])("allows a node's ports as upstreams, except those that trust every connection: %j", (lines, isAllowed) => {
-  expect(unsafeIn(site(lines), ['192.0.2.7'])).toHaveLength(isAllowed ? 0 : 1);
+  expect(caddyfileViolations(site(lines), ['192.0.2.7'])).toHaveLength(isAllowed ? 0 : 1);
 });
 
 describe('the allowlist', () => {

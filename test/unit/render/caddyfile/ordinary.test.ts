@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { load } from 'js-yaml';
 import { expect, it } from 'vitest';
-import { caddyfileProblems, unsafeIn } from '../../../../src/render/caddyfile/problems.ts';
+import { caddyfileProblems, caddyfileViolations } from '../../../../src/render/caddyfile/problems.ts';
 import { ordinarySites } from '../../../support/ordinary-sites.ts';
 
 const corpus = join(import.meta.dirname, '../../../integration/proxy/v1-corpus/cases');
@@ -32,7 +32,7 @@ const caddy1Files = readdirSync(corpus).flatMap((file) =>
 );
 
 it.each(caddy1Files)('accepts the Caddy 1 file $title', ({ text }) => {
-  expect(unsafeIn(text)).toEqual([]);
+  expect(caddyfileViolations(text)).toEqual([]);
 });
 
 /** Plugin directives, for operators who use a custom Caddy build. */
@@ -45,5 +45,5 @@ const pluginSites = [
 
 it.each([...ordinarySites, ...pluginSites])('accepts the ordinary site %j', (lines) => {
   const text = `# caddy v2\na.example.com, http://b.example.com {\n${lines}\n}`;
-  expect([...caddyfileProblems(text), ...unsafeIn(text)]).toEqual([]);
+  expect([...caddyfileProblems(text), ...caddyfileViolations(text)]).toEqual([]);
 });

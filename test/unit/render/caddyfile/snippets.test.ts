@@ -3,7 +3,7 @@ import { readCaddyfile } from '../../../../src/render/caddyfile/app.ts';
 import { parseCaddyfile } from '../../../../src/render/caddyfile/parser.ts';
 import { printCaddyfile } from '../../../../src/render/caddyfile/printer.ts';
 import { withoutSnippets } from '../../../../src/render/caddyfile/snippets.ts';
-import { detectSyntax } from '../../../../src/render/caddyfile/syntax.ts';
+import { detectCaddyfileSyntax } from '../../../../src/render/caddyfile/syntax.ts';
 
 /** Returns the lines of a site after its snippets are expanded. */
 const lines = (site: string, snippets: string) =>
@@ -86,5 +86,5 @@ it.each([
   ['timeouts 5m', 'v1'],
 ])('detects the Caddy version from the form of `timeouts`: %j', (line, version) => {
   const text = `a {\n${line}\n}`;
-  expect(detectSyntax(parseCaddyfile(text), text)).toBe(version);
+  expect(detectCaddyfileSyntax(parseCaddyfile(text), text)).toBe(version);
 });

@@ -2,14 +2,14 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   type Caddyfile,
+  type CaddySite,
   type Directive,
-  type Site,
   type Snippet,
   word,
 } from '../../../../src/render/caddyfile/ast.ts';
-import { tokenize } from '../../../../src/render/caddyfile/lexer.ts';
+import { tokenizeCaddyfile } from '../../../../src/render/caddyfile/lexer.ts';
 import { parseCaddyfile } from '../../../../src/render/caddyfile/parser.ts';
-import { printCaddyfile, printWord } from '../../../../src/render/caddyfile/printer.ts';
+import { printCaddyfile, printCaddyWord } from '../../../../src/render/caddyfile/printer.ts';
 
 /** Reduces a tree to its texts, without positions and quote styles. */
 function plain(file: Caddyfile) {
@@ -40,11 +40,11 @@ describe('the lexer', () => {
     ['\uFEFFa', ['a']],
     ['path C:\\dir\\file', ['path', 'C:\\dir\\file']],
   ])('splits %j into tokens', (text, expected) => {
-    expect(tokenize(text).map((token) => token.text)).toEqual(expected);
+    expect(tokenizeCaddyfile(text).map((token) => token.text)).toEqual(expected);
   });
 
   it('records the position of each token and whether it starts a line', () => {
-    const tokens = tokenize('a "b\nc" d\n  e \\\n f');
+    const tokens = tokenizeCaddyfile('a "b\nc" d\n  e \\\n f');
     expect(
       tokens.map(({ text, position, startsLine }) => [text, position.line, position.column, startsLine]),
     ).toEqual([
@@ -63,7 +63,7 @@ describe('the lexer', () => {
     ['x <<E!\nabc\nE!', '"<<E!" is not a valid heredoc marker'],
     ['x <<EOF\n  a\n b\n  EOF', 'line 3, column 1: this line is indented less'],
   ])('rejects %j', (text, message) => {
-    expect(() => tokenize(text)).toThrow(message);
+    expect(() => tokenizeCaddyfile(text)).toThrow(message);
   });
 });
 
@@ -177,7 +177,7 @@ describe('the printer', () => {
     ) as fc.Arbitrary<Directive>,
   }));
   const address = fc.stringMatching(/^[a-z0-9:/.*-]{1,12}$/).map((value) => word(value));
-  const site: fc.Arbitrary<Site> = fc.record({
+  const site: fc.Arbitrary<CaddySite> = fc.record({
     addresses: fc.array(address, { minLength: 1, maxLength: 3 }),
     directives,
   });
@@ -238,7 +238,7 @@ describe('the printer', () => {
 
 it('the printer rejects a word that no quote style can represent', () => {
   const text = 'a`\r\\';
-  expect(() => printWord(word(text))).toThrow(
+  expect(() => printCaddyWord(word(text))).toThrow(
     `CADDYFILE: the text ${JSON.stringify(text)} cannot be quoted in Caddyfile syntax`,
   );
 });

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { siteAddresses, urlsOf } from '../../../../src/render/caddyfile/address.ts';
+import { siteAddresses, urlsOfSiteAddresses } from '../../../../src/render/caddyfile/address.ts';
 import { readCaddyfile } from '../../../../src/render/caddyfile/app.ts';
 import { parseCaddyfile } from '../../../../src/render/caddyfile/parser.ts';
 import { printCaddyfile } from '../../../../src/render/caddyfile/printer.ts';
-import { detectSyntax } from '../../../../src/render/caddyfile/syntax.ts';
+import { detectCaddyfileSyntax } from '../../../../src/render/caddyfile/syntax.ts';
 import { convert } from './v1-convert.ts';
 
 describe('syntax detection', () => {
@@ -49,7 +49,7 @@ describe('syntax detection', () => {
     ['# caddy v2\na {\n gzip\n}', 'v2'],
     ['a {\n # caddy v1\n}', 'v2'],
   ])('detects %j as %s', (text, expected) => {
-    expect(detectSyntax(parseCaddyfile(text), text)).toBe(expected);
+    expect(detectCaddyfileSyntax(parseCaddyfile(text), text)).toBe(expected);
   });
 });
 
@@ -210,7 +210,7 @@ http://b {
     }
 }
 `);
-    expect(urlsOf(siteAddresses(file))).toEqual(['http://a', 'http://a/shop', 'http://b']);
+    expect(urlsOfSiteAddresses(siteAddresses(file))).toEqual(['http://a', 'http://a/shop', 'http://b']);
     expect(() => readCaddyfile('# caddy v1\nhttp://a/x* {\n}')).toThrow('line 2, column 1: the path "/x*"');
   });
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { convert, convertWhole } from './v1-convert.ts';
+import { convert, convertWithErrorHandler } from './v1-convert.ts';
 
 describe('the Caddy 1 conversion', () => {
   it('adds a handler that responds to errors with the status code and text', () => {
-    expect(convertWhole('proxy / c:80')).toBe(`reverse_proxy c:80 {
+    expect(convertWithErrorHandler('proxy / c:80')).toBe(`reverse_proxy c:80 {
 }
 handle_errors {
     respond "{http.error.status_code} {http.error.status_text}"

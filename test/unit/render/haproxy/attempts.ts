@@ -2,7 +2,7 @@
  * Lines with which an app could reach the node, its files or other apps, each with a part of its
  * error.
  */
-export const attempts: readonly (readonly [line: string, error: string])[] = [
+export const forbiddenLines: readonly (readonly [line: string, error: string])[] = [
   // Consul and other programs on the node
   ['server x 127.0.0.1:8500', 'points to the node itself'],
   ['server x "127.0".0.1:8500', 'points to the node itself'],

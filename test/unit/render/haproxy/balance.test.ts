@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import {
   balancedBackend,
-  balancedState,
+  balancedServerState,
   balanceSections,
-  checkHost,
+  healthCheckHost,
 } from '../../../../src/render/haproxy/balance.ts';
 import { renderHaproxy } from '../../../../src/render/haproxy/config.ts';
 import { renderDomainMap } from '../../../../src/render/haproxy/domains.ts';
 import { haproxyDefaults } from '../../../../src/render/haproxy/settings.ts';
-import { keptServerState } from '../../../../src/render/haproxy/state.ts';
+import { retainedServerState } from '../../../../src/render/haproxy/state.ts';
 
 const balance = { nodes: ['n1', 'n2'], hosts: ['a.example.com'], tlsHosts: ['a.example.com'], checks: 1 };
 const app = {
@@ -164,7 +164,7 @@ backend app-shop_m.1-https
     ['Shop-a.1', 'app-Shop-a.1', '-53-hop-2d-a.1.check.covey'],
   ])('escapes the app name %s in its backend name and check host', (name, backend, host) => {
     expect(balancedBackend(name)).toBe(backend);
-    expect(checkHost(name)).toBe(host);
+    expect(healthCheckHost(name)).toBe(host);
   });
 
   it('is rejected if its name is too long or a node name is not valid in HAProxy', () => {
@@ -199,7 +199,7 @@ describe('the server state of a balanced app', () => {
       line('app-x-http', 'n1', '-', 2, '0'),
       line('app-x-http', 'n2', '192.0.2.2', 3, '1080'),
     ];
-    expect(balancedState(previous.join('\n'), targets)).toEqual([
+    expect(balancedServerState(previous.join('\n'), targets)).toEqual([
       ...previous,
       down('app-x-http', 'n3', '2001:db8::3'),
       down('app-new-http', 'n1', '192.0.2.1'),
@@ -212,12 +212,14 @@ describe('the server state of a balanced app', () => {
       line('app-x-http', 'n1', '-', 2, '0'),
       line('app-x-http', 'n2', '192.0.2.9', 2, '1080'),
     ];
-    expect(balancedState(previous.join('\n'), targets)).toContain(down('app-x-http', 'n2', '192.0.2.2'));
+    expect(balancedServerState(previous.join('\n'), targets)).toContain(
+      down('app-x-http', 'n2', '192.0.2.2'),
+    );
   });
 
   it('is included in the state for the next HAProxy process', () => {
     const config = 'backend app-x-http\n    server n2 192.0.2.2:1080 send-proxy-v2\n';
     const previous = line('app-x-http', 'n2', '192.0.2.2', 3, '1080');
-    expect(keptServerState(`1\n# be_id\n${previous}\n`, config)).toBe(`1\n# be_id\n${previous}\n`);
+    expect(retainedServerState(`1\n# be_id\n${previous}\n`, config)).toBe(`1\n# be_id\n${previous}\n`);
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { findClashes } from '../../../../src/render/haproxy/clashes.ts';
+import { findProxyConflicts } from '../../../../src/render/haproxy/clashes.ts';
 import { readHaproxy } from '../../../../src/render/haproxy/definition.ts';
 import { nodeBackend, renderDomainMap } from '../../../../src/render/haproxy/domains.ts';
 import { app, ssh } from './apps.ts';
@@ -51,7 +51,7 @@ describe('conflict detection', () => {
       third: { frontend: { mode: 'tcp', bind: [':::3001'] }, backends: [{ port: 1, peer_port: 1, ct: 'y' }] },
     });
     expect(
-      findClashes([
+      findProxyConflicts([
         { name: 'b', urls: ['http://a.com', 'https://a.com'], haproxy: ssh },
         { name: 'a', urls: ['https://a.com'], haproxy: other },
         { name: 'c', urls: [], haproxy: third },
@@ -64,7 +64,7 @@ describe('conflict detection', () => {
       { kind: 'bind', value: '3001', apps: ['a', 'c'] },
       { kind: 'frontend', value: 'front-ssh-config-name', apps: ['a', 'b'] },
     ]);
-    expect(findClashes([{ name: 'a', urls: ['http://x', 'http://x'], haproxy: ssh }])).toEqual([]);
+    expect(findProxyConflicts([{ name: 'a', urls: ['http://x', 'http://x'], haproxy: ssh }])).toEqual([]);
   });
 
   it.each([
@@ -86,10 +86,10 @@ describe('conflict detection', () => {
         [name]: { frontend: { mode: 'tcp', bind: [bind] }, backends: [{ port: 1, peer_port: 1, ct: name }] },
       }),
     });
-    expect(findClashes([bound('a', one), bound('b', two)])).toEqual([
+    expect(findProxyConflicts([bound('a', one), bound('b', two)])).toEqual([
       { kind: 'bind', value: '8443', apps: ['a', 'b'] },
     ]);
-    expect(findClashes([bound('a', one), bound('b', '*:9999')])).toEqual([]);
+    expect(findProxyConflicts([bound('a', one), bound('b', '*:9999')])).toEqual([]);
   });
 
   it('finds backends with the same rendered name, even under different keys or named after a container', () => {
@@ -103,8 +103,8 @@ describe('conflict detection', () => {
         },
       }),
     });
-    const kinds = (...claimants: Parameters<typeof findClashes>[0]) =>
-      findClashes(claimants).map(({ kind, value }) => `${kind} ${value}`);
+    const kinds = (...claimants: Parameters<typeof findProxyConflicts>[0]) =>
+      findProxyConflicts(claimants).map(({ kind, value }) => `${kind} ${value}`);
     expect(kinds(claimant('a', 'x', { name: 'same' }), claimant('b', 'y', { ct: 'same' }))).toEqual([
       'backend backend-same',
     ]);
@@ -124,15 +124,15 @@ describe('conflict detection', () => {
       { name: 'b', urls: ['https://x.com', 'http://[::1]/p', 'http://x.com:8443'] },
     ];
     if (!a || !b) throw new Error('there are two');
-    expect(findClashes([a, b]).map(({ value }) => value)).toEqual(['http://[::1]/p', 'https://x.com']);
+    expect(findProxyConflicts([a, b]).map(({ value }) => value)).toEqual(['http://[::1]/p', 'https://x.com']);
   });
 
   it('reports a shared domain only if a swarm key claims it', () => {
     const [a, b] = ['a', 'b'].map((name) => ({ name, urls: [], hosts: ['x.com'] }));
     const key = { name: 'swarm/k', urls: [], hosts: ['x.com', 'y.com'], swarm: true };
     if (!a || !b) throw new Error('there are two');
-    expect(findClashes([a, b])).toEqual([]);
-    expect(findClashes([a, b, key])).toEqual([
+    expect(findProxyConflicts([a, b])).toEqual([]);
+    expect(findProxyConflicts([a, b, key])).toEqual([
       { kind: 'domain', value: 'x.com', apps: ['a', 'b', 'swarm/k'] },
     ]);
   });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { renderHaproxyApp } from '../../../../src/render/haproxy/config.ts';
 import { readHaproxy } from '../../../../src/render/haproxy/definition.ts';
-import type { Waits } from '../../../../src/render/haproxy/hold.ts';
+import type { HoldGateState } from '../../../../src/render/haproxy/hold.ts';
 import { haproxyDefaults } from '../../../../src/render/haproxy/settings.ts';
 
 const settings = { ...haproxyDefaults, hold: { seconds: 7, queue: 20 } };
@@ -12,7 +12,7 @@ const ports = (mode: 'tcp' | 'http', more: object = {}) =>
     git: { frontend: { mode, bind: ['*:2222'] }, backends: [{ ...backend, ...more }] },
   });
 const app = { name: 'a', master: 'n1', ip: '192.0.2.1', domains: [], maintenance: false };
-const text = (node: string, waits?: Waits, haproxy = ports('tcp')) =>
+const text = (node: string, waits?: HoldGateState, haproxy = ports('tcp')) =>
   renderHaproxyApp({ ...app, haproxy, ...(waits && { ports: waits }) }, node, settings)
     .sections.map((each) => each.text)
     .join('');
@@ -83,7 +83,7 @@ backend exit-66e50b173842-port
       },
       again: { frontend: { mode: 'tcp', bind: ['*:3333'] }, backends: [backend] },
     });
-    const exitAddresses = (waits: Waits) =>
+    const exitAddresses = (waits: HoldGateState) =>
       [...text('n1', waits, two).matchAll(/127\.\S+:7756/g)].map(([address]) => address);
     expect(new Set(exitAddresses('closed')).size).toBe(2);
     expect(exitAddresses('open').sort()).toEqual(exitAddresses('closed').sort());

@@ -1,14 +1,14 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
+  haproxyViolations,
   mergeHaproxy,
   parseHaproxy,
   readHaproxy,
-  refusedIn,
 } from '../../../../src/render/haproxy/definition.ts';
 import type { HaproxyBackend } from '../../../../src/render/haproxy/sections.ts';
-import { readWords } from '../../../../src/render/haproxy/words.ts';
-import { attempts } from './attempts.ts';
+import { splitHaproxyWords } from '../../../../src/render/haproxy/words.ts';
+import { forbiddenLines } from './attempts.ts';
 import { backendLines, checkLines, frontendLines } from './ordinary.ts';
 
 const definition = (backend: Partial<HaproxyBackend>, frontend: object = {}) => ({
@@ -25,7 +25,7 @@ describe('validating the HAPROXY of a new commit', () => {
     deployed(definition({ options: [line] }));
   });
 
-  it.each(attempts)('rejects %s', (line, error) => {
+  it.each(forbiddenLines)('rejects %s', (line, error) => {
     expect(() => deployed(definition({ options: [line] }))).toThrow(error);
     expect(() => deployed(definition({}, { options: [line] }))).toThrow(error);
   });
@@ -40,14 +40,16 @@ describe('validating the HAPROXY of a new commit', () => {
           return `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`;
         })
         .join('');
-    const lines = attempts.flatMap(([line]) => (/"[^"]*\$/.test(line) ? [] : [readWords(line)]));
+    const lines = forbiddenLines.flatMap(([line]) =>
+      /"[^"]*\$/.test(line) ? [] : [splitHaproxyWords(line)],
+    );
     fc.assert(
       fc.property(
         fc.constantFrom(...lines),
         fc.array(fc.nat(2), { minLength: 1 }),
         ([first = '', ...rest], spellings) => {
           const line = [first, ...rest.map((word) => spelled(word, spellings))].join('  ');
-          expect(readWords(line)).toEqual([first, ...rest]);
+          expect(splitHaproxyWords(line)).toEqual([first, ...rest]);
           expect(() => deployed(definition({ options: [line] }))).toThrow('HAPROXY');
         },
       ),
@@ -165,7 +167,7 @@ describe('a record that is older than the allowlist', () => {
   it('is read unchanged, and its violations are reported', () => {
     const read = readHaproxy(old);
     expect(read).toEqual(old);
-    expect(refusedIn(read)).toEqual([
+    expect(haproxyViolations(read)).toEqual([
       expect.stringMatching(/^HAPROXY shop\.backends\.0\.server_option: .*no-such-option/),
       expect.stringMatching(/^HAPROXY shop\.backends\.0\.options\.0: .*the node itself/),
     ]);
@@ -181,7 +183,7 @@ describe("Consul's port 8503 on 127.0.0.1", () => {
     expect(readHaproxy(old)).toEqual(old);
     const part = parseHaproxy(JSON.stringify(old), { isOld: true });
     expect(mergeHaproxy([{ ct: 'web', part }], { isOld: true })).toEqual(old);
-    expect(refusedIn(readHaproxy(old))).toEqual([expect.stringContaining('port 8503 is reserved')]);
+    expect(haproxyViolations(readHaproxy(old))).toEqual([expect.stringContaining('port 8503 is reserved')]);
   });
 
   it.each([...elsewhere, inOptions])('is rejected for a new commit: %j', (input) => {
@@ -189,7 +191,7 @@ describe("Consul's port 8503 on 127.0.0.1", () => {
   });
 
   it('is served on another address for a swarm key', () => {
-    expect(refusedIn(readHaproxy(bound('192.0.2.7:8503'), 'swarm'), 'swarm')).toEqual([]);
+    expect(haproxyViolations(readHaproxy(bound('192.0.2.7:8503'), 'swarm'), 'swarm')).toEqual([]);
   });
 
   it.each(['*:8503', ':8503', '0.0.0.0:8501-8510', 'ipv4@127.0.0.1:8503', '192.0.2.7:8503,localhost:8503'])(
@@ -201,7 +203,7 @@ describe("Consul's port 8503 on 127.0.0.1", () => {
 });
 
 describe('a swarm key', () => {
-  const key = (backend: object) => refusedIn(readHaproxy(definition(backend), 'swarm'), 'swarm');
+  const key = (backend: object) => haproxyViolations(readHaproxy(definition(backend), 'swarm'), 'swarm');
 
   it("may connect to ports that the swarm publishes, but not to the node's own ports", () => {
     expect(key({ ct: '127.0.0.1', port: 10022, server_option: 'resolvers dns check inter 3s' })).toEqual([]);

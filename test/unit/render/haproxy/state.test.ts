@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { keptServerState } from '../../../../src/render/haproxy/state.ts';
+import { retainedServerState } from '../../../../src/render/haproxy/state.ts';
 
 const columns =
   '# be_id be_name srv_id srv_name srv_addr srv_op_state srv_admin_state srv_uweight srv_iweight srv_time_since_last_change srv_check_status srv_check_result srv_check_health srv_check_state srv_agent_state bk_f_forced_id srv_f_forced_id srv_fqdn srv_port srvrecord srv_use_ssl srv_check_port srv_check_addr srv_agent_addr srv_agent_port';
@@ -14,7 +14,7 @@ it('retains the health of each node that serves a port, unless its address has c
   const state = ['1', columns, server('n1', '192.0.2.1'), server('n2', '192.0.2.2')].join('\n');
   const config =
     'backend backend-db\n    server n1 192.0.2.1:5433 check\n    server n2 192.0.2.9:5433 check\n';
-  expect(keptServerState(state, config)).toBe(`1\n${columns}\n${server('n1', '192.0.2.1')}\n`);
+  expect(retainedServerState(state, config)).toBe(`1\n${columns}\n${server('n1', '192.0.2.1')}\n`);
 });
 
 it('retains resolved addresses only for servers whose name and port are unchanged', () => {
@@ -49,6 +49,6 @@ backend backend-d
 backend node-node2-http
     server node2 10.0.0.2:1080 send-proxy-v2
 `;
-  expect(keptServerState(state, config)).toBe(`1\n${columns}\n${same}\n`);
-  expect(keptServerState('', config)).toBe('\n');
+  expect(retainedServerState(state, config)).toBe(`1\n${columns}\n${same}\n`);
+  expect(retainedServerState('', config)).toBe('\n');
 });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { bindsForIPv6 } from '../../../../src/render/haproxy/binds.ts';
 import { renderHaproxy, renderHaproxyApp } from '../../../../src/render/haproxy/config.ts';
 import { readHaproxy } from '../../../../src/render/haproxy/definition.ts';
-import { forwardedFor } from '../../../../src/render/haproxy/frame.ts';
+import { forwardedForRules } from '../../../../src/render/haproxy/frame.ts';
 import { haproxyDefaults } from '../../../../src/render/haproxy/settings.ts';
 import { app, members, sections, ssh } from './apps.ts';
 
@@ -99,7 +99,7 @@ describe('trusted proxies', () => {
     const entries = forwarded.split(', ');
     const address = (back: string | undefined) => entries.at(-Number(back))?.match(/^[\d.]+$/)?.[0];
     let src = trusted[0];
-    for (const rule of forwardedFor({ ...haproxyDefaults, trusted })) {
+    for (const rule of forwardedForRules({ ...haproxyDefaults, trusted })) {
       const [to, ...found] = [...rule.matchAll(/x-forwarded-for,-(\d)/g)].map(([, back]) => address(back));
       if (to && src && trusted.includes(src) && !found.includes(undefined)) src = to;
     }

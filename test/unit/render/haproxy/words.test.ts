@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { readWords, writeWords } from '../../../../src/render/haproxy/words.ts';
+import { joinHaproxyWords, splitHaproxyWords } from '../../../../src/render/haproxy/words.ts';
 
 describe("HAProxy's word syntax", () => {
   it.each<[string, string[]]>([
@@ -15,7 +15,7 @@ describe("HAProxy's word syntax", () => {
     ['set-header X ""', ['set-header', 'X', '']],
     ['', []],
   ])('splits %s into %j', (text, words) => {
-    expect(readWords(text)).toEqual(words);
+    expect(splitHaproxyWords(text)).toEqual(words);
   });
 
   it.each([
@@ -28,15 +28,15 @@ describe("HAProxy's word syntax", () => {
     ['"$HOME"', 'reading environment variables'],
     ['"a $"', '\\$ for a dollar sign'],
   ])('rejects %s', (text, error) => {
-    expect(() => readWords(text)).toThrow(expect.objectContaining({ code: 'invalid' }));
-    expect(() => readWords(text)).toThrow(error);
+    expect(() => splitHaproxyWords(text)).toThrow(expect.objectContaining({ code: 'invalid' }));
+    expect(() => splitHaproxyWords(text)).toThrow(error);
   });
 
   it('joins any words into one line without outer white space that splits into the same words', () => {
     fc.assert(
       fc.property(fc.array(fc.string().filter((word) => !word.includes('\0'))), (words) => {
-        const line = writeWords(words);
-        expect(readWords(line)).toEqual(words);
+        const line = joinHaproxyWords(words);
+        expect(splitHaproxyWords(line)).toEqual(words);
         expect(line.trim()).toBe(line);
         expect(line).not.toMatch(/[\r\n]/);
       }),

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { describeRelease, type Source } from '../../../../../src/app/definition/describe.ts';
+import { describeRelease, type ReleaseSource } from '../../../../../src/app/definition/describe.ts';
 import { identify, projectOf } from '../../../../../src/app/identity.ts';
 import { joinObservers } from '../../../../../src/engine/operations/log.ts';
 import type { Action } from '../../../../../src/engine/plan.ts';
 import type { DeployRequest__Output } from '../../../../../src/generated/covey/v1/DeployRequest.ts';
 import type { Progress } from '../../../../../src/generated/covey/v1/Progress.ts';
 import type { RollbackRequest__Output } from '../../../../../src/generated/covey/v1/RollbackRequest.ts';
-import { deploy } from '../../../../../src/handlers/apps/deploy/handler.ts';
-import { rollback } from '../../../../../src/handlers/apps/rollback.ts';
+import { deployHandler } from '../../../../../src/handlers/apps/deploy/handler.ts';
+import { rollbackHandler } from '../../../../../src/handlers/apps/rollback.ts';
 import type { Deps } from '../../../../../src/handlers/deps.ts';
 import { createLogger } from '../../../../../src/lib/logger.ts';
 import { fakePeers } from '../../../../support/peers.ts';
@@ -30,7 +30,7 @@ async function runDeploy(
   records: Readonly<Record<string, object>>,
   overrides: Partial<DeployRequest__Output>,
   others: object[] = [],
-  source: Partial<Source> = {},
+  source: Partial<ReleaseSource> = {},
   /** The releases of `bakery`. If set, the app is rolled back to the first one instead. */
   releases: object[] = [],
   /** Keys that are written to Consul while the images are built. */
@@ -124,8 +124,8 @@ async function runDeploy(
     };
     const progress =
       releases.length > 0
-        ? rollback(deps)(rollbackRequest as RollbackRequest__Output, call)
-        : deploy(deps)({ ...flags, ...request } as DeployRequest__Output, call);
+        ? rollbackHandler(deps)(rollbackRequest as RollbackRequest__Output, call)
+        : deployHandler(deps)({ ...flags, ...request } as DeployRequest__Output, call);
     for await (const each of progress) messages.push(each);
   };
   const error = await run().then(
@@ -262,7 +262,7 @@ describe('two apps that use the same volume, as earlier versions allowed', () =>
   const stepIdsOf = ({ plans }: Awaited<ReturnType<typeof runDeploy>>) =>
     (plans[0]?.steps as Step[] | undefined)?.map(({ id }) => id);
 
-  it.each<[string, object, object, Partial<Source>]>([
+  it.each<[string, object, object, Partial<ReleaseSource>]>([
     ['both own the volume', owner, owner, {}],
     ['the other app only writes to the volume', owner, user, {}],
     ["the app only writes to the other app's volume", user, owner, { config: external }],
@@ -294,7 +294,7 @@ describe('two apps that use the same volume, as earlier versions allowed', () =>
     expect(stepIdsOf(older)).not.toContain('snapshot@n1');
   });
 
-  it.each<[string, object, object, Partial<Source>]>([
+  it.each<[string, object, object, Partial<ReleaseSource>]>([
     ['both own the volume', owner, owner, {}],
     ['the other app writes to the volume', owner, user, {}],
     ["the app writes to the other app's volume", user, owner, { config: external }],

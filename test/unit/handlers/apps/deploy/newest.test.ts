@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { Operation } from '../../../../../src/engine/operations/operation.ts';
-import { isNewest } from '../../../../../src/handlers/apps/deploy/newest.ts';
+import type { AppOperation } from '../../../../../src/engine/operations/operation.ts';
+import { finishIfUpToDate } from '../../../../../src/handlers/apps/deploy/newest.ts';
 import type { Deps } from '../../../../../src/handlers/deps.ts';
 import { CoveyError } from '../../../../../src/lib/errors.ts';
 import { fakePeers } from '../../../../support/peers.ts';
@@ -26,8 +26,8 @@ async function checkImages(outdated: () => Promise<object[]>, requestId = 'r1') 
     signal,
     emit: ({ warning }: { warning: string }) => void said.push(warning),
     repeated: (...release: unknown[]) => void said.push(release),
-  } as unknown as Operation;
-  return { isDone: await isNewest(deps, operation), said };
+  } as unknown as AppOperation;
+  return { isDone: await finishIfUpToDate(deps, operation), said };
 }
 
 it('reports that nothing is deployed if all images are up to date', async () => {

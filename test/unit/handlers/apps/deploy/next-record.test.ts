@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { health } from '../../../../../src/engine/actions/health.ts';
+import { healthStep } from '../../../../../src/engine/actions/health.ts';
 import { findUnnamedVolumes } from '../../../../../src/engine/operations/change.ts';
 import { planDeploy } from '../../../../../src/engine/planner/deploy.ts';
 import type { StepFakes } from '../../../../support/steps.ts';
@@ -31,7 +31,7 @@ async function runHealthStep(mounts: object[], except: string[] = []): Promise<u
   const action = { kind: 'health' as const, folder: '/f', project: 'foo', sites: [], except };
   const mandate = { app: 'foo', fence: 1, operation: 'o' };
   const { signal } = new AbortController();
-  return health.run(deps, action, { signal, mandate, report: () => undefined });
+  return healthStep.run(deps, action, { signal, mandate, report: () => undefined });
 }
 
 it('warns once about an anonymous volume: in the plan if it is known, else after the health check', async () => {

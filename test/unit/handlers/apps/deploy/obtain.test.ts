@@ -2,16 +2,16 @@ import { describe, expect, it } from 'vitest';
 import type { AppRecord } from '../../../../../src/app/record.ts';
 import type { PastRelease } from '../../../../../src/app/releases.ts';
 import {
-  askedInOrder,
-  type Obtain,
-  obtain,
-  ranBefore,
+  findReleaseOfCommit,
+  nodesInFetchOrder,
+  type ObtainReleaseInput,
+  obtainRelease,
 } from '../../../../../src/handlers/apps/deploy/obtain.ts';
 import { CoveyError, type ErrorCode } from '../../../../../src/lib/errors.ts';
 import { fakePeers } from '../../../../support/peers.ts';
 
 const COMMIT = '0123456789012345678901234567890123456789';
-const fetch: Obtain['fetch'] = {
+const fetch: ObtainReleaseInput['fetch'] = {
   kind: 'fetch',
   folder: '/deploy/foo-1',
   project: 'foo',
@@ -29,8 +29,8 @@ function cluster(failing: Record<string, ErrorCode>, { silent = [] as string[] }
   const did: string[] = [];
   const warnings: string[] = [];
   const folders = new Set<string>();
-  const answer = async (others: string[], ran?: Obtain['fetch']['ran']) =>
-    obtain({
+  const answer = async (others: string[], ran?: ObtainReleaseInput['fetch']['ran']) =>
+    obtainRelease({
       allowLocalCopy: ran !== undefined,
       master: 'n1',
       others,
@@ -163,14 +163,14 @@ describe('finding the release of a commit', () => {
     ['returns the current release if it has that commit', { commit: 'c2' }, { release: 'foo-now' }],
     ['omits nodes that are not live', { commit: 'c2', live: ['n2'] }, { nodes: ['n2'] }],
   ])('%s', (_what, overrides, expected) => {
-    expect(ranBefore('/deploy', { ...options, ...overrides })).toMatchObject(expected);
+    expect(findReleaseOfCommit('/deploy', { ...options, ...overrides })).toMatchObject(expected);
   });
   it.each([
     ['for a commit that has never run', { commit: 'c3' }],
     ['for an unknown commit', { commit: undefined }],
     ['for a new app', { commit: 'c1', existing: undefined }],
   ])('returns undefined %s', (_what, overrides) => {
-    expect(ranBefore('/deploy', { ...options, ...overrides })).toBeUndefined();
+    expect(findReleaseOfCommit('/deploy', { ...options, ...overrides })).toBeUndefined();
   });
 });
 
@@ -192,6 +192,6 @@ describe('the order in which nodes try to fetch', () => {
       ['e', 'b', 'a', 'c', 'd'],
     ],
   ])('%s', (_what, existing, slave, order) => {
-    expect(askedInOrder('e', existing, slave, live)).toEqual(order);
+    expect(nodesInFetchOrder('e', existing, slave, live)).toEqual(order);
   });
 });
